@@ -7,7 +7,7 @@ use super::containment::{self, ContainmentEvent, QUORUM};
 use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::{Index, lever_of};
 use crate::lab::Session;
-use crate::oracles::client_harm::{Harm, extent};
+use crate::oracles::client_harm::{Harm, finding_period};
 use crate::oracles::{Finding, Severity, Signal, Subject};
 use crate::sim::{
     EventId, EventKind, FaultId, FaultPrimitive, Instant, ProtocolEvent, Record, Span,
@@ -54,7 +54,7 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     let verdicts = session.verdicts().into_iter().filter(|verdict| verdict.count == 0);
     let silent = verdicts.filter_map(|verdict| verdict.first);
     let silent: Vec<Finding> =
-        silent.filter(|it| class(it).is_some_and(|it| !it.is_counted())).collect();
+        silent.filter(|it| harm_class(it).is_some_and(|it| !it.is_per_request())).collect();
     let mut groups: Vec<Vec<&Finding>> = Vec::new();
     // For each class of harm, the index in `groups` of its latest episode and that episode's end
     // time.
@@ -67,12 +67,12 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
             finding.at.since(*last) <= EPISODE_GAP
                 || !injections.iter().any(|at| at > last && *at <= finding.at)
         };
-        let known = latest.get(&class(finding)).filter(continues).copied();
+        let known = latest.get(&harm_class(finding)).filter(continues).copied();
         let (index, last) = known.unwrap_or((groups.len(), finding.at));
         groups.resize(groups.len().max(index + 1), Vec::new());
         groups[index].push(finding);
-        let (_, until) = extent(finding, session.signals(), session.clock());
-        latest.insert(class(finding), (index, last.max(until)));
+        let (_, until) = finding_period(finding, session.signals(), session.clock());
+        latest.insert(harm_class(finding), (index, last.max(until)));
     }
     let blame = |finding: &Finding| strongest_candidates(&Slice::cut(session, &index, finding));
     let mut episodes: Vec<Episode> = groups.into_iter().filter_map(from_findings).collect();
@@ -168,12 +168,12 @@ fn contained_episode(
 /// Returns whether two findings report the same class of harm. Slow requests, failed requests and
 /// other symptoms of an outage count as one class.
 pub fn are_alike(one: &Finding, other: &Finding) -> bool {
-    class(one) == class(other)
+    harm_class(one) == harm_class(other)
 }
 
 /// Returns the class of harm by which findings are grouped, or `None` for an internal error. All
 /// symptoms of an outage, such as slow and failed requests, map to `Harm::Failed`.
-fn class(finding: &Finding) -> Option<Harm> {
+fn harm_class(finding: &Finding) -> Option<Harm> {
     Harm::of(finding).map(|harm| if harm.is_outage() { Harm::Failed } else { harm })
 }
 

@@ -4,14 +4,14 @@
 use super::analysis::collect_evidence::Measurements;
 use super::chain::{Chain, Confirmed, Named};
 use super::conditions::Focus;
-use super::conditions::condition_kind::Explains;
+use super::conditions::condition_kind::ExplainedFailures;
 use super::conditions::select_relevant::{self, Failure};
 use super::render::conditions::Narrator;
 use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::Index;
 use crate::lab::Session;
 use crate::oracles::failures::latency_slo;
-use crate::oracles::finding::against_slo;
+use crate::oracles::finding::format_with_slo;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::client::CALL;
 use crate::sim::{EventId, EventKind, Span};
@@ -25,7 +25,7 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     let (client, serial) = call.call;
     let (waited, slo) = (now.since(call.called_at), session.scenario().bounds.on_time);
     let text =
-        format!("request {client}#{serial} has been pending for {}", against_slo(waited, slo));
+        format!("request {client}#{serial} has been pending for {}", format_with_slo(waited, slo));
     let event = EventId(session.next_record().0.checked_sub(1)?);
     let asked = |subject| Finding {
         property: latency_slo::KIND.property,
@@ -52,21 +52,22 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     let (focus, period) = (Focus::of(&session.evidence(&finding)), (call.called_at, now));
     let log = Measurements::of_session(session, focus.clone()).detector?.log;
     let failure = Failure {
-        class: Explains::Liveness,
+        class: ExplainedFailures::Liveness,
         lead_up: period,
         period,
-        is_single: true,
+        is_single_violation: true,
         causes: None,
         focus: &focus,
         is_ancestor: &|event| slice.holds(event),
-        is_itself: &|_| false,
+        is_same_failure: &|_| false,
     };
     let narrator = Narrator::new(session.scenario(), session.custom_protocol().is_some());
-    let steps = select_relevant::steps(&log, None, &failure, &|node| narrator.service(node));
+    let steps =
+        select_relevant::explanation_steps(&log, None, &failure, &|node| narrator.service(node));
     let name = |fault, via| Named { fault, via, confirmed: Confirmed::Proposed };
     Some(Chain {
         faults: likely.map(|proposal| name(proposal.fault, proposal.via)).collect(),
-        errors: steps.iter().map(|step| narrator.error(step)).collect(),
+        errors: steps.iter().map(|step| narrator.to_finding(step)).collect(),
         failures: if waited > slo { vec![finding.clone()] } else { Vec::new() },
         containment: Vec::new(),
         path: Vec::new(),

@@ -1,7 +1,7 @@
 //! Runs a scenario within the limit on the number of events, and predicts whether it will fit.
 
-use crate::cli::output::progress_line::progress;
-use crate::cli::output::text_layout::thousands;
+use crate::cli::output::progress_line::set_task;
+use crate::cli::output::text_layout::format_thousands;
 use crate::cli::{CliError, Result};
 use crate::lab::Session;
 use crate::lab::replay::MOVES_MAX;
@@ -12,10 +12,10 @@ use crate::sim::{Instant, Span};
 const EVENTS_PER_STEP: u64 = 200_000;
 /// Safety factor: a run is rejected early only if it is predicted to need this many times the event
 /// limit.
-const MARGIN: f64 = 1.1;
+const SAFETY_FACTOR: f64 = 1.1;
 /// Number of predictions of when the run reaches the event limit that must agree, within
 /// `STEADY_FACTOR`, before the run is rejected early.
-const STEADY_STEPS: usize = 3;
+const AGREEING_PREDICTIONS: usize = 3;
 const STEADY_FACTOR: f64 = 1.1;
 const ADVICE: &str = "shorten the run with --until, or lower the request rate or the node count";
 
@@ -25,36 +25,37 @@ const ADVICE: &str = "shorten the run with --until, or lower the request rate or
 /// # Errors
 /// Fails early if the run is in a steady state that will exceed the limit.
 pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Result<Option<String>> {
-    let limit = format!("the limit of {} events (messages and timers)", thousands(MOVES_MAX));
+    let limit =
+        format!("the limit of {} events (messages and timers)", format_thousands(MOVES_MAX));
     let mut predictions = Vec::new();
     for step in 0..MOVES_MAX / EVENTS_PER_STEP {
         let before = session.clock();
         if session.advance_to(until, EVENTS_PER_STEP) {
-            progress("");
+            set_task("");
             return Ok(None);
         }
-        progress(&format!("Simulating: {} of {until}", session.clock()));
+        set_task(&format!("Simulating: {} of {until}", session.clock()));
         // Skip the first batch of events, because cluster start-up distorts the event rate.
-        if (1..=STEADY_STEPS).contains(&(step as usize)) {
+        if (1..=AGREEING_PREDICTIONS).contains(&(step as usize)) {
             predictions.extend(predicted_end(session, before, until));
         }
-        if let Some(at) = agreed(&predictions) {
-            let seconds = thousands(at.0 / Span::secs(1).0);
+        if let Some(at) = agreed_prediction(&predictions) {
+            let seconds = format_thousands(at.0 / Span::secs(1).0);
             let message = format!("`{name}` would reach {limit} after about {seconds} s; {ADVICE}");
             return Err(CliError::from(message));
         }
     }
-    progress("");
+    set_task("");
     Ok(Some(format!("`{name}` reached {limit} at {}; {ADVICE}", session.clock())))
 }
 
 /// Returns the latest of several predictions of when the run reaches the event limit. Returns
 /// `None` if there are too few or they disagree, since a run whose event rate is still changing may
 /// yet stay within the limit.
-fn agreed(predictions: &[Instant]) -> Option<Instant> {
+fn agreed_prediction(predictions: &[Instant]) -> Option<Instant> {
     let (first, last) = (predictions.iter().min()?, predictions.iter().max()?);
     let is_steady = last.0 as f64 <= first.0 as f64 * STEADY_FACTOR;
-    (predictions.len() == STEADY_STEPS && is_steady).then_some(*last)
+    (predictions.len() == AGREEING_PREDICTIONS && is_steady).then_some(*last)
 }
 
 /// Extrapolates the event rate from `since` to now to predict when the run reaches the event limit.
@@ -66,5 +67,5 @@ fn predicted_end(session: &Session, since: Instant, until: Instant) -> Option<In
     let switches = scenario.switches.iter().map(|it| it.at).filter(|at| *at > Span::ZERO);
     let changes = scenario.faults.iter().map(|it| it.at).chain(switches);
     let steady_until = changes.map(|at| at.0).fold(until.0, u64::min);
-    (end * MARGIN < steady_until as f64).then_some(Instant(end as u64))
+    (end * SAFETY_FACTOR < steady_until as f64).then_some(Instant(end as u64))
 }

@@ -8,7 +8,7 @@ use crate::causes::{
     CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, contained, episodes,
     pinned, spared,
 };
-use crate::cli::output::progress_line::progress;
+use crate::cli::output::progress_line::set_task;
 use crate::faults::FaultSpec;
 use crate::lab::Session;
 use crate::mechanisms;
@@ -46,19 +46,19 @@ const EVENTS_PER_UPDATE: u64 = 200_000;
 /// A cause chain (fault, error, failure), plus when each error cleared and how the failure's
 /// probability changed during the run.
 #[derive(Debug)]
-pub struct Explained {
+pub struct ExplainedChain {
     pub chain: Chain,
     /// The time at which each error of the chain cleared, or `None` if it lasted to the end of the
     /// run.
-    pub ends: Vec<Option<Instant>>,
+    pub cleared_at: Vec<Option<Instant>>,
     /// The failure's probability over time, if it was computed.
     pub probability: Option<FailureProbability>,
 }
 
 /// Returns a cause chain for each episode (group of related findings) of a run, covering both
 /// failures and contained errors.
-pub fn chains(session: &Session) -> Vec<Explained> {
-    let mut chains: Vec<Explained> = Vec::new();
+pub fn chains(session: &Session) -> Vec<ExplainedChain> {
+    let mut chains: Vec<ExplainedChain> = Vec::new();
     let (worst, is_complete) = worst_episodes(session);
     for episode in worst {
         let analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
@@ -85,7 +85,8 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     merge_similar_chains(&mut chains);
     // Some cause chains end in a tolerated error instead of a failure. Drop such a chain if one of
     // its faults is also blamed for a failure.
-    let is_error = |explained: &Explained| explained.chain.finding.grade == Severity::Deviation;
+    let is_error =
+        |explained: &ExplainedChain| explained.chain.finding.grade == Severity::Deviation;
     let failed = chains.iter().filter(|explained| !is_error(explained));
     let failed: BTreeSet<FaultId> =
         failed.flat_map(|explained| &explained.chain.faults).map(|named| named.fault).collect();
@@ -108,8 +109,11 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     for episode in candidates {
         let stopped = episode.faults.clone();
         let mut analysis = CauseAnalysis::of_contained(session, &episode);
-        let chain =
-            Explained { chain: analysis.finish(), ends: analysis.ends(), probability: None };
+        let chain = ExplainedChain {
+            chain: analysis.finish(),
+            cleared_at: analysis.ends(),
+            probability: None,
+        };
         let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
         // Skip this cause chain in three cases: the analysis blames none of the episode's faults,
         // the same faults already have a chain, or the mechanism that contained the error also
@@ -149,9 +153,9 @@ fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
 
 /// Merges cause chains that have the same kind of finding and the same faults. Reruns can show that
 /// failures far apart share a cause even if the trace does not.
-fn merge_similar_chains(chains: &mut Vec<Explained>) {
+fn merge_similar_chains(chains: &mut Vec<ExplainedChain>) {
     let faults = |chain: &Chain| chain.faults.iter().map(|n| n.fault).collect::<BTreeSet<_>>();
-    let mut reported: Vec<Explained> = Vec::new();
+    let mut reported: Vec<ExplainedChain> = Vec::new();
     for explained in chains.drain(..) {
         let next = &explained.chain;
         let same = reported.iter_mut().map(|reported| &mut reported.chain).find(|existing| {
@@ -169,7 +173,7 @@ fn merge_similar_chains(chains: &mut Vec<Explained>) {
 
 /// Returns the faults named in the cause chains. Also includes any configuration fault that enabled
 /// a mechanism, if that mechanism stopped an error from spreading.
-pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
+pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet<FaultId> {
     let held = chains.iter().flat_map(|explained| &explained.chain.containment);
     let held: BTreeSet<&str> = held.map(|containment| containment.by).collect();
     let helps = |spec: &FaultSpec| match spec {
@@ -184,11 +188,11 @@ pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
 
 /// Runs a cause analysis to completion. Returns its cause chain, and any failures that this chain
 /// does not explain.
-fn explain(mut analysis: CauseAnalysis) -> (Explained, Option<Episode>) {
+fn explain(mut analysis: CauseAnalysis) -> (ExplainedChain, Option<Episode>) {
     let name = display_names::for_property(analysis.chain().finding.property).violation;
     run_with_progress(&format!("Finding the cause ({name})"), |events| analysis.work(events));
     let chain = analysis.chain();
-    (Explained { chain, ends: analysis.ends(), probability: None }, analysis.rest())
+    (ExplainedChain { chain, cleared_at: analysis.ends(), probability: None }, analysis.rest())
 }
 
 /// Calls `step` until its work is complete, and shows the progress on a terminal.
@@ -196,14 +200,14 @@ fn run_with_progress(task: &str, mut step: impl FnMut(u64) -> Progress) {
     while let Progress { done, of } = step(EVENTS_PER_UPDATE)
         && done < of
     {
-        progress(&format!("{task}: rerun {} of {of}", done + 1));
+        set_task(&format!("{task}: rerun {} of {of}", done + 1));
     }
-    progress("");
+    set_task("");
 }
 
 /// Estimates, for the first few failures, how the probability of the failure changed over time.
-pub fn decide(session: &Session, chains: &mut [Explained]) {
-    let failed = |explained: &&mut Explained| {
+pub fn decide(session: &Session, chains: &mut [ExplainedChain]) {
+    let failed = |explained: &&mut ExplainedChain| {
         explained.chain.finding.grade != Severity::Deviation && !explained.chain.faults.is_empty()
     };
     for explained in chains.iter_mut().filter(failed).take(TURNING_POINTS_MAX) {
@@ -214,12 +218,12 @@ pub fn decide(session: &Session, chains: &mut [Explained]) {
 }
 
 /// Iterates over the faults named in the chains.
-fn faults(chains: &[Explained]) -> impl Iterator<Item = FaultId> {
+fn faults(chains: &[ExplainedChain]) -> impl Iterator<Item = FaultId> {
     chains.iter().flat_map(|explained| &explained.chain.faults).map(|named| named.fault)
 }
 
 /// Reruns the session with each candidate remedy. Returns `None` if nothing failed.
-pub fn remedies(session: &Session, chains: &[Explained]) -> Option<Remedies> {
+pub fn remedies(session: &Session, chains: &[ExplainedChain]) -> Option<Remedies> {
     chains.iter().any(|explained| explained.chain.finding.grade != Severity::Deviation).then(|| {
         let mut remedies = Remedies::new(session);
         run_with_progress("Testing fixes", |events| remedies.work(events));

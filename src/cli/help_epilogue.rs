@@ -9,7 +9,7 @@ use super::output::text_layout::{definitions, paragraph};
 use crate::tui::input::action::bindable;
 
 /// Text that follows the list of subcommands in both the short and the long help.
-pub const AFTER: &str = "\
+pub const AFTER_HELP: &str = "\
 Without a command, faultlab opens the home screen.
 Exit codes: 0 on success, 1 if an expectation fails or an SLO is missed, 2 for invalid input.";
 
@@ -50,7 +50,7 @@ const ACTIONS_HEADING: &str = "Actions for keys.ron";
 
 /// Returns the text after the commands in the long help.
 pub fn long_text() -> String {
-    let mut text = format!("{AFTER}\n");
+    let mut text = format!("{AFTER_HELP}\n");
     for Section { heading, lines } in SECTIONS {
         let _ = write!(text, "\n{heading}:\n{}", definitions(2, lines));
     }
@@ -61,7 +61,7 @@ pub fn long_text() -> String {
 
 /// Returns the manual page's sections on files, environment variables and key actions, in roff
 /// format.
-pub fn in_roff() -> Roff {
+pub fn man_page_sections() -> Roff {
     let mut page = Roff::new();
     let mut list = |heading: &str, lines: &mut dyn Iterator<Item = (&str, &str)>| {
         page.control("SH", [heading.to_uppercase().as_str()]);

@@ -17,7 +17,7 @@ use crate::tui::screen::startup_options::{EntryKind, HomeEntry, Options, Shared,
 use crate::tui::widgets::theme::THEMES;
 
 /// The subdirectory of the data directory that holds saved replays.
-const REPLAYS: &str = "replays";
+const REPLAYS_DIR: &str = "replays";
 /// Limits on the words and bytes of a title used in a replay's file name. File systems allow 255
 /// bytes per name, and some encrypted ones only 143.
 const NAME_WORDS_MAX: usize = 6;
@@ -67,7 +67,7 @@ pub fn theme(name: &str) -> std::result::Result<String, String> {
 }
 
 /// Returns whether the locale is set to an encoding other than UTF-8, so that only ASCII is safe.
-fn is_ascii() -> bool {
+fn is_ascii_locale() -> bool {
     let set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     // By POSIX convention, the first variable that is set takes precedence.
     let locale = ["LC_ALL", "LC_CTYPE", "LANG"].iter().find(|name| set(name));
@@ -104,15 +104,15 @@ pub fn options(own: Vec<PathBuf>, look: DisplayOptions) -> Options {
         keys,
         notice,
         theme: look.theme.unwrap_or_else(|| THEMES[0].0.to_owned()),
-        ascii: look.ascii || is_ascii(),
+        ascii: look.ascii || is_ascii_locale(),
         no_mouse: look.no_mouse,
         true_colour: has_true_colour(),
         no_colour: is_set("NO_COLOR"),
         reduced_motion: is_set("FAULTLAB_REDUCED_MOTION"),
         panic_key: is_set("FAULTLAB_PANIC_KEY"),
-        listing,
+        listing: home_entries,
         open: resolve_entry,
-        share,
+        share: save_replay,
         kept: load_progress,
         keep: save_progress,
         today: review::today,
@@ -124,8 +124,8 @@ pub fn options(own: Vec<PathBuf>, look: DisplayOptions) -> Options {
 }
 
 /// Saves a replay in the data directory under a descriptive name.
-fn share(session: &Session) -> std::result::Result<Shared, String> {
-    let folder = files::data_folder().ok_or_else(no_folder)?.join(REPLAYS);
+fn save_replay(session: &Session) -> std::result::Result<Shared, String> {
+    let folder = files::data_folder().ok_or_else(no_data_dir_error)?.join(REPLAYS_DIR);
     let replay = Replay::of(session);
     let name = replay_file_name(&session.scenario().title, session.digest());
     let path = files::write_new(&folder, &name, "ron", &replay.to_ron());
@@ -143,13 +143,13 @@ fn replay_file_name(title: &str, digest: u64) -> String {
     format!("{}-{:08x}", if words.is_empty() { "run" } else { words }, digest as u32)
 }
 
-fn no_folder() -> String {
+fn no_data_dir_error() -> String {
     "cannot save: there is no home directory, and FAULTLAB_DATA is not set".to_owned()
 }
 
 /// Reads the saved progress of one lesson, or returns an error message.
 fn load_progress(lesson: &str) -> std::result::Result<LessonProgress, String> {
-    progress_file::kept(&files::data_folder().ok_or_else(no_folder)?, lesson)
+    progress_file::kept(&files::data_folder().ok_or_else(no_data_dir_error)?, lesson)
 }
 
 /// Saves the progress of one lesson.
@@ -160,11 +160,11 @@ fn save_progress(lesson: &str, progress: &LessonProgress) -> std::result::Result
 }
 
 /// Lists the entries of the home screen.
-fn listing() -> Vec<HomeEntry> {
+fn home_entries() -> Vec<HomeEntry> {
     let folder = files::data_folder();
     let known = folder.as_deref().map(progress_file::all).unwrap_or_default();
     let lessons = builtin_content::course(&known, review::today());
-    let kept = folder.map(|folder| files::newest(&folder.join(REPLAYS), ".ron", REPLAYS_MAX));
+    let kept = folder.map(|folder| files::newest(&folder.join(REPLAYS_DIR), ".ron", REPLAYS_MAX));
     let kept = kept.unwrap_or_default().into_iter().map(|path| HomeEntry {
         room: EntryKind::Replay,
         name: path.display().to_string(),
@@ -182,7 +182,7 @@ fn resolve_entry(room: EntryKind, name: &str) -> std::result::Result<Start, Stri
 
 /// Resolves a command-line argument to a [`Start`], applying the setting overrides.
 pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
-    let (source, incident) = resolve_run_argument::with_incident(argument)?;
+    let (source, incident) = resolve_run_argument::resolve_with_incident(argument)?;
     let (seed, source) = (source.seed(seed, incident), source.set(settings)?);
     let incident = incident.filter(|incident| match &source {
         resolve_run_argument::RunSource::Scenario(_, file) => incident.can_measure(&file.scenario),

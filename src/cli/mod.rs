@@ -50,7 +50,7 @@ pub const BAD_INPUT: u8 = 2;
 /// A lab for the failure modes of distributed systems.
 #[derive(Debug, Parser)]
 #[command(name = "faultlab", version, about, max_term_width = output::text_layout::WIDTH)]
-#[command(after_help = help_epilogue::AFTER, after_long_help = help_epilogue::long_text())]
+#[command(after_help = help_epilogue::AFTER_HELP, after_long_help = help_epilogue::long_text())]
 pub struct Cli {
     /// Also list the lessons in this directory, and reload them when they change
     #[arg(long, value_name = "FOLDER")]
@@ -261,8 +261,9 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
 
 /// Writes an error or a warning to standard error, wrapped.
 fn print_error(message: &impl Display) {
-    let text = output::text_layout::fit(&printable(&message.to_string()), "error: ".len());
-    let _ = output::progress_line::hidden(|| write!(io::stderr(), "{text}"));
+    let text =
+        output::text_layout::wrap_long_lines(&printable(&message.to_string()), "error: ".len());
+    let _ = output::progress_line::while_hidden(|| write!(io::stderr(), "{text}"));
 }
 
 /// Writes text to standard output, replacing control characters.
@@ -271,7 +272,7 @@ fn print_error(message: &impl Display) {
 /// continues, so that its exit code still reflects the result.
 fn print(text: impl Display) -> Result<()> {
     let (mut out, text) = (io::stdout().lock(), printable(&text.to_string()));
-    match output::progress_line::hidden(|| {
+    match output::progress_line::while_hidden(|| {
         out.write_all(text.as_bytes()).and_then(|()| out.flush())
     }) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),

@@ -12,16 +12,16 @@ use crate::cli::files::ReadResult;
 use crate::lessons::progress::VERSION;
 use crate::lessons::{Damage, LessonProgress, Progress};
 
-const PROGRESS: &str = "progress.json";
+const PROGRESS_FILE: &str = "progress.json";
 /// Lock file that excludes other instances during a read-modify-write.
 const LOCK: &str = "progress.lock";
 
 /// The saved progress, and where updates can be written.
 #[derive(Default)]
-struct Found {
+struct LoadedProgress {
     progress: Progress,
     /// The files that were read and merged into `progress`.
-    read: Vec<PathBuf>,
+    merged_files: Vec<PathBuf>,
     /// The file to write updates to: the first progress file that is safe to overwrite or does not
     /// exist yet.
     write_path: Option<PathBuf>,
@@ -29,11 +29,11 @@ struct Found {
     notice: Option<String>,
 }
 
-fn find(folder: &Path) -> Found {
+fn load_progress_files(folder: &Path) -> LoadedProgress {
     let fallbacks =
         (1..=VERSION).rev().map(|version| folder.join(format!("progress-{version}.json")));
-    let mut found = Found::default();
-    for path in [folder.join(PROGRESS)].into_iter().chain(fallbacks) {
+    let mut found = LoadedProgress::default();
+    for path in [folder.join(PROGRESS_FILE)].into_iter().chain(fallbacks) {
         let (progress, notice) = read(&path);
         found.notice = found.notice.or(notice);
         // Choose where to save updates: the first file that was readable or does not exist. A
@@ -45,7 +45,7 @@ fn find(folder: &Path) -> Found {
         }
         if let Some(progress) = progress {
             found.progress.merge(progress);
-            found.read.push(path);
+            found.merged_files.push(path);
         }
     }
     found
@@ -72,7 +72,7 @@ fn read(path: &Path) -> (Option<Progress>, Option<String>) {
 /// Reads the saved progress of all lessons, skipping unreadable files.
 pub fn all(folder: &Path) -> BTreeMap<String, LessonProgress> {
     let _lock = files::lock(&folder.join(LOCK));
-    find(folder).progress.lessons
+    load_progress_files(folder).progress.lessons
 }
 
 /// Reads the saved progress of one lesson.
@@ -82,7 +82,7 @@ pub fn all(folder: &Path) -> BTreeMap<String, LessonProgress> {
 /// read.
 pub fn kept(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
     let _lock = files::lock(&folder.join(LOCK));
-    let mut found = find(folder);
+    let mut found = load_progress_files(folder);
     match (found.progress.lessons.remove(lesson), found.notice) {
         (Some(kept), _) => Ok(kept),
         (None, Some(notice)) => Err(notice),
@@ -96,14 +96,18 @@ pub fn kept(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
 /// Fails if the file cannot be written. Also reports a damaged file that was moved aside.
 pub fn keep(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
     let _lock = files::lock(&folder.join(LOCK));
-    let Found { mut progress, read, write_path, notice } = find(folder);
+    let LoadedProgress { mut progress, merged_files, write_path, notice } =
+        load_progress_files(folder);
     progress.lessons.entry(lesson.to_owned()).or_default().go_on(update.clone());
     let Some(path) = write_path else { return Err(notice.unwrap_or_default()) };
     files::write(&path, &progress.write()).map_err(|error| error.to_string())?;
-    read.iter().filter(|read| **read != path).for_each(|read| files::remove(read));
+    merged_files
+        .iter()
+        .filter(|merged_files| **merged_files != path)
+        .for_each(|merged_files| files::remove(merged_files));
     // Pass on a warning about a damaged file only if the main progress file was written. If a
     // fallback file was written, the user already saw the warning when the lesson was opened.
-    notice.filter(|_| path.ends_with(PROGRESS)).map_or(Ok(()), Err)
+    notice.filter(|_| path.ends_with(PROGRESS_FILE)).map_or(Ok(()), Err)
 }
 
 #[cfg(test)]
@@ -141,7 +145,7 @@ mod tests {
     #[test]
     fn newer_file_is_preserved_and_fallback_is_merged_later() {
         let folder = tempfile::tempdir().expect("a folder for the test");
-        let (folder, file) = (folder.path(), folder.path().join(PROGRESS));
+        let (folder, file) = (folder.path(), folder.path().join(PROGRESS_FILE));
         let newer = "{\"version\": 99, \"shape\": \"other\"}";
         fs::write(&file, newer).expect("written");
         let text = kept(folder, "l").expect_err("the reader is told");
@@ -165,7 +169,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let folder = folder.path();
         for number in 1..=2 {
-            fs::write(folder.join(PROGRESS), "{ \"version\": 1, ").expect("written");
+            fs::write(folder.join(PROGRESS_FILE), "{ \"version\": 1, ").expect("written");
             let text = match number {
                 1 => kept(folder, "l").expect_err("the reader is told"),
                 _ => keep(folder, "l", &reached(3)).expect_err("the reader is told"),

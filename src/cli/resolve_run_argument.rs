@@ -15,7 +15,7 @@ use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::overrides::OverrideError;
 use crate::lab::scenario::{PlannedSwitch, build_simulation, builtin, overrides, read_scenario};
 use crate::lab::{Replay, Scenario, ScenarioFile, decode, incidents};
-use crate::mechanisms::switch_id;
+use crate::mechanisms::setting_id;
 use crate::protocols;
 use crate::sim::{Instant, Span};
 
@@ -90,7 +90,7 @@ pub fn with_settings(
         let (mut fields, mut toggles) = (Vec::new(), Vec::new());
         for one in overrides::settings(settings) {
             let toggle = overrides::parts(one).ok().and_then(|(name, value)| {
-                let switch = switches.iter().find(|known| same_name(known, switch_id(name)))?;
+                let switch = switches.iter().find(|known| same_name(known, setting_id(name)))?;
                 Some(PlannedSwitch {
                     at: Span::ZERO,
                     switch: (*switch).into(),
@@ -126,7 +126,7 @@ pub fn given(argument: &str) -> Result<RunSource> {
 
 /// Like [`given`], but also returns the historical incident that the argument names or that its
 /// scenario models.
-pub fn with_incident(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
+pub fn resolve_with_incident(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
     let (given, incident) = read(argument)?;
     let incident = incident.or_else(|| match &given {
         RunSource::Scenario(_, described) => incidents::of(&described.scenario),
@@ -143,7 +143,7 @@ fn read(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
         return Ok((given?, None));
     }
     if !is_file(argument) {
-        return Err(CliError::from(unknown(argument)));
+        return Err(CliError::from(unknown_name_error(argument)));
     }
     let bytes = files::read_bytes(Path::new(argument), FILE_BYTES_MAX as u64)?;
     let text = decode(argument, &bytes)?;
@@ -180,7 +180,7 @@ impl Until {
     pub fn resolve(&self, incident: Option<&Incident>) -> Result<Instant> {
         match (self, incident) {
             (Until::Simulated(at), _) => Ok(*at),
-            (Until::Utc(time), Some(incident)) => Ok(incident.instant(time)?),
+            (Until::Utc(time), Some(incident)) => Ok(incident.parse_instant(time)?),
             (Until::Utc(time), None) => Err(CliError::from(format!(
                 "`{time}` is a time of day, which only incidents have; expected a duration such \
                  as 60s"
@@ -190,7 +190,7 @@ impl Until {
 }
 
 /// Returns the text of the regular file or built-in scenario that an argument names.
-pub(super) fn text(argument: &str) -> Option<String> {
+pub(super) fn scenario_text(argument: &str) -> Option<String> {
     if let Some((_, text)) = builtin::SCENARIOS.iter().find(|(name, _)| *name == argument) {
         return Some((*text).to_owned());
     }
@@ -205,7 +205,7 @@ pub fn is_file(argument: &str) -> bool {
     path.exists() || path.extension().is_some() || path.components().count() > 1
 }
 
-fn unknown(name: &str) -> String {
+fn unknown_name_error(name: &str) -> String {
     let scenarios = builtin::SCENARIOS.iter().map(|(name, _)| *name);
     let protocols = protocols::PROTOCOLS.iter().map(|entry| entry.name);
     let expected = "a file, a replay token (FL3-…), or a name from `faultlab scenarios` or \

@@ -2,23 +2,23 @@
 
 use std::ops::{ControlFlow, RangeInclusive};
 
-use super::output::progress_line::progress;
-use super::output::text_layout::{count, thousands};
+use super::output::progress_line::set_task;
+use super::output::text_layout::{count, format_thousands};
 use super::{CliError, Result};
 use crate::experiments::harness::trials::parallel_map;
 use crate::lab::replay::MOVES_MAX;
-use crate::lab::service_levels::{Judgement, Recorder};
+use crate::lab::service_levels::{ObjectiveResult, Recorder};
 use crate::lab::{ScenarioFile, Trial};
 use crate::oracles::Severity;
 use crate::sim::{Instant, Span, TraceLevel};
 
 /// Interval of simulated time between checks of the event limit.
-const STRIDE: Span = Span::millis(100);
+const LIMIT_CHECK_INTERVAL: Span = Span::millis(100);
 
 /// The SLO verdicts and expectation results of the run with one seed.
 pub(crate) struct SeedResult {
     pub seed: u64,
-    pub slo: Vec<Judgement>,
+    pub slo: Vec<ObjectiveResult>,
     /// Whether each expectation was met: first the scenario's `expect` entries, then its `what_if`
     /// entries.
     pub expectations: Vec<bool>,
@@ -28,7 +28,7 @@ pub(crate) struct SeedResult {
 
 impl SeedResult {
     pub(crate) fn is_met(&self) -> bool {
-        self.slo.iter().all(Judgement::is_met) && self.expectations.iter().all(|met| *met)
+        self.slo.iter().all(ObjectiveResult::is_met) && self.expectations.iter().all(|met| *met)
     }
 }
 
@@ -40,19 +40,19 @@ pub(crate) fn run(
 ) -> Result<Vec<SeedResult>> {
     let (first, total) = (*seeds.start(), seeds.end() - seeds.start() + 1);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    progress(&format!("Running {}", count(total, "seed")));
+    set_task(&format!("Running {}", count(total, "seed")));
     // Run the first seed alone to fail fast: if it exceeds the event limit, the others will too.
     let mut results = vec![run_one(file, first, end)];
     if results[0].is_some() {
         let rest = |index: usize| run_one(file, first + 1 + index as u64, end);
         results.extend(parallel_map(total as usize - 1, threads, rest));
     }
-    progress("");
+    set_task("");
     results.into_iter().collect::<Option<_>>().ok_or_else(|| {
         CliError::from(format!(
             "a run reached the limit of {} events (messages and timers); shorten it with --until, \
              or lower the request rate or the node count",
-            thousands(MOVES_MAX)
+            format_thousands(MOVES_MAX)
         ))
     })
 }
@@ -62,7 +62,7 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
     let ScenarioFile { scenario, what_if } = file;
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let mut recorder = Recorder::new(scenario);
-    for until in (0..end.0).step_by(STRIDE.0 as usize).chain([end.0]) {
+    for until in (0..end.0).step_by(LIMIT_CHECK_INTERVAL.0 as usize).chain([end.0]) {
         trial.run(Instant(until), |record, _| {
             recorder.iter_mut().for_each(|recorder| recorder.observe(record));
             ControlFlow::Continue(())
@@ -76,7 +76,7 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
     let violated = verdicts.iter().filter(|it| it.grade != Severity::Deviation && it.count > 0);
     Some(SeedResult {
         seed,
-        slo: recorder.map_or_else(Vec::new, |it| it.levels(end).judge(&scenario.slo)),
+        slo: recorder.map_or_else(Vec::new, |it| it.levels(end).check_objectives(&scenario.slo)),
         expectations: expect.chain(what_if.iter().map(|one| one.is_met(seed))).collect(),
         violated: violated.map(|verdict| verdict.property).collect(),
     })

@@ -13,10 +13,10 @@ const COMMENT_MARKS: [&str; 3] = ["#", "//", ";"];
 
 /// Returns the web build's URL without any fragment: `given` if set, or else the first URL in
 /// `page.txt`.
-pub(super) fn find(given: Option<&str>) -> Result<String> {
+pub(super) fn resolve_url(given: Option<&str>) -> Result<String> {
     let file = files::config_folder().map(|folder| folder.join(FILE));
     let url = match (given, &file) {
-        (Some(given), _) => Some(bare(given).replace(' ', "%20")),
+        (Some(given), _) => Some(bare_url(given).replace(' ', "%20")),
         (None, Some(file)) => files::read_if_there(file, FILE_BYTES_MAX)?
             .and_then(|text| first_url(&text).map(str::to_owned)),
         (None, None) => None,
@@ -39,16 +39,16 @@ fn first_url(text: &str) -> Option<&str> {
     let with_scheme = lines.clone().flat_map(str::split_whitespace).find_map(|word| {
         // Skip a label before the scheme, as in `URL=https://…`.
         let label = word.split_once("://")?.0.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-        Some(bare(&word[label.len()..]))
+        Some(bare_url(&word[label.len()..]))
     });
     let is_url = |line: &&str| {
         !line.contains(char::is_whitespace) && line.trim_end_matches(':').contains(['.', '/', ':'])
     };
-    with_scheme.or_else(|| lines.map(bare).find(is_url))
+    with_scheme.or_else(|| lines.map(bare_url).find(is_url))
 }
 
 /// Strips the fragment from a URL, and any quotes or angle brackets around it.
-fn bare(url: &str) -> &str {
+fn bare_url(url: &str) -> &str {
     let url = url.split('#').next().unwrap_or_default();
     url.trim_matches(|c| is_blank(c) || is_quote(c) || matches!(c, '<' | '>' | '`' | ',' | ';'))
 }

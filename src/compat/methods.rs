@@ -45,7 +45,7 @@ impl Finding {
 impl OracleSet {
     #[must_use]
     pub fn bearing(self, nodes: u16) -> OracleSet {
-        self.tolerating(nodes)
+        self.with_tolerance(nodes)
     }
 
     pub fn liars(&self) -> &BTreeSet<Address> {
@@ -118,7 +118,7 @@ impl ObservedHealth {
 #[doc(hidden)]
 impl ReceivedOrders {
     pub fn told(&self, path: &[u16]) -> Option<Order> {
-        self.oral(path)
+        self.oral_order(path)
     }
 }
 

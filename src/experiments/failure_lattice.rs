@@ -106,12 +106,12 @@ enum Proof {
     /// all but the faulty node.
     Indistinguishable {
         /// The faults to be simulated by those in `by`, in scenario file syntax.
-        of: &'static str,
+        simulated_faults: &'static str,
         /// The faults that must be indistinguishable from those in `of`, in scenario file syntax.
-        by: &'static str,
+        simulating_faults: &'static str,
         /// Whether the test scenario includes clients. Must be `false` if a fault affects only
         /// traffic between nodes, because a client could then tell the faults `of` and `by` apart.
-        clients: bool,
+        has_clients: bool,
     },
     /// Shows that `by` cannot simulate `of`: a scenario of failure class `of` violates a property,
     /// and random faults of class `by` never do.
@@ -127,10 +127,10 @@ enum Proof {
     SameViolation {
         /// Name of a built-in scenario in which a fault of the claim's class `of` violates
         /// `property`.
-        of: &'static str,
+        of_scenario: &'static str,
         /// Name of a built-in scenario in which a fault of the claim's class `by` violates
         /// `property`.
-        by: &'static str,
+        by_scenario: &'static str,
         /// The property that both scenarios violate.
         property: &'static str,
     },
@@ -139,7 +139,7 @@ enum Proof {
 const DLS: &str = "C. Dwork, N. Lynch and L. Stockmeyer, JACM 35(2), 1988";
 const CRISTIAN: &str = "F. Cristian, CACM 34(2), 1991";
 
-const STOP: &str = "(id: \"f\", at: \"2s\", fault: CrashStop(node: Node(\"n1\")))";
+const CRASH_STOP: &str = "(id: \"f\", at: \"2s\", fault: CrashStop(node: Node(\"n1\")))";
 const SEND_AND_RECEIVE_OMISSION: &str = "(id: \"f\", at: \"2s\", fault: SendOmission(node: \
     Node(\"n1\"), rate: 1.0)), (id: \"g\", at: \"2s\", fault: ReceiveOmission(node: Node(\"n1\"), \
     rate: 1.0))";
@@ -166,49 +166,77 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Crash,
         says: "A node that neither sends nor receives is indistinguishable from a crashed one.",
         source: DLS,
-        proof: Proof::Indistinguishable { of: STOP, by: SEND_AND_RECEIVE_OMISSION, clients: true },
+        proof: Proof::Indistinguishable {
+            simulated_faults: CRASH_STOP,
+            simulating_faults: SEND_AND_RECEIVE_OMISSION,
+            has_clients: true,
+        },
     },
     Arrow {
         by: Model::Timing,
         of: Model::Crash,
         says: "While a node is paused, it is indistinguishable from a crashed one.",
         source: CRISTIAN,
-        proof: Proof::Indistinguishable { of: STOP, by: PAUSE, clients: true },
+        proof: Proof::Indistinguishable {
+            simulated_faults: CRASH_STOP,
+            simulating_faults: PAUSE,
+            has_clients: true,
+        },
     },
     Arrow {
         by: Model::Omission,
         of: Model::Partition,
         says: "A partition is permanent omission on all links between two groups.",
         source: DLS,
-        proof: Proof::Indistinguishable { of: PARTITION, by: LINKS_LOSE, clients: true },
+        proof: Proof::Indistinguishable {
+            simulated_faults: PARTITION,
+            simulating_faults: LINKS_LOSE,
+            has_clients: true,
+        },
     },
     Arrow {
         by: Model::Timing,
         of: Model::Omission,
         says: "A message that is delayed indefinitely is indistinguishable from a lost one.",
         source: CRISTIAN,
-        proof: Proof::Indistinguishable { of: LINKS_LOSE, by: LINKS_LATE, clients: true },
+        proof: Proof::Indistinguishable {
+            simulated_faults: LINKS_LOSE,
+            simulating_faults: LINKS_LATE,
+            has_clients: true,
+        },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Omission,
         says: "A node that can behave arbitrarily can also drop messages.",
         source: DLS,
-        proof: Proof::Indistinguishable { of: SEND_OMISSION, by: WITHHOLDS, clients: false },
+        proof: Proof::Indistinguishable {
+            simulated_faults: SEND_OMISSION,
+            simulating_faults: WITHHOLDS,
+            has_clients: false,
+        },
     },
     Arrow {
         by: Model::Partition,
         of: Model::Crash,
         says: "To the other nodes, a partitioned node looks crashed.",
         source: DLS,
-        proof: Proof::Indistinguishable { of: STOP, by: PARTITION, clients: false },
+        proof: Proof::Indistinguishable {
+            simulated_faults: CRASH_STOP,
+            simulating_faults: PARTITION,
+            has_clients: false,
+        },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Timing,
         says: "A Byzantine node can withhold its messages for as long as a slow link would.",
         source: CRISTIAN,
-        proof: Proof::Indistinguishable { of: SENDS_LATE, by: WITHHOLDS, clients: false },
+        proof: Proof::Indistinguishable {
+            simulated_faults: SENDS_LATE,
+            simulating_faults: WITHHOLDS,
+            has_clients: false,
+        },
     },
     Arrow {
         by: Model::Byzantine,
@@ -216,8 +244,8 @@ pub static ARROWS: &[Arrow] = &[
         says: "A Byzantine node denies its vote and a wiped node forgets it: both vote twice.",
         source: "D. Ongaro and J. Ousterhout, USENIX ATC 2014, §5.2, for one vote per term",
         proof: Proof::SameViolation {
-            of: "amnesia-double-vote",
-            by: "raft-v1-double-vote",
+            of_scenario: "amnesia-double-vote",
+            by_scenario: "raft-v1-double-vote",
             property: "election safety",
         },
     },
@@ -329,31 +357,38 @@ impl Arrow {
     /// Fails if a built-in scenario cannot be parsed.
     pub fn prove(&self, trials: &Trials) -> Result<Proved, Report> {
         let (holds, evidence, runs, token) = match &self.proof {
-            Proof::Indistinguishable { of, by, clients } => {
-                let (of, by) = (cluster(of, *clients)?, cluster(by, *clients)?);
-                let same =
-                    trials.run(|seed| seen_by_others(&of, seed) == seen_by_others(&by, seed));
+            Proof::Indistinguishable {
+                simulated_faults: of_scenario,
+                simulating_faults: by_scenario,
+                has_clients,
+            } => {
+                let (of_scenario, by_scenario) =
+                    (cluster(of_scenario, *has_clients)?, cluster(by_scenario, *has_clients)?);
+                let same = trials.run(|seed| {
+                    seen_by_others(&of_scenario, seed) == seen_by_others(&by_scenario, seed)
+                });
                 let alike = same.iter().filter(|same| **same).count() as u64;
                 let all = trials.count;
                 let evidence = format!(
                     "pairs of runs that the other nodes could not tell apart: {alike} of {all}"
                 );
-                (alike == all, evidence, all, token(&by, trials.seed_of(0)))
+                (alike == all, evidence, all, token(&by_scenario, trials.seed_of(0)))
             }
-            Proof::SameViolation { of, by, property } => {
-                let (of, by) = (built_in_scenario(of)?, built_in_scenario(by)?);
+            Proof::SameViolation { of_scenario, by_scenario, property } => {
+                let (of_scenario, by_scenario) =
+                    (built_in_scenario(of_scenario)?, built_in_scenario(by_scenario)?);
                 let count =
                     |scenario| count_violations(property, trials, |_| Cow::Borrowed(scenario));
-                let (first, second, all) = (count(&by), count(&of), trials.count);
+                let (first, second, all) = (count(&by_scenario), count(&of_scenario), trials.count);
                 let (violation, runs) =
-                    (display_names::for_property(property).violation, runs(all));
+                    (display_names::for_property(property).violation, format_run_count(all));
                 let evidence = format!(
                     "{violation} in {first} of {runs} with a scripted {} fault, and in {second} \
                      of {runs} with a scripted {} fault",
                     self.by.title(),
                     self.of.title()
                 );
-                let token = token(&by, trials.seed_of(0));
+                let token = token(&by_scenario, trials.seed_of(0));
                 (first > 0 && second > 0, evidence, 2 * all, token)
             }
             Proof::Separation { scenario, property, random_class } => {
@@ -363,7 +398,7 @@ impl Arrow {
                 let counterexamples = count_violations(property, trials, storm);
                 let all = trials.count;
                 let (violation, runs) =
-                    (display_names::for_property(property).violation, runs(all));
+                    (display_names::for_property(property).violation, format_run_count(all));
                 let found = if counterexamples == 0 {
                     "no counterexample in".to_owned()
                 } else {
@@ -378,12 +413,22 @@ impl Arrow {
                 (broken > 0 && counterexamples == 0, evidence, 2 * all, token)
             }
         };
-        let Arrow { by, of, says, source, .. } = *self;
-        Ok(Proved { by, claim: self.claim(), of, holds, says, evidence, runs, token, source })
+        let Arrow { by: by_scenario, of: of_scenario, says, source, .. } = *self;
+        Ok(Proved {
+            by: by_scenario,
+            claim: self.claim(),
+            of: of_scenario,
+            holds,
+            says,
+            evidence,
+            runs,
+            token,
+            source,
+        })
     }
 }
 
-fn runs(count: u64) -> String {
+fn format_run_count(count: u64) -> String {
     format!("{count} run{}", if count == 1 { "" } else { "s" })
 }
 
@@ -509,7 +554,8 @@ mod tests {
     fn partial_omission_is_distinguishable_from_a_crash() {
         let trials = Trials { count: 6, seed: 1, threads: 1 };
         let partial_omission = SEND_AND_RECEIVE_OMISSION.replace("1.0", "0.5");
-        let (stopped, partial_omission) = (cluster(STOP, true), cluster(&partial_omission, true));
+        let (stopped, partial_omission) =
+            (cluster(CRASH_STOP, true), cluster(&partial_omission, true));
         let (stopped, partial_omission) =
             (stopped.expect("it reads"), partial_omission.expect("it reads"));
         let same =

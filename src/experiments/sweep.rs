@@ -67,10 +67,10 @@ pub struct Point {
 /// The request counts, latencies and violated properties of one run in a sweep.
 #[derive(Clone, Debug, Default)]
 struct Run {
-    good: u64,
-    all: u64,
+    successes: u64,
+    requests: u64,
     latencies: Vec<Span>,
-    fails: Vec<&'static str>,
+    violated: Vec<&'static str>,
 }
 
 impl Sweep {
@@ -83,7 +83,7 @@ impl Sweep {
     pub fn new(scenario: &Scenario, settings: &[String]) -> Result<Sweep, OverrideError> {
         let (mut fixed, mut swept) = (scenario.clone(), None);
         let wrong = |setting: &str, wording| OverrideError { setting: setting.to_owned(), wording };
-        for setting in grouped(&settings.join(", ")) {
+        for setting in split_settings(&settings.join(", ")) {
             let (setting_path, text) =
                 overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
             // First try to apply the setting as a single value, and sweep it only if that fails.
@@ -112,18 +112,18 @@ impl Sweep {
             |value: &str| overrides::set(&fixed, &format!("{setting_path} = {value}")).is_ok();
         let values = values(&text, fits).map_err(|wording| wrong(&setting_path, wording))?;
         let sweep = Sweep { scenario: fixed, setting_path, values };
-        sweep.values.iter().try_for_each(|(value, _)| sweep.with(value).map(drop))?;
+        sweep.values.iter().try_for_each(|(value, _)| sweep.scenario_with(value).map(drop))?;
         Ok(sweep)
     }
 
-    fn with(&self, value: &str) -> Result<Scenario, OverrideError> {
+    fn scenario_with(&self, value: &str) -> Result<Scenario, OverrideError> {
         overrides::set(&self.scenario, &format!("{} = {value}", self.setting_path))
     }
 
     /// Runs the scenario for every value of the setting with every seed, then bisects the interval
     /// in which the success rate changes most sharply.
     pub fn run(mut self, trials: &Trials) -> SweepResults {
-        let mut points = self.play(&self.values, trials);
+        let mut points = self.run_points(&self.values, trials);
         // Bisection may show that a sharp change is really a gradual slope. Remember the last
         // interval whose change reached `CLIFF_PERCENT`, so that it can still be reported.
         let mut steepest = None;
@@ -137,20 +137,20 @@ impl Sweep {
             else {
                 break;
             };
-            let fits = |value: &Value| self.with(&value.to_string()).is_ok();
+            let fits = |value: &Value| self.scenario_with(&value.to_string()).is_ok();
             let Some(between) = low.between(high, fits) else { break };
             let tried = (between.to_string(), Some(between));
             let place = before + 1;
-            points.splice(place..place, self.play(std::slice::from_ref(&tried), trials));
+            points.splice(place..place, self.run_points(std::slice::from_ref(&tried), trials));
             self.values.insert(place, tried);
         }
         SweepResults { setting: self.setting_path, seeds: trials.count, points, cliff: steepest }
     }
 
-    fn play(&self, values: &[Tried], trials: &Trials) -> Vec<Point> {
+    fn run_points(&self, values: &[Tried], trials: &Trials) -> Vec<Point> {
         let seeds = trials.count as usize;
         let runs = parallel_map(values.len() * seeds, trials.threads, |run_index| {
-            let scenario = self.with(&values[run_index / seeds].0);
+            let scenario = self.scenario_with(&values[run_index / seeds].0);
             // Use consecutive seeds starting at the given one, so that `faultlab run --seed` can
             // reproduce a result.
             let seed = trials.seed + (run_index % seeds) as u64;
@@ -162,7 +162,7 @@ impl Sweep {
 }
 
 /// Splits text into settings, keeping lists together: `pool=5, 10, wait=1s` has two settings.
-fn grouped(text: &str) -> Vec<String> {
+fn split_settings(text: &str) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
     for part in overrides::settings(text) {
         match all.last_mut() {
@@ -199,7 +199,7 @@ impl Run {
         let failed = verdicts
             .iter()
             .filter(|verdict| verdict.grade != Severity::Deviation && verdict.state != State::Held);
-        run.fails = failed.map(|verdict| verdict.property).collect();
+        run.violated = failed.map(|verdict| verdict.property).collect();
         run
     }
 
@@ -216,14 +216,14 @@ impl Run {
             }
             ClientReport::Returned { call, outcome, .. } => {
                 let Some(at) = called.remove(&(call.client, call.serial)) else { return };
-                self.all += 1;
+                self.requests += 1;
                 let is_degraded = matches!(*outcome, Outcome::IN_PART | Outcome::OLD);
-                self.good += u64::from(!is_degraded && outcome.failure().is_none());
+                self.successes += u64::from(!is_degraded && outcome.failure().is_none());
                 self.latencies.push(record.at.since(at));
             }
             ClientReport::GaveUp { call, .. } => {
                 let known = called.remove(&(call.client, call.serial));
-                self.all += u64::from(known.is_some());
+                self.requests += u64::from(known.is_some());
             }
             _ => {}
         }
@@ -233,13 +233,13 @@ impl Run {
 impl Point {
     fn of(value: &str, runs: &[Run]) -> Point {
         let sum = |of: fn(&Run) -> u64| runs.iter().map(of).sum::<u64>();
-        let (good, all) = (sum(|run| run.good), sum(|run| run.all));
+        let (good, all) = (sum(|run| run.successes), sum(|run| run.requests));
         let mut latencies: Vec<Span> =
             runs.iter().flat_map(|run| run.latencies.iter().copied()).collect();
         latencies.sort_unstable();
         let slowest = latencies.get(latencies.len() * 99 / 100).copied().unwrap_or_default();
         let mut fails = BTreeMap::new();
-        for property in runs.iter().flat_map(|run| &run.fails) {
+        for property in runs.iter().flat_map(|run| &run.violated) {
             *fails.entry(*property).or_default() += 1;
         }
         let tenths = |number: f64| libm::round(number * 10.0) / 10.0;
@@ -286,7 +286,12 @@ mod tests {
         let text = r#"(title: "abort", protocol: TwoPhaseCommit(), nodes: 3, until: "10s",
             faults: [(id: "down", at: "1s", fault: CrashStop(node: Node("n3")))])"#;
         let run = Run::of(&read_scenario("abort", text).expect("it is valid"), 1);
-        assert!((40..60).contains(&(run.good * 100 / run.all)), "{} of {}", run.good, run.all);
+        assert!(
+            (40..60).contains(&(run.successes * 100 / run.requests)),
+            "{} of {}",
+            run.successes,
+            run.requests
+        );
     }
 
     #[test]

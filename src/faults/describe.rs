@@ -301,7 +301,9 @@ impl fmt::Display for FaultSpec {
             FaultSpec::ClockDrift { node, ppm } => {
                 write!(f, "{clock} of {node} run{s} {}", drift(*ppm))
             }
-            FaultSpec::SlowLink { from, to, by, jitter } => slow_link(f, (from, to), *by, *jitter),
+            FaultSpec::SlowLink { from, to, by, jitter } => {
+                fmt_slow_link(f, (from, to), *by, *jitter)
+            }
             FaultSpec::SlowDisk { .. }
             | FaultSpec::FrozenDisk { .. }
             | FaultSpec::FullDisk { .. } => self.fmt_disk_fault(f),
@@ -345,7 +347,7 @@ impl fmt::Display for FaultSpec {
     }
 }
 
-fn slow_link(
+fn fmt_slow_link(
     f: &mut fmt::Formatter<'_>,
     (from, to): (&Target, &Target),
     by: Span,

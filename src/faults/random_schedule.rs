@@ -112,11 +112,11 @@ fn scheduled_fault(seed: u64, k: u32, fault_mix: &FaultMix) -> ScheduledFault {
 /// crash, omission, timing fault or partition.
 fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
     match fault_mix.only.as_deref() {
-        Some("gray") => return gray(rng, lasts, fault_mix.nodes),
+        Some("gray") => return gray_fault(rng, lasts, fault_mix.nodes),
         Some("byzantine") => return byzantine_fault(rng, fault_mix),
-        Some("correlated") => return correlated(rng, fault_mix.nodes),
-        Some("overload") => return overload(rng),
-        Some("configuration") => return configuration(rng, fault_mix.nodes),
+        Some("correlated") => return correlated_fault(rng, fault_mix.nodes),
+        Some("overload") => return overload_fault(rng),
+        Some("configuration") => return configuration_fault(rng, fault_mix.nodes),
         Some("silent corruption") => {
             return FaultSpec::FlipBit {
                 node: byzantine_node(rng, fault_mix),
@@ -127,7 +127,7 @@ fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> Faul
         _ => {}
     }
     loop {
-        let drawn = fault(rng, lasts, fault_mix);
+        let drawn = random_fault(rng, lasts, fault_mix);
         let class = super::class(&drawn).name;
         if fault_mix.only.as_ref().is_none_or(|only| class == only) {
             return drawn;
@@ -137,7 +137,7 @@ fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> Faul
 
 /// Generates a fault that affects a random rack, zone, region or software version. If it is a power
 /// loss, only unsynced writes are lost.
-fn correlated(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
+fn correlated_fault(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
     let domains = [Domain::Rack, Domain::Zone, Domain::Region, Domain::Version];
     let domain = domains[rng.next_in(0, 3) as usize];
     let of = Some(rng.node(nodes));
@@ -150,7 +150,7 @@ fn correlated(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
     FaultSpec::Correlated { domain, name: None, of, effect, disk: None }
 }
 
-fn overload(rng: &mut FaultRng) -> FaultSpec {
+fn overload_fault(rng: &mut FaultRng) -> FaultSpec {
     match rng.next_in(0, 1) {
         0 => FaultSpec::Surge { factor: rng.next_in(2, 20) as u32 },
         _ => FaultSpec::Burst { calls: rng.next_in(10, 500) as u32 },
@@ -159,7 +159,7 @@ fn overload(rng: &mut FaultRng) -> FaultSpec {
 
 /// Generates a configuration fault that cannot lose data. Excludes `NoSync`, which loses data on a
 /// power failure.
-fn configuration(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
+fn configuration_fault(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
     let change = match rng.next_in(0, 2) {
         0 => Change::DropPeers,
         1 => Change::SlowTimers(rng.next_in(2, 20) as u32),
@@ -190,13 +190,15 @@ fn byzantine_fault(rng: &mut FaultRng, fault_mix: &FaultMix) -> FaultSpec {
     }
 }
 
-fn fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
+fn random_fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
     let nodes = fault_mix.nodes;
     let node = rng.node(nodes);
     match rng.next_in(0, 11) {
         0 => FaultSpec::CrashStop { node },
         1 => FaultSpec::CrashRecovery { node, disk: CrashDurability::Durable, down: lasts },
-        2 => FaultSpec::CrashRecovery { node, disk: disk(rng, fault_mix), down: lasts },
+        2 => {
+            FaultSpec::CrashRecovery { node, disk: random_durability(rng, fault_mix), down: lasts }
+        }
         3 => FaultSpec::SendOmission { node, rate: rng.rate() },
         4 => FaultSpec::ReceiveOmission { node, rate: rng.rate() },
         5 => FaultSpec::ChannelOmission {
@@ -204,7 +206,7 @@ fn fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
             from: node,
             rate: rng.rate(),
         },
-        6 => slow(rng, node),
+        6 => slow_fault(rng, node),
         7 => FaultSpec::Pause { node, lasts: Some(lasts) },
         8 => {
             let micros = rng.next_in(0, 4_000_000) as i64 - 2_000_000;
@@ -228,7 +230,7 @@ fn fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
 }
 
 /// Generates a fault that slows `node` down, or that makes its disk slow, stalled or full.
-fn slow(rng: &mut FaultRng, node: Target) -> FaultSpec {
+fn slow_fault(rng: &mut FaultRng, node: Target) -> FaultSpec {
     let by = Span::millis(rng.next_in(1, 30));
     match rng.next_in(0, 5) {
         0 => FaultSpec::SlowDisk { node, by: Span(by.0 * 20) },
@@ -239,7 +241,7 @@ fn slow(rng: &mut FaultRng, node: Target) -> FaultSpec {
 }
 
 /// Generates a gray fault. A leak crashes its node within `lasts`, and healing restarts it.
-fn gray(rng: &mut FaultRng, lasts: Span, nodes: u16) -> FaultSpec {
+fn gray_fault(rng: &mut FaultRng, lasts: Span, nodes: u16) -> FaultSpec {
     let node = rng.node(nodes);
     let delay = Span::millis(rng.next_in(10, 500));
     match rng.next_in(0, 3) {
@@ -253,7 +255,7 @@ fn gray(rng: &mut FaultRng, lasts: Span, nodes: u16) -> FaultSpec {
     }
 }
 
-fn disk(rng: &mut FaultRng, fault_mix: &FaultMix) -> CrashDurability {
+fn random_durability(rng: &mut FaultRng, fault_mix: &FaultMix) -> CrashDurability {
     if fault_mix.amnesia && rng.next_in(0, 1) == 0 {
         CrashDurability::Wiped
     } else {

@@ -128,7 +128,7 @@ pub enum FaultSpec {
         #[serde(default)]
         disk: CrashDurability,
         /// Time until the node restarts.
-        #[serde(default = "two_seconds")]
+        #[serde(default = "default_downtime")]
         down: Span,
     },
     /// A service's process is killed, but its host keeps running. Callers get a connection reset
@@ -262,13 +262,13 @@ pub enum FaultSpec {
         /// The affected node.
         node: Target,
         /// How long the memory leak has no symptoms.
-        #[serde(default = "latent")]
+        #[serde(default = "default_latent_period")]
         latent: Span,
         /// How long the leaking node delays and drops client requests before it crashes.
-        #[serde(default = "gray_for")]
+        #[serde(default = "default_gray_period")]
         gray: Span,
         /// The delay added to each request just before the leaking node crashes.
-        #[serde(default = "delay")]
+        #[serde(default = "default_gray_delay")]
         delay: Span,
     },
     /// The node returns stale or wrong values for reads of some keys. Health checks and peers get
@@ -277,7 +277,7 @@ pub enum FaultSpec {
         /// The affected node.
         node: Target,
         /// The fraction of keys whose reads return stale or wrong values.
-        #[serde(default = "half")]
+        #[serde(default = "default_key_fraction")]
         keys: Rate,
         /// Whether reads return overwritten values (`Stale`), as from a cache that is never
         /// invalidated, or values that were never written (`Wrong`).
@@ -341,7 +341,7 @@ pub enum FaultSpec {
         /// Where the bit flips: `Memory`, `Disk` or `Transit`.
         place: CorruptionSite,
         /// The fraction of outgoing messages that are corrupted. Used only if `place` is `Transit`.
-        #[serde(default = "a_tenth")]
+        #[serde(default = "default_corruption_rate")]
         rate: Rate,
     },
     /// A faulty CPU core corrupts a fraction of the results that the node sends.
@@ -374,7 +374,7 @@ pub enum FaultSpec {
         /// The bad configuration change to apply.
         change: Change,
         /// The nodes that receive the configuration change, in rollout order. Defaults to all.
-        #[serde(default = "everywhere")]
+        #[serde(default = "default_nodes")]
         nodes: Target,
         /// The interval between applying the change to one node and to the next. If omitted, all
         /// nodes change at once.
@@ -428,7 +428,7 @@ pub enum FaultSpec {
         event: TriggerEvent,
         /// How many times the trigger event must occur after the injection before the deferred
         /// fault starts.
-        #[serde(default = "once")]
+        #[serde(default = "default_times")]
         times: u32,
         /// How long the fault lasts once triggered. Defaults to the fault's own duration.
         #[serde(default)]
@@ -438,37 +438,37 @@ pub enum FaultSpec {
     },
 }
 
-const fn once() -> u32 {
+const fn default_times() -> u32 {
     1
 }
 
-fn everywhere() -> Target {
+fn default_nodes() -> Target {
     Target::All
 }
 
 /// Default downtime of a crashed node.
-fn two_seconds() -> Span {
+fn default_downtime() -> Span {
     super::classes::crash_recovery::DOWN
 }
 
-fn half() -> Rate {
+fn default_key_fraction() -> Rate {
     super::classes::gray::KEYS
 }
 
-fn latent() -> Span {
+fn default_latent_period() -> Span {
     super::classes::gray::LATENT
 }
 
-fn gray_for() -> Span {
+fn default_gray_period() -> Span {
     super::classes::gray::GROWS
 }
 
-fn delay() -> Span {
+fn default_gray_delay() -> Span {
     super::classes::gray::DELAY
 }
 
 /// Default fraction of outgoing messages that are corrupted.
-fn a_tenth() -> Rate {
+fn default_corruption_rate() -> Rate {
     super::classes::silent_corruption::FLIPS
 }
 

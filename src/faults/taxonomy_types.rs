@@ -66,5 +66,5 @@ impl fmt::Display for Class {
 }
 
 /// Citation of the paper from which most fault variants take their names.
-pub(super) const CRISTIAN: &str =
+pub(super) const CRISTIAN_CITATION: &str =
     "F. Cristian, Understanding fault-tolerant distributed systems, CACM 34(2), 1991";

@@ -21,25 +21,29 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         FaultSpec::CrashRecovery { node, disk, down } => crash_recovery::plan(node, *disk, *down),
         FaultSpec::Kill { node, down } => fail_fast::kill(node, *down),
         FaultSpec::Errors { node, rate } => fail_fast::errors(node, *rate),
-        FaultSpec::ForgetfulDisk { node, disk } => crash_recovery::forgetful(node, *disk),
+        FaultSpec::ForgetfulDisk { node, disk } => crash_recovery::plan_lost_writes(node, *disk),
         FaultSpec::SendOmission { node, rate } => omission::plan(node, Direction::Send, *rate),
         FaultSpec::ReceiveOmission { node, rate } => {
             omission::plan(node, Direction::Receive, *rate)
         }
-        FaultSpec::ChannelOmission { from, to, rate } => omission::channel(from, to, *rate),
-        FaultSpec::Slow { node, by } => timing::slow(node, *by),
+        FaultSpec::ChannelOmission { from, to, rate } => omission::plan_link_loss(from, to, *rate),
+        FaultSpec::Slow { node, by } => timing::plan_slow_node(node, *by),
         FaultSpec::Pause { node, lasts } => timing::pause(node, *lasts),
-        FaultSpec::ClockStep { node, by } => timing::clock(node, by.micros, 0),
-        FaultSpec::ClockDrift { node, ppm } => timing::clock(node, 0, *ppm),
+        FaultSpec::ClockStep { node, by } => timing::plan_clock_fault(node, by.micros, 0),
+        FaultSpec::ClockDrift { node, ppm } => timing::plan_clock_fault(node, 0, *ppm),
         FaultSpec::SlowLink { from, to, by, jitter } => timing::slow_link(from, to, *by, *jitter),
-        FaultSpec::SlowDisk { node, by } => timing::disk(node, DiskFault::Slow(*by)),
-        FaultSpec::FrozenDisk { node } => timing::disk(node, DiskFault::Hangs),
-        FaultSpec::FullDisk { node } => timing::disk(node, DiskFault::Full),
-        FaultSpec::EarlyAnswer { node } => timing::early(node),
+        FaultSpec::SlowDisk { node, by } => timing::plan_disk_fault(node, DiskFault::Slow(*by)),
+        FaultSpec::FrozenDisk { node } => timing::plan_disk_fault(node, DiskFault::Hangs),
+        FaultSpec::FullDisk { node } => timing::plan_disk_fault(node, DiskFault::Full),
+        FaultSpec::EarlyAnswer { node } => timing::plan_reply_before_fsync(node),
         FaultSpec::Gray { node, rate, delay } => gray::plan(node, *rate, *delay),
-        FaultSpec::Leak { node, latent, gray, delay } => gray::leak(node, *latent, *gray, *delay),
-        FaultSpec::GrayContent { node, keys, content } => gray::content(node, *keys, *content),
-        FaultSpec::GrayLink { node, rate } => gray::link(node, *rate),
+        FaultSpec::Leak { node, latent, gray, delay } => {
+            gray::plan_memory_leak(node, *latent, *gray, *delay)
+        }
+        FaultSpec::GrayContent { node, keys, content } => {
+            gray::plan_bad_reads(node, *keys, *content)
+        }
+        FaultSpec::GrayLink { node, rate } => gray::plan_client_loss(node, *rate),
         FaultSpec::Equivocate { nodes, second } => byzantine::equivocate(nodes, second.as_ref()),
         FaultSpec::Lie { nodes, says, to } => byzantine::alter_messages(nodes, *says, to.as_ref()),
         FaultSpec::Withhold { nodes, from } => byzantine::withhold(nodes, from.as_ref()),

@@ -53,25 +53,25 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         | FaultSpec::EarlyAnswer { node }
         | FaultSpec::FrozenDisk { node }
         | FaultSpec::Kill { node, down: None }
-        | FaultSpec::FullDisk { node } => target("node", node, nodes),
+        | FaultSpec::FullDisk { node } => check_target("node", node, nodes),
         FaultSpec::CrashRecovery { node, down, .. }
         | FaultSpec::Kill { node, down: Some(down) } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             check_duration("down", *down, Span::LONGEST)
         }
         FaultSpec::ForgetfulDisk { node, disk } => {
-            target("node", node, nodes).and(check_loss(*disk))
+            check_target("node", node, nodes).and(check_loss(*disk))
         }
         FaultSpec::SendOmission { node, rate }
         | FaultSpec::ReceiveOmission { node, rate }
         | FaultSpec::GrayLink { node, rate }
         | FaultSpec::Errors { node, rate }
         | FaultSpec::WrongCore { node, rate } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             check_rate(*rate)
         }
         FaultSpec::ChannelOmission { from, to, rate } => {
-            link(from, to, nodes)?;
+            check_link(from, to, nodes)?;
             check_rate(*rate)
         }
         FaultSpec::SlowLink { .. }
@@ -79,19 +79,19 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         | FaultSpec::SlowDisk { .. }
         | FaultSpec::Pause { .. }
         | FaultSpec::ClockStep { .. }
-        | FaultSpec::ClockDrift { .. } => timing(spec, nodes),
+        | FaultSpec::ClockDrift { .. } => check_timing(spec, nodes),
         FaultSpec::Gray { node, rate, delay } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             check_rate(*rate)?;
             delay.map_or(Ok(()), |delay| check_duration("delay", delay, SLOWNESS_MAX))
         }
         FaultSpec::GrayContent { node, keys, .. } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             check_rate(*keys).map_err(|wrong| InvalidFault { field: "keys", ..wrong })
         }
         FaultSpec::Leak { node, latent, gray, delay } => {
-            target("node", node, nodes)?;
-            leak(*latent, *gray, *delay)
+            check_target("node", node, nodes)?;
+            check_leak(*latent, *gray, *delay)
         }
         FaultSpec::Equivocate { nodes: at, second } => {
             check_byzantine(at, "second", second.as_ref(), nodes)
@@ -100,18 +100,20 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         FaultSpec::Withhold { nodes: at, from } => {
             check_byzantine(at, "from", from.as_ref(), nodes)
         }
-        FaultSpec::Replay { nodes: at, rate } => target("nodes", at, nodes).and(check_rate(*rate)),
+        FaultSpec::Replay { nodes: at, rate } => {
+            check_target("nodes", at, nodes).and(check_rate(*rate))
+        }
         FaultSpec::FlipBit { node, place, rate } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             check_flip_site(*place).and(check_rate(*rate))
         }
         FaultSpec::Correlated { .. } | FaultSpec::Config { .. } => check_multi_node(spec, nodes),
         FaultSpec::OwnSetting { nodes: at, .. } | FaultSpec::SoftwareBug { nodes: at } => {
-            target("nodes", at, nodes)
+            check_target("nodes", at, nodes)
         }
         FaultSpec::Surge { factor } => check_range("factor", *factor, 2, SURGE_MAX),
         FaultSpec::Burst { calls } => check_range("calls", *calls, 1, BURST_MAX),
-        FaultSpec::Partition { kind, isolate } => partition(*kind, isolate, nodes),
+        FaultSpec::Partition { kind, isolate } => check_partition(*kind, isolate, nodes),
         FaultSpec::After { times, lasts, fault, .. } => {
             check_trigger((*times, *lasts), fault, nodes)
         }
@@ -144,7 +146,7 @@ fn check_trigger(
 fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
         FaultSpec::Correlated { name, of, effect, disk, .. } => {
-            of.as_ref().map_or(Ok(()), |of| target("of", of, nodes))?;
+            of.as_ref().map_or(Ok(()), |of| check_target("of", of, nodes))?;
             let field = if name.is_some() { "name" } else { "domain" };
             let message = "a failure domain needs exactly one of `name` and `of`";
             require(name.is_some() != of.is_some(), field, message, "`name` or `of`")?;
@@ -155,7 +157,7 @@ fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
             require(fits, "disk", "`disk` applies only to a power loss", "`effect: PowerLoss`")
         }
         FaultSpec::Config { change, nodes: at, every, .. } => {
-            target("nodes", at, nodes)?;
+            check_target("nodes", at, nodes)?;
             if let Change::SlowTimers(factor) = change {
                 check_range("change", *factor, 2, TIMERS_MAX)?;
             }
@@ -165,36 +167,36 @@ fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     }
 }
 
-fn timing(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
+fn check_timing(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
         FaultSpec::SlowLink { from, to, by, jitter } => {
-            link(from, to, nodes)?;
+            check_link(from, to, nodes)?;
             check_duration("by", *by, SLOWNESS_MAX)?;
             let message = format!("a jitter of `{jitter}` is out of range");
             let expected = format!("at most {SLOWNESS_MAX}");
             require(*jitter <= SLOWNESS_MAX, "jitter", &message, &expected)
         }
         FaultSpec::Slow { node, by } | FaultSpec::SlowDisk { node, by } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             check_duration("by", *by, SLOWNESS_MAX)
         }
         FaultSpec::Pause { node, lasts } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             lasts.map_or(Ok(()), |span| check_duration("lasts", span, Span::LONGEST))
         }
         FaultSpec::ClockStep { node, by } => {
-            target("node", node, nodes)?;
+            check_target("node", node, nodes)?;
             require(by.micros != 0, "by", "a clock jump of 0 isn't a fault", "a non-zero duration")
         }
         FaultSpec::ClockDrift { node, ppm } => {
-            target("node", node, nodes)?;
-            drift(*ppm)
+            check_target("node", node, nodes)?;
+            check_drift(*ppm)
         }
         _ => Ok(()),
     }
 }
 
-fn leak(latent: Span, gray: Span, delay: Span) -> Result<(), InvalidFault> {
+fn check_leak(latent: Span, gray: Span, delay: Span) -> Result<(), InvalidFault> {
     check_duration("latent", latent, Span::LONGEST)?;
     check_duration("gray", gray, Span::LONGEST)?;
     check_duration("delay", delay, SLOWNESS_MAX)
@@ -224,8 +226,8 @@ fn check_byzantine(
     audience: Option<&Target>,
     nodes: u16,
 ) -> Result<(), InvalidFault> {
-    target("nodes", byzantine_nodes, nodes)?;
-    audience.map_or(Ok(()), |some| target(field, some, nodes))
+    check_target("nodes", byzantine_nodes, nodes)?;
+    audience.map_or(Ok(()), |some| check_target(field, some, nodes))
 }
 
 fn check_range(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), InvalidFault> {
@@ -234,7 +236,7 @@ fn check_range(field: &'static str, found: u32, low: u32, high: u32) -> Result<(
     require((low..=high).contains(&found), field, &message, &expected)
 }
 
-fn drift(ppm: i32) -> Result<(), InvalidFault> {
+fn check_drift(ppm: i32) -> Result<(), InvalidFault> {
     let range = Clock::DRIFT_PPM_MIN..=Clock::DRIFT_PPM_MAX;
     let (low, high) = (range.start(), range.end());
     let expected = format!("a non-zero drift from {low} to {high} ppm");
@@ -253,17 +255,15 @@ fn check_rate(rate: Rate) -> Result<(), InvalidFault> {
     require(rate != Rate::NEVER, "rate", message, "a fraction above 0.0 and at most 1.0")
 }
 
-fn target(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    check_addresses(field, target, |address| member(address, nodes))
+fn check_target(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
+    check_addresses(field, target, |address| check_member(address, nodes))
 }
 
 /// Validates one end of a link, which may also be a client or a monitor.
 fn check_link_end(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    check_addresses(
-        field,
-        target,
-        |address| if address.is_node() { member(address, nodes) } else { Ok(()) },
-    )
+    check_addresses(field, target, |address| {
+        if address.is_node() { check_member(address, nodes) } else { Ok(()) }
+    })
 }
 
 /// Calls `check` on each address that `target` lists, and also rejects empty groups and duplicates.
@@ -318,7 +318,7 @@ fn check_addresses(
     }
 }
 
-fn member(address: Address, nodes: u16) -> Result<(), (String, String)> {
+fn check_member(address: Address, nodes: u16) -> Result<(), (String, String)> {
     let expected = || format!("a node from n1 to n{nodes}");
     match address {
         Address::Node(k) if (1..=nodes).contains(&k) => Ok(()),
@@ -328,7 +328,7 @@ fn member(address: Address, nodes: u16) -> Result<(), (String, String)> {
     }
 }
 
-fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), InvalidFault> {
+fn check_link(from: &Target, to: &Target, nodes: u16) -> Result<(), InvalidFault> {
     check_link_end("from", from, nodes)?;
     check_link_end("to", to, nodes)?;
     let single = !matches!(to, Target::Nodes(_));
@@ -339,8 +339,8 @@ fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), InvalidFault> {
     require(!(leaders(from) && leaders(to)), "to", message, "a node or a group of nodes")
 }
 
-fn partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    target("isolate", isolate, nodes)?;
+fn check_partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), InvalidFault> {
+    check_target("isolate", isolate, nodes)?;
     let all = if *isolate == Target::All { usize::from(nodes) } else { 1 };
     let named = super::to_primitives::listed_addresses(isolate).map_or(all, <[Address]>::len);
     let message = "the other side of the partition is empty";

@@ -18,18 +18,18 @@ pub struct Position {
 #[derive(Debug)]
 pub struct Driver {
     world: Box<dyn Sim>,
-    journal: Arc<Vec<TimedInput>>,
+    scheduled_inputs: Arc<Vec<TimedInput>>,
     applied: usize,
-    moves: u64,
+    steps: u64,
 }
 
 impl Clone for Driver {
     fn clone(&self) -> Driver {
         Driver {
             world: self.world.fork(),
-            journal: self.journal.clone(),
+            scheduled_inputs: self.scheduled_inputs.clone(),
             applied: self.applied,
-            moves: self.moves,
+            steps: self.steps,
         }
     }
 }
@@ -37,11 +37,11 @@ impl Clone for Driver {
 impl Driver {
     /// Creates a driver for a world in its initial state.
     pub fn new(world: Box<dyn Sim>, journal: Vec<TimedInput>) -> Driver {
-        Driver { world, journal: Arc::new(journal), applied: 0, moves: 0 }
+        Driver { world, scheduled_inputs: Arc::new(journal), applied: 0, steps: 0 }
     }
 
     pub fn position(&self) -> Position {
-        Position { moves: self.moves, at: self.world.now() }
+        Position { moves: self.steps, at: self.world.now() }
     }
 
     /// Reseeds the random number generators for the rest of the run.
@@ -54,8 +54,8 @@ impl Driver {
     }
 
     /// Returns the whole input schedule, both applied and pending.
-    pub fn journal(&self) -> &[TimedInput] {
-        &self.journal
+    pub fn scheduled_inputs(&self) -> &[TimedInput] {
+        &self.scheduled_inputs
     }
 
     /// Returns the number of inputs applied so far.
@@ -65,15 +65,15 @@ impl Driver {
 
     /// Replaces the pending inputs, keeping those already applied.
     pub fn plan(&mut self, pending: impl IntoIterator<Item = TimedInput>) {
-        let mut journal = self.journal[..self.applied].to_vec();
+        let mut journal = self.scheduled_inputs[..self.applied].to_vec();
         journal.extend(pending);
         journal[self.applied..].sort_by_key(|timed_input| timed_input.at);
-        self.journal = Arc::new(journal);
+        self.scheduled_inputs = Arc::new(journal);
     }
 
     /// Returns the time of the next step, or `None` if no events or inputs remain.
     pub fn next_at(&self) -> Option<Instant> {
-        let input = self.journal.get(self.applied).map(|timed_input| timed_input.at);
+        let input = self.scheduled_inputs.get(self.applied).map(|timed_input| timed_input.at);
         match (input, self.world.next_at()) {
             (Some(input), Some(event)) => Some(input.min(event)),
             (input, event) => input.or(event),
@@ -85,14 +85,14 @@ impl Driver {
     pub(crate) fn advance_to_record(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         // Stop one microsecond before the next scheduled input (such as a fault), because an input
         // must be applied before any simulator event with the same time.
-        let events_until = match self.journal.get(self.applied) {
+        let events_until = match self.scheduled_inputs.get(self.applied) {
             Some(timed_input) => {
                 timed_input.at.0.checked_sub(1).map(|before| until.min(Instant(before)))
             }
             None => Some(until),
         };
         let moves = events_until.map_or(0, |until| self.world.advance_to_record(until, sink));
-        self.moves += moves;
+        self.steps += moves;
         moves > 0 || self.step(until, sink)
     }
 
@@ -100,7 +100,7 @@ impl Driver {
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         loop {
             let event = self.world.next_at();
-            let input = self.journal.get(self.applied);
+            let input = self.scheduled_inputs.get(self.applied);
             if let Some(timed_input) = input.filter(|p| event.is_none_or(|event| p.at <= event)) {
                 if timed_input.at > until {
                     return false;
@@ -110,7 +110,7 @@ impl Driver {
                 let at = timed_input.at.max(self.world.now());
                 self.world.apply(at, &timed_input.input, sink);
                 self.applied += 1;
-                self.moves += 1;
+                self.steps += 1;
                 return true;
             }
             if event.is_none_or(|event| event > until) {
@@ -121,7 +121,7 @@ impl Driver {
             // Count a step only if the world processed an event. The queue entry may instead have
             // been the stale entry of a rescheduled timer.
             if self.world.events() > before {
-                self.moves += 1;
+                self.steps += 1;
                 return true;
             }
         }

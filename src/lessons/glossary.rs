@@ -72,7 +72,7 @@ pub(crate) fn find(query: &str) -> Option<&'static Term> {
 
 /// Lists the terms that a text uses, in order of appearance. Where names overlap, as "gray failure"
 /// and "failure" do, the longer one wins.
-pub(crate) fn used_in(text: &str) -> Vec<&'static Term> {
+pub(crate) fn terms_used_in(text: &str) -> Vec<&'static Term> {
     const NAME_WORDS_MAX: usize = 4;
     let words: Vec<&str> =
         text.split(|c: char| !c.is_alphanumeric() && c != '+').filter(|w| !w.is_empty()).collect();

@@ -29,6 +29,6 @@ pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<
         let world = scene.scenario.as_mut().map_or(Ok(()), |world| world.put_in_place(&path));
         world.map_err(|problem| problem.report(name, text))?;
     }
-    let problems = validate::lesson(&lesson);
+    let problems = validate::validate_lesson(&lesson);
     Ok((lesson, problems))
 }

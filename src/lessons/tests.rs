@@ -32,7 +32,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
         missing.extend(unknown.map(|term| format!("{name}: {term}")));
         for (_, text) in super::format::extract_text::texts(&lesson) {
             let bold = text.split("**").skip(1).step_by(2);
-            let unknown = bold.filter(|term| glossary::used_in(term).is_empty());
+            let unknown = bold.filter(|term| glossary::terms_used_in(term).is_empty());
             missing.extend(unknown.map(|term| format!("{name}: **{term}**")));
         }
     }
@@ -60,7 +60,7 @@ fn comparisons_show_a_quantity_and_questions_can_be_reviewed_alone() {
                 assert!(compare.hide.is_some() || !compare.measures.is_empty(), "{name}");
             }
             let has_own_run = step.scene().is_some() || !picture(&lesson, step).shows_run();
-            let is_alone = has_own_run || step.context().is_some() || step == &lesson.beats[0];
+            let is_alone = has_own_run || step.review_intro().is_some() || step == &lesson.beats[0];
             assert!(step.asked().is_none() || is_alone, "{name}: {} needs a context", step.name());
         }
     }
@@ -76,7 +76,8 @@ fn the_course_opens_and_closes_on_the_taxonomy() {
 
 #[test]
 fn the_longest_glossary_name_in_a_text_wins() {
-    let used = glossary::used_in("A gray failure passes health checks; split-brain does not.");
+    let used =
+        glossary::terms_used_in("A gray failure passes health checks; split-brain does not.");
     let names: Vec<&str> = used.iter().map(|term| term.name.as_str()).collect();
     assert_eq!(names, ["gray failure", "health check", "split-brain"]);
 }

@@ -44,7 +44,7 @@ impl Default for BreakerSpec {
 /// The state of one circuit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum State {
-    Closed { failed: u16 },
+    Closed { failure_count: u16 },
     Open { until: Instant },
     HalfOpen,
 }
@@ -114,9 +114,9 @@ impl Breaker {
         let open = State::Open { until: now + self.spec.open };
         let failures = self.spec.failures;
         let circuit = self.circuit(node);
-        let state = self.circuits.entry(circuit).or_insert(State::Closed { failed: 0 });
+        let state = self.circuits.entry(circuit).or_insert(State::Closed { failure_count: 0 });
         match state {
-            State::Closed { failed } => {
+            State::Closed { failure_count: failed } => {
                 *failed += 1;
                 if *failed < failures {
                     return None;
@@ -133,7 +133,7 @@ impl Breaker {
 
     /// Records that an attempt at `node` was cancelled. If it was the trial request, the next
     /// request takes its place.
-    pub(crate) fn cancelled(&mut self, node: Address) {
+    pub(crate) fn record_cancellation(&mut self, node: Address) {
         if let Some(state @ State::HalfOpen) = self.circuits.get_mut(&self.circuit(node)) {
             *state = State::Open { until: Instant::ZERO };
         }

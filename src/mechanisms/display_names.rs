@@ -42,7 +42,7 @@ pub(crate) fn title(name: &str) -> &str {
 }
 
 /// Returns the display name of an on/off setting: `fsync before acknowledging` for `sync_first`.
-pub(crate) fn switch_title(switch: &str) -> String {
+pub(crate) fn setting_title(switch: &str) -> String {
     let title = of_switch(switch).map_or_else(|| option_title(switch), |found| found.title());
     title.replace('_', " ")
 }
@@ -61,7 +61,7 @@ fn option_title(switch: &str) -> &str {
 
 /// Resolves the display name of an on/off setting to its identifier: `fsync_before_acknowledging`
 /// to `sync_first`. Case and separators are ignored. Other names are returned unchanged.
-pub(crate) fn switch_id(name: &str) -> &str {
+pub(crate) fn setting_id(name: &str) -> &str {
     fn letters(name: &str) -> impl Iterator<Item = char> {
         name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
     }
@@ -71,7 +71,7 @@ pub(crate) fn switch_id(name: &str) -> &str {
 
 /// Deserializes the name of an on/off setting, accepting its display name as an alias.
 pub(crate) fn deserialize_switch<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    Ok(switch_id(&String::deserialize(from)?).to_owned())
+    Ok(setting_id(&String::deserialize(from)?).to_owned())
 }
 
 #[cfg(test)]
@@ -81,10 +81,10 @@ mod tests {
     #[test]
     fn every_switch_is_found_by_its_name_and_by_its_title() {
         for switch in all().filter_map(|mechanism| mechanism.switch) {
-            assert_eq!(switch_id(switch), switch);
-            assert_eq!(switch_id(&switch_title(switch)), switch);
+            assert_eq!(setting_id(switch), switch);
+            assert_eq!(setting_id(&setting_title(switch)), switch);
         }
-        assert_eq!(switch_id("fsync_before_acknowledging"), "sync_first");
-        assert_eq!(switch_id("hope"), "hope");
+        assert_eq!(setting_id("fsync_before_acknowledging"), "sync_first");
+        assert_eq!(setting_id("hope"), "hope");
     }
 }

@@ -34,14 +34,14 @@ pub struct LoadBalancer {
     count: u16,
     panic_threshold: Rate,
     /// The instances that are out of rotation because they are considered unhealthy.
-    out: BTreeSet<Address>,
+    unhealthy: BTreeSet<Address>,
     /// Index of the most recently selected instance.
     last_selected: u16,
     policy: Balancer,
     /// The instances that are not currently endpoints of the service, because they are restarting
     /// or an autoscaler has not added them. They are never selected, even if all others are
     /// unhealthy.
-    absent: BTreeSet<Address>,
+    deregistered: BTreeSet<Address>,
     /// The number of outstanding requests to each instance. Not tracked for round robin.
     outstanding: BTreeMap<Address, u32>,
 }
@@ -50,22 +50,22 @@ impl LoadBalancer {
     /// Creates a balancer over `count` nodes starting at `first`, all in rotation. If the fraction
     /// in rotation falls below `panic_threshold`, all instances are used regardless of health.
     pub fn new(first: u16, count: u16, panic_threshold: Rate) -> LoadBalancer {
-        let (out, policy, absent, outstanding) = Default::default();
+        let (unhealthy, policy, deregistered, outstanding) = Default::default();
         LoadBalancer {
             first,
             count,
             panic_threshold,
-            out,
+            unhealthy,
             last_selected: 0,
             policy,
-            absent,
+            deregistered,
             outstanding,
         }
     }
 
     /// Sets the balancing policy, and registers only the first `present` instances as endpoints.
-    pub(crate) fn configured(self, policy: Balancer, present: u16) -> LoadBalancer {
-        LoadBalancer { policy, absent: self.all().skip(present.into()).collect(), ..self }
+    pub(crate) fn with_policy(self, policy: Balancer, present: u16) -> LoadBalancer {
+        LoadBalancer { policy, deregistered: self.all().skip(present.into()).collect(), ..self }
     }
 
     /// Sets the initial round-robin position, so that different callers start with different
@@ -83,39 +83,43 @@ impl LoadBalancer {
 
     /// Returns the number of instances in rotation.
     pub fn ready(&self) -> usize {
-        usize::from(self.count) - self.out.len() - self.absent.difference(&self.out).count()
+        usize::from(self.count)
+            - self.unhealthy.len()
+            - self.deregistered.difference(&self.unhealthy).count()
     }
 
     /// Lists the instances that are out of rotation.
-    pub fn out(&self) -> impl Iterator<Item = Address> + '_ {
-        self.out.iter().copied()
+    pub fn unhealthy(&self) -> impl Iterator<Item = Address> + '_ {
+        self.unhealthy.iter().copied()
     }
 
     /// Removes an instance from rotation. Returns whether it was in rotation.
     pub fn leave(&mut self, instance: Address) -> bool {
-        !self.absent.contains(&instance) && self.out.insert(instance)
+        !self.deregistered.contains(&instance) && self.unhealthy.insert(instance)
     }
 
     /// Deregisters an instance, so that it is never selected until `join` is called for it.
-    pub(crate) fn remove(&mut self, instance: Address) {
-        self.absent.insert(instance);
+    pub(crate) fn deregister(&mut self, instance: Address) {
+        self.deregistered.insert(instance);
     }
 
     /// Returns an instance to rotation. Returns whether it was out of rotation.
     pub fn join(&mut self, instance: Address) -> bool {
-        self.absent.remove(&instance);
-        self.out.remove(&instance)
+        self.deregistered.remove(&instance);
+        self.unhealthy.remove(&instance)
     }
 
     /// Lists the instances that may be selected, starting after the most recently selected one.
     fn candidates(&self) -> impl Iterator<Item = Address> + '_ {
-        let present = usize::from(self.count) - self.absent.len();
+        let present = usize::from(self.count) - self.deregistered.len();
         let least = present as u64 * u64::from(self.panic_threshold.as_ppm());
         let enough = self.ready() as u64 * 1_000_000 >= least && self.ready() > 0;
         let panics = !enough && self.panic_threshold > Rate::NEVER;
         let in_turn = (1..=self.count)
             .map(|step| Address::Node(self.first + (self.last_selected + step) % self.count));
-        in_turn.filter(move |it| !self.absent.contains(it) && (panics || !self.out.contains(it)))
+        in_turn.filter(move |it| {
+            !self.deregistered.contains(it) && (panics || !self.unhealthy.contains(it))
+        })
     }
 
     fn mark_selected(&mut self, instance: Address) {
@@ -131,7 +135,7 @@ impl LoadBalancer {
 
     /// Selects an instance that the circuit breaker allows, skipping `avoid` if there is an
     /// alternative. `draw` returns a random number below its argument. The caller must call
-    /// `finished` when the request ends.
+    /// `finish_request` when the request ends.
     pub(crate) fn select(
         &mut self,
         avoid: Option<Address>,
@@ -164,14 +168,14 @@ impl LoadBalancer {
     }
 
     /// Records that a request to an instance has been answered or abandoned.
-    pub(crate) fn finished(&mut self, instance: Address) {
+    pub(crate) fn finish_request(&mut self, instance: Address) {
         if let Some(open) = self.outstanding.get_mut(&instance) {
             *open = open.saturating_sub(1);
         }
     }
 
     /// Resets the count of outstanding requests to zero for every instance.
-    pub(crate) fn forget_requests(&mut self) {
+    pub(crate) fn reset_outstanding(&mut self) {
         self.outstanding.clear();
     }
 }

@@ -21,7 +21,7 @@ pub mod load_balancer;
 pub mod retry;
 mod setting_safety_impact;
 
-pub(crate) use display_names::{deserialize_switch, switch_id, switch_title, title};
+pub(crate) use display_names::{deserialize_switch, setting_id, setting_title, title};
 pub(crate) use setting_safety_impact::{SafetyRole, safety_role};
 
 #[doc(hidden)]

@@ -62,7 +62,7 @@ pub enum RetryOn {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct RetryLimits {
     /// The kinds of failure that are retried, or `None` to retry all kinds.
-    pub on: Option<Vec<RetryOn>>,
+    pub retry_on: Option<Vec<RetryOn>>,
     /// Upper bound on the delay before a retry.
     pub max_delay: Option<Span>,
     /// Time allowed for all attempts together.
@@ -92,7 +92,7 @@ impl RetrySpec {
 /// doublings, the delay is far longer than any request deadline.
 const DOUBLINGS_MAX: u32 = 16;
 /// Cost of one retry, in budget tokens.
-const COST: u32 = 1_000_000;
+const TOKENS_PER_RETRY: u32 = 1_000_000;
 /// Capacity of the retry budget, in retries. This reserve lets a few requests be retried after an
 /// idle period.
 pub const RESERVE_TRIES: u32 = 10;
@@ -143,15 +143,15 @@ impl Retry {
             jitters,
             budget: Budget {
                 on: budgeted,
-                tokens_per_request: u32::from(percent) * (COST / 100),
-                tokens: COST * RESERVE_TRIES,
+                tokens_per_request: u32::from(percent) * (TOKENS_PER_RETRY / 100),
+                tokens: TOKENS_PER_RETRY * RESERVE_TRIES,
             },
             limits: Arc::default(),
         }
     }
 
     /// Creates the retry policy of a call between services.
-    pub(crate) fn limited(spec: RetrySpec, budget: Option<Rate>, limits: RetryLimits) -> Retry {
+    pub(crate) fn with_limits(spec: RetrySpec, budget: Option<Rate>, limits: RetryLimits) -> Retry {
         let mut retry =
             Retry { limits: Arc::new(limits), ..Retry::new(spec, 0, (true, budget.is_some())) };
         retry.budget.tokens_per_request = budget.map_or(0, Rate::as_ppm);
@@ -176,7 +176,7 @@ impl Retry {
             CallFailure::BreakerOpen | CallFailure::Deadline => None,
         };
         let is_listed = |on: &Vec<RetryOn>| kind.is_some_and(|kind| on.contains(&kind));
-        if left == Some(Span::ZERO) || !self.limits.on.as_ref().is_none_or(is_listed) {
+        if left == Some(Span::ZERO) || !self.limits.retry_on.as_ref().is_none_or(is_listed) {
             return None;
         }
         let delay = self.again(tried).ok()?;
@@ -186,14 +186,15 @@ impl Retry {
     }
 
     /// Charges the retry budget for one extra attempt. Returns `false` if the budget is exhausted.
-    pub(crate) fn spend(&mut self) -> bool {
-        let left = self.budget.tokens.checked_sub(if self.budget.on { COST } else { 0 });
+    pub(crate) fn spend_budget(&mut self) -> bool {
+        let left =
+            self.budget.tokens.checked_sub(if self.budget.on { TOKENS_PER_RETRY } else { 0 });
         left.inspect(|left| self.budget.tokens = *left).is_some()
     }
 
     /// Records a new request, which adds tokens to the budget.
     pub fn called(&mut self) {
-        let full = COST * RESERVE_TRIES;
+        let full = TOKENS_PER_RETRY * RESERVE_TRIES;
         self.budget.tokens = (self.budget.tokens + self.budget.tokens_per_request).min(full);
     }
 
@@ -206,7 +207,7 @@ impl Retry {
         if !self.on || tried >= self.spec.attempts() {
             return Err(NoMore::Attempts);
         }
-        if !self.spend() {
+        if !self.spend_budget() {
             return Err(NoMore::Budget);
         }
         let doublings = u32::from(tried.saturating_sub(1)).min(DOUBLINGS_MAX);

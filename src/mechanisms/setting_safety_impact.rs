@@ -24,13 +24,13 @@ pub(crate) fn safety_role(switch: &str) -> SafetyRole {
         "lease_reads" => {
             SafetyRole::Weakens("reads are then correct only if clock drift is bounded")
         }
-        _ if NEUTRAL.contains(&switch) => SafetyRole::None,
+        _ if SAFETY_NEUTRAL_SETTINGS.contains(&switch) => SafetyRole::None,
         _ => SafetyRole::Protects,
     }
 }
 
 #[rustfmt::skip]
-const NEUTRAL: [&str; 28] = [
+const SAFETY_NEUTRAL_SETTINGS: [&str; 28] = [
     "retry", "timeout", "backoff", "jitter", "retry_budget", "circuit_breaker", "load_shedding",
     "bulkhead", "deadlines", "capacity_limit", "inbox_first", "pre_vote", "check_quorum",
     "back_off", "disk_watchdog", "staged_rollout", "deep_check", "synthetic", "anomaly", "ejection",

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::failures::windowed_slos::{FAST, SERVED, UsualLatency, WHOLE, WINDOW};
+use super::failures::windowed_slos::{BaselineLatency, SERVED, SLOWDOWN_KIND, WHOLE, WINDOW};
 use super::failures::{available, latency_slo};
 use super::finding_facts::Request;
 use super::progress::consensus_progress;
@@ -36,7 +36,7 @@ impl Harm {
             Severity::Deviation => return None,
             Severity::Stall => Harm::Stalled(finding.property),
             _ if is(&[&available::KIND, &SERVED]) => Harm::Failed,
-            _ if is(&[&latency_slo::KIND, &FAST]) => Harm::Slow,
+            _ if is(&[&latency_slo::KIND, &SLOWDOWN_KIND]) => Harm::Slow,
             _ if is(&[&WHOLE]) => Harm::Partial,
             Severity::Breach | Severity::Failure => Harm::Unsafe(finding.property),
         })
@@ -44,14 +44,14 @@ impl Harm {
 
     /// Returns whether this harm is measured as a number of requests. Other kinds (safety
     /// violations and stalls) either occur in a run or do not.
-    pub const fn is_counted(self) -> bool {
+    pub const fn is_per_request(self) -> bool {
         matches!(self, Harm::Failed | Harm::Partial | Harm::Slow)
     }
 
     /// Returns whether this harm is a symptom of an outage: slow, partial or failed requests, or a
     /// lack of consensus progress. These symptoms share one explanation.
     pub fn is_outage(self) -> bool {
-        self.is_counted() || self == Harm::Stalled(consensus_progress::KIND.property)
+        self.is_per_request() || self == Harm::Stalled(consensus_progress::KIND.property)
     }
 
     pub const fn is_unsafe(self) -> bool {
@@ -61,14 +61,14 @@ impl Harm {
     /// Returns whether `other` counts towards the amount of this harm. Failed requests also count
     /// as slow and as partial, so that failing them never looks like an improvement.
     fn includes(self, other: Harm) -> bool {
-        self == other || self.is_counted() && other == Harm::Failed
+        self == other || self.is_per_request() && other == Harm::Failed
     }
 }
 
 /// Returns the period that a finding covers. A finding about a sliding window of requests lasts
 /// from the start of the window until it is cleared, or else until `end`. Any other finding covers
 /// one instant.
-pub(crate) fn extent<'a>(
+pub(crate) fn finding_period<'a>(
     finding: &Finding,
     mut signals: impl Iterator<Item = &'a Signal>,
     end: Instant,
@@ -99,8 +99,8 @@ pub(crate) struct HarmLog {
     slo: Span,
     /// The mean latency before the first fault, tracked in scenarios such as service graphs. If
     /// present, a response is slow only if it exceeds both the SLO and ten times this mean.
-    usual_latency: Option<UsualLatency>,
-    open: BTreeMap<Request, Instant>,
+    baseline_latency: Option<BaselineLatency>,
+    pending_requests: BTreeMap<Request, Instant>,
     entries: Vec<Entry>,
     /// In a service graph, the number of requests that were overdue and still pending when the run
     /// ended.
@@ -116,12 +116,12 @@ impl HarmLog {
     pub const WHOLE_RUN: (Instant, Instant) = (Instant::ZERO, Instant(u64::MAX));
 
     pub fn new(slo: Span, is_relative: bool) -> HarmLog {
-        let usual_latency = is_relative.then(UsualLatency::default);
-        let (open, entries) = Default::default();
+        let baseline_latency = is_relative.then(BaselineLatency::default);
+        let (pending_requests, entries) = Default::default();
         HarmLog {
             slo,
-            usual_latency,
-            open,
+            baseline_latency,
+            pending_requests,
             entries,
             unfinished: 0,
             late_aborts: 0,
@@ -132,16 +132,16 @@ impl HarmLog {
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
         let ended = record.at;
         let harms = signals.iter().filter_map(Signal::raised).filter_map(Harm::of);
-        let violations = harms.filter(|harm| !harm.is_counted());
+        let violations = harms.filter(|harm| !harm.is_per_request());
         self.entries.extend(violations.map(|harm| Entry { harm, began: ended, ended }));
         let (call, outcome) = match record.what {
             EventKind::Pulled { .. } => {
-                return self.usual_latency.iter_mut().for_each(UsualLatency::freeze);
+                return self.baseline_latency.iter_mut().for_each(BaselineLatency::freeze);
             }
             EventKind::Client(ClientReport::Called { call, .. })
                 if matches!(call.client, Address::Client(_)) =>
             {
-                self.open.insert((call.client, call.serial), record.at);
+                self.pending_requests.insert((call.client, call.serial), record.at);
                 return;
             }
             EventKind::Client(ClientReport::Returned { call, outcome, .. }) => {
@@ -154,7 +154,7 @@ impl HarmLog {
             EventKind::Client(ClientReport::GaveUp { call, .. }) => (call, None),
             _ => return,
         };
-        let Some(began) = self.open.remove(&(call.client, call.serial)) else { return };
+        let Some(began) = self.pending_requests.remove(&(call.client, call.serial)) else { return };
         let latency = ended.since(began);
         let harm = match outcome {
             None | Some(Outcome::Busy) => Harm::Failed,
@@ -163,7 +163,11 @@ impl HarmLog {
                 Harm::Failed
             }
             Some(Outcome::IN_PART) => Harm::Partial,
-            _ if self.usual_latency.as_mut().is_some_and(|usual| !usual.is_exceeded(latency)) => {
+            _ if self
+                .baseline_latency
+                .as_mut()
+                .is_some_and(|usual| !usual.is_exceeded(latency)) =>
+            {
                 return;
             }
             _ if latency > self.slo => Harm::Slow,
@@ -174,21 +178,25 @@ impl HarmLog {
 
     /// Finishes the log by adding the harm that no trace record reports: requests that are overdue
     /// at the end of the run, and ongoing stalls.
-    pub fn close(&mut self, ended: Instant, verdicts: &[Verdict]) {
-        let open = std::mem::take(&mut self.open).into_values();
+    pub fn finalize(&mut self, ended: Instant, verdicts: &[Verdict]) {
+        let open = std::mem::take(&mut self.pending_requests).into_values();
         let overdue = open.filter(|began| ended.since(*began) > self.slo);
-        if self.usual_latency.is_some() {
+        if self.baseline_latency.is_some() {
             self.unfinished = overdue.count() as u64;
         } else {
             self.entries.extend(overdue.map(|began| Entry { harm: Harm::Slow, began, ended }));
         }
         let silent = verdicts.iter().filter(|verdict| verdict.count == 0);
         let harms = silent.filter_map(|verdict| Harm::of(verdict.first.as_ref()?));
-        let stalls = harms.filter(|harm| !harm.is_counted());
+        let stalls = harms.filter(|harm| !harm.is_per_request());
         self.entries.extend(stalls.map(|harm| Entry { harm, began: ended, ended }));
     }
 
-    fn within(&self, harm: Harm, (begin, end): (Instant, Instant)) -> impl Iterator<Item = &Entry> {
+    fn entries_in(
+        &self,
+        harm: Harm,
+        (begin, end): (Instant, Instant),
+    ) -> impl Iterator<Item = &Entry> {
         let first = self.entries.partition_point(|entry| entry.ended < begin);
         let entries = self.entries[first..].iter().take_while(move |entry| entry.ended <= end);
         entries.filter(move |entry| harm.includes(entry.harm))
@@ -196,9 +204,9 @@ impl HarmLog {
 
     /// Returns the amount of `harm` in `period`. For slow, partial or failed requests, this is
     /// their number. For a violation, it is 1 if one occurs and 0 otherwise.
-    pub fn size(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
-        let most = if harm.is_counted() { usize::MAX } else { 1 };
-        self.within(harm, period).take(most).count() as u64
+    pub fn amount(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
+        let most = if harm.is_per_request() { usize::MAX } else { 1 };
+        self.entries_in(harm, period).take(most).count() as u64
     }
 
     /// Counts the requests in the whole run that suffered `harm` itself; a failed request is not
@@ -211,14 +219,19 @@ impl HarmLog {
 
     /// Returns when the first request that was harmed in a period began, and when the last ended.
     pub fn span(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {
-        let spans = self.within(harm, period).map(|entry| (entry.began, entry.ended));
+        let spans = self.entries_in(harm, period).map(|entry| (entry.began, entry.ended));
         spans.reduce(|all, next| (all.0.min(next.0), all.1.max(next.1)))
     }
 
     /// Returns the completion times of the first and last requests in `period` that suffered `harm`
     /// itself, as opposed to a more serious harm.
-    pub fn ends(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {
-        let mut ends = self.within(harm, period).filter(|it| it.harm == harm).map(|it| it.ended);
+    pub fn completion_range(
+        &self,
+        harm: Harm,
+        period: (Instant, Instant),
+    ) -> Option<(Instant, Instant)> {
+        let mut ends =
+            self.entries_in(harm, period).filter(|it| it.harm == harm).map(|it| it.ended);
         let first = ends.next()?;
         Some((first, ends.last().unwrap_or(first)))
     }

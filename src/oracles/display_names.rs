@@ -52,7 +52,7 @@ impl Category {
 }
 
 /// An oracle together with the display names of its property. The catalogue lists these, so an
-/// oracle cannot be added without names. The fields are described in [`Names`].
+/// oracle cannot be added without names. The fields are described in [`PropertyNames`].
 #[derive(Debug)]
 pub(crate) struct Property {
     pub(crate) kind: &'static Kind,
@@ -117,7 +117,7 @@ impl Headline {
 
 /// The ID and display names of a property that an oracle checks.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Names {
+pub(crate) struct PropertyNames {
     /// The property's id, as used in scenario files and JSON output.
     pub(crate) id: &'static str,
     /// The display name of the property when it holds, such as "linearizability" or "no stale
@@ -129,7 +129,7 @@ pub(crate) struct Names {
     pub(crate) class: Option<FailureClass>,
 }
 
-impl Names {
+impl PropertyNames {
     pub(crate) fn category(&self) -> Category {
         match (super::find(self.id).map(|kind| kind.grade), self.class) {
             (Some(Severity::Breach), _) | (_, Some(FailureClass::Value)) => Category::Safety,
@@ -141,14 +141,14 @@ impl Names {
 
 /// Returns the display names of the property `id`. For an unknown property, the id serves as every
 /// name.
-pub(crate) fn for_property(id: &'static str) -> Names {
-    let unknown = Names { id, guarantee: id, violation: id, class: None };
+pub(crate) fn for_property(id: &'static str) -> PropertyNames {
+    let unknown = PropertyNames { id, guarantee: id, violation: id, class: None };
     all().find(|names| names.id == id).unwrap_or(unknown)
 }
 
 /// Lists the names of all properties.
-pub(crate) fn all() -> impl Iterator<Item = Names> {
-    CATALOGUE.iter().map(|&&Property { kind, guarantee, violation, class, .. }| Names {
+pub(crate) fn all() -> impl Iterator<Item = PropertyNames> {
+    CATALOGUE.iter().map(|&&Property { kind, guarantee, violation, class, .. }| PropertyNames {
         id: kind.property,
         guarantee,
         violation,
@@ -158,7 +158,7 @@ pub(crate) fn all() -> impl Iterator<Item = Names> {
 
 /// Returns the display name for a violation of the property `id`, for use in the "error" step of a
 /// fault → error → failure explanation.
-pub(crate) fn as_error(id: &'static str) -> &'static str {
+pub(crate) fn error_name(id: &'static str) -> &'static str {
     match id {
         // Readers would take "gray failure" and "overloaded" for the client-visible failure. Use
         // names that describe the node's internal error instead.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::failures::windowed_slos::FAST;
+use super::failures::windowed_slos::SLOWDOWN_KIND;
 use super::failures::{available, latency_slo};
 #[doc(hidden)]
 pub use crate::compat::types::oracles_finding::*;
@@ -114,7 +114,7 @@ impl Finding {
     pub fn violates_guarantee(&self) -> bool {
         match self.grade {
             Severity::Breach => true,
-            Severity::Failure => ![&available::KIND, &latency_slo::KIND, &FAST]
+            Severity::Failure => ![&available::KIND, &latency_slo::KIND, &SLOWDOWN_KIND]
                 .iter()
                 .any(|it| it.property == self.property),
             Severity::Deviation | Severity::Stall => false,
@@ -228,13 +228,13 @@ impl Verdict {
 }
 
 /// Formats a measured duration, rounded down to a few digits: `312 ms`, `2.1 s`.
-pub(crate) fn in_millis(span: Span) -> String {
+pub(crate) fn format_rounded(span: Span) -> String {
     format_over_bound(span, Span::ZERO)
 }
 
 /// Formats a duration without rounding it: `250 ms`, `1.25 s`. Use this for limits, which must be
 /// shown exactly.
-pub(crate) fn exact(span: Span) -> String {
+pub(crate) fn format_exact(span: Span) -> String {
     match span.0 {
         us @ ..1_000_000 => format!("{} ms", us as f64 / 1e3),
         us => format!("{} s", us as f64 / 1e6),
@@ -250,23 +250,23 @@ pub(crate) fn format_over_bound(value: Span, bound: Span) -> String {
         _ => &[1_000_000, 100_000, 10_000, 1_000, 100, 10],
     };
     let mut rounded = steps.iter().map(|step| Span(value.0 / step * step));
-    exact(rounded.find(|rounded| *rounded > bound || value <= bound).unwrap_or(value))
+    format_exact(rounded.find(|rounded| *rounded > bound || value <= bound).unwrap_or(value))
 }
 
 /// Formats a latency together with the SLO: `261 ms (SLO 250 ms)`.
-pub(crate) fn against_slo(latency: Span, slo: Span) -> String {
-    format!("{} (SLO {})", format_over_bound(latency, slo), exact(slo))
+pub(crate) fn format_with_slo(latency: Span, slo: Span) -> String {
+    format!("{} (SLO {})", format_over_bound(latency, slo), format_exact(slo))
 }
 
 /// Formats a count with a noun whose plural ends in s: `1 write`, `2 writes`.
-pub(crate) fn counted(count: impl fmt::Display + TryInto<u8> + Copy, noun: &str) -> String {
+pub(crate) fn format_count(count: impl fmt::Display + TryInto<u8> + Copy, noun: &str) -> String {
     let is_one = count.try_into().is_ok_and(|count| count == 1);
     format!("{count} {noun}{}", if is_one { "" } else { "s" })
 }
 
 /// Describes a log entry: `c1#7`, `a no-op` or `a membership change`.
 pub(super) fn describe_entry(slot: Slot) -> String {
-    match call_of(slot.value) {
+    match request_for_key(slot.value) {
         // Real clients never reach serial numbers this high, so a Byzantine node forged the
         // request.
         Some((_, serial)) if serial >= 1 << 31 => "a forged request".to_owned(),
@@ -288,7 +288,7 @@ pub(super) fn describe_distinctly(a: Slot, b: Slot, name: fn(Slot) -> String) ->
 }
 
 /// Returns the request with this `CallId::key`, or `None` for a no-op.
-pub(super) const fn call_of(value: u64) -> Option<(Address, u32)> {
+pub(super) const fn request_for_key(value: u64) -> Option<(Address, u32)> {
     CallId::of_key(value)
 }
 
@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn a_request_is_recovered_from_its_key() {
         let call = CallId { client: Address::Client(3), serial: 70_000, attempt: 2 };
-        assert_eq!(call_of(call.key()), Some((call.client, call.serial)));
+        assert_eq!(request_for_key(call.key()), Some((call.client, call.serial)));
         assert_eq!(
             describe_entry(Slot { epoch: 1, value: call.key(), content: 7 }),
             call.to_string()
@@ -307,7 +307,7 @@ mod tests {
         assert_eq!(describe_entry(Slot::no_op(1)), "a no-op");
         assert_eq!(describe_entry(Slot { content: 7, ..Slot::no_op(1) }), "a membership change");
         let probe = CallId { client: Address::Monitor(3), ..call };
-        assert_eq!(call_of(probe.key()), Some((probe.client, call.serial)));
+        assert_eq!(request_for_key(probe.key()), Some((probe.client, call.serial)));
     }
 
     #[test]
@@ -320,9 +320,9 @@ mod tests {
     #[test]
     fn a_latency_is_never_rounded_down_to_the_bound_that_it_exceeds() {
         let slo = Span::millis(250);
-        assert_eq!(in_millis(Span(312_045)), "312 ms");
-        assert_eq!(against_slo(Span(250_400), slo), "250.4 ms (SLO 250 ms)");
-        assert_eq!(against_slo(Span(250_001), slo), "250.001 ms (SLO 250 ms)");
+        assert_eq!(format_rounded(Span(312_045)), "312 ms");
+        assert_eq!(format_with_slo(Span(250_400), slo), "250.4 ms (SLO 250 ms)");
+        assert_eq!(format_with_slo(Span(250_001), slo), "250.001 ms (SLO 250 ms)");
         assert_eq!(format_over_bound(Span(2_030_000), Span::secs(2)), "2.03 s");
     }
 }

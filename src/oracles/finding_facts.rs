@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::failures::linearizable;
-use super::finding::{Finding, Subject, call_of};
+use super::finding::{Finding, Subject, request_for_key};
 use crate::sim::{Address, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record};
 
 /// A client and its serial number for one request.
@@ -29,7 +29,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns the protocol event that raised the finding, if any.
-    pub(crate) fn note(&self) -> Option<&'a ProtocolEvent> {
+    pub(crate) fn protocol_event(&self) -> Option<&'a ProtocolEvent> {
         match &self.records.iter().find(|record| record.id == self.finding.event)?.what {
             EventKind::Noted(note) => Some(note),
             _ => None,
@@ -107,7 +107,7 @@ pub(crate) fn request(record: &Record) -> Option<Request> {
             ProtocolEvent::Appended { entry, .. }
             | ProtocolEvent::Prepared { entry, .. }
             | ProtocolEvent::Decided { entry, .. },
-        ) => call_of(entry.value),
+        ) => request_for_key(entry.value),
         EventKind::Noted(
             ProtocolEvent::TransactionVoted { transaction, .. }
             | ProtocolEvent::TransactionEnded { transaction, .. },

@@ -37,11 +37,11 @@ struct FaultExtent {
 #[derive(Clone, Debug, Default)]
 pub struct FailureImpact {
     failures: Vec<Failure>,
-    called: BTreeMap<(Address, u32), Instant>,
-    held: BTreeMap<FaultId, FaultExtent>,
+    request_start_times: BTreeMap<(Address, u32), Instant>,
+    fault_extents: BTreeMap<FaultId, FaultExtent>,
     leaders: BTreeSet<Address>,
     /// Number of responses and their total latency.
-    answered: (u32, Span),
+    response_totals: (u32, Span),
 }
 
 impl FailureImpact {
@@ -49,20 +49,20 @@ impl FailureImpact {
     pub fn hear(&mut self, record: &Record, signals: &[Signal]) {
         match &record.what {
             EventKind::Client(ClientReport::Called { call, .. }) => {
-                self.called.insert((call.client, call.serial), record.at);
+                self.request_start_times.insert((call.client, call.serial), record.at);
             }
             EventKind::Client(ClientReport::Returned { call, .. }) => {
-                let called = self.called.get(&(call.client, call.serial));
-                let (count, took) = self.answered;
+                let called = self.request_start_times.get(&(call.client, call.serial));
+                let (count, took) = self.response_totals;
                 let waited = called.map_or(Span::ZERO, |at| record.at.since(*at));
-                self.answered = (count + 1, took + waited);
+                self.response_totals = (count + 1, took + waited);
             }
             EventKind::Pulled { fault, lever: primitive } => {
                 let held = primitive.held().into_iter().flatten().filter(|who| who.is_node());
                 let (since, until) = (record.at, Instant(u64::MAX));
                 let extent =
                     FaultExtent { nodes: BTreeSet::new(), since, until, affected_leader: false };
-                let extent = self.held.entry(*fault).or_insert(extent);
+                let extent = self.fault_extents.entry(*fault).or_insert(extent);
                 extent.nodes.extend(held);
                 extent.affected_leader |= !extent.nodes.is_disjoint(&self.leaders);
             }
@@ -74,7 +74,7 @@ impl FailureImpact {
                 }
             }
             EventKind::Healed(fault) => {
-                if let Some(extent) = self.held.get_mut(fault) {
+                if let Some(extent) = self.fault_extents.get_mut(fault) {
                     extent.until = record.at;
                 }
             }
@@ -90,7 +90,9 @@ impl FailureImpact {
             Severity::Failure | Severity::Breach | Severity::Stall => GIVEN_UP,
         };
         let called = match finding.subject {
-            Subject::Call(client, serial) => self.called.get(&(client, serial)).copied(),
+            Subject::Call(client, serial) => {
+                self.request_start_times.get(&(client, serial)).copied()
+            }
             _ => None,
         };
         self.failures.push(Failure {
@@ -176,7 +178,7 @@ impl FailureImpact {
 
     /// Returns the mean response latency.
     pub fn answer_time(&self) -> Span {
-        let (count, took) = self.answered;
+        let (count, took) = self.response_totals;
         Span(took.0 / u64::from(count.max(1)))
     }
 
@@ -191,12 +193,13 @@ impl FailureImpact {
 
     /// Returns whether `fault` affected a leader.
     pub fn struck_leader(&self, fault: FaultId) -> bool {
-        self.held.get(&fault).is_some_and(|extent| extent.affected_leader)
+        self.fault_extents.get(&fault).is_some_and(|extent| extent.affected_leader)
     }
 
     /// Returns the maximum number of nodes that `faults` affected at the same time.
-    pub fn held(&self, faults: impl Iterator<Item = FaultId>) -> usize {
-        let extents: Vec<&FaultExtent> = faults.filter_map(|fault| self.held.get(&fault)).collect();
+    pub fn fault_extents(&self, faults: impl Iterator<Item = FaultId>) -> usize {
+        let extents: Vec<&FaultExtent> =
+            faults.filter_map(|fault| self.fault_extents.get(&fault)).collect();
         let at_once = extents.iter().map(|last| {
             let then = extents.iter().filter(|it| (it.since..it.until).contains(&last.since));
             then.flat_map(|it| &it.nodes).collect::<BTreeSet<_>>().len()

@@ -120,11 +120,11 @@ impl OracleSet {
             log::warn!("no oracle checks the property `{name}`, so it is ignored");
         }
         let kinds = ORACLES.iter().copied().filter(|kind| judged.contains(&kind.property));
-        OracleSet::of_kinds(bounds, nodes, &kinds.collect::<Vec<_>>())
+        OracleSet::from_kinds(bounds, nodes, &kinds.collect::<Vec<_>>())
     }
 
     /// Creates a set of the oracles in `kinds`, which need not be in the built-in catalogue.
-    pub(crate) fn of_kinds(bounds: &Bounds, nodes: u16, kinds: &[&Kind]) -> OracleSet {
+    pub(crate) fn from_kinds(bounds: &Bounds, nodes: u16, kinds: &[&Kind]) -> OracleSet {
         let state = |kind: &&Kind| OracleState {
             oracle: (kind.make)(bounds, nodes),
             active: Vector::new(),
@@ -150,7 +150,7 @@ impl OracleSet {
     /// Sets the number of unavailable nodes that the cluster must tolerate while still making
     /// progress. The default is 0.
     #[must_use]
-    pub fn tolerating(mut self, away: u16) -> OracleSet {
+    pub fn with_tolerance(mut self, away: u16) -> OracleSet {
         self.truth.set_tolerated(away);
         self
     }
@@ -175,7 +175,7 @@ impl OracleSet {
             return;
         }
         self.truth.observe(record);
-        let mut listeners = match self.truth.reborn() {
+        let mut listeners = match self.truth.just_restarted() {
             Some(_) => (1 << self.states.len()) - 1,
             None => self.listeners[category.0.trailing_zeros() as usize],
         };

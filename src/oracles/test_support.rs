@@ -16,24 +16,28 @@ use crate::sim::{
 /// Runs the oracles on a textual trace and returns one line per signal for `property`, marked `+`
 /// for a raised violation or `-` for a cleared one.
 pub(super) fn signals(property: &str, nodes: u16, script: &str) -> Vec<String> {
-    let (_, emitted) = play(nodes, script);
+    let (_, emitted) = run_oracles(nodes, script);
     emitted.iter().filter(|signal| signal.property() == property).map(line).collect()
 }
 
 /// Runs a trace and returns the verdict on a property at `now_ms`.
 pub(super) fn verdict(property: &str, nodes: u16, script: &str, now_ms: u64) -> State {
-    let (oracles, _) = play(nodes, script);
+    let (oracles, _) = run_oracles(nodes, script);
     let verdicts = oracles.verdicts(Instant(now_ms * 1_000));
     verdicts.iter().find(|v| v.property == property).expect("it is in the catalogue").state
 }
 
 /// Runs all oracles on a trace with the default bounds.
-pub(super) fn play(nodes: u16, script: &str) -> (OracleSet, Vec<Signal>) {
-    play_within(&Bounds::default(), nodes, script)
+pub(super) fn run_oracles(nodes: u16, script: &str) -> (OracleSet, Vec<Signal>) {
+    run_with_bounds(&Bounds::default(), nodes, script)
 }
 
 /// Runs all oracles on a trace with the given bounds.
-pub(super) fn play_within(bounds: &Bounds, nodes: u16, script: &str) -> (OracleSet, Vec<Signal>) {
+pub(super) fn run_with_bounds(
+    bounds: &Bounds,
+    nodes: u16,
+    script: &str,
+) -> (OracleSet, Vec<Signal>) {
     let mut oracles = OracleSet::new(bounds, nodes, &super::every_property());
     let mut emitted = Vec::new();
     for record in records(script) {
@@ -78,14 +82,14 @@ fn record(index: u32, line: &str, asked: &mut RequestedOps) -> Record {
             EventKind::Client(health_report(verb, rest))
         }
         Ok(caller @ (Address::Client(_) | Address::Monitor(_))) => {
-            EventKind::Client(client_note(caller, verb, rest, asked))
+            EventKind::Client(parse_client_report(caller, verb, rest, asked))
         }
         Ok(Address::Node(_)) => match *verb {
             "boots" => EventKind::Booted,
             "up" => EventKind::Life(ProcessState::Up),
             "paused" => EventKind::Life(ProcessState::Paused),
             "down" => EventKind::Life(ProcessState::Down),
-            _ => EventKind::Noted(note(verb, rest)),
+            _ => EventKind::Noted(parse_protocol_event(verb, rest)),
         },
     };
     let (at, because) = (Instant(number(ms) * 1_000), smallvec::SmallVec::new());
@@ -135,7 +139,7 @@ fn transaction(word: &str) -> CallId {
     CallId { client, serial: number(serial) as u32, attempt: number(attempt) as u16 }
 }
 
-fn note(verb: &str, rest: &[&str]) -> ProtocolEvent {
+fn parse_protocol_event(verb: &str, rest: &[&str]) -> ProtocolEvent {
     let at = |index: usize| number(rest[index]);
     let who = |index: usize| rest[index].parse::<Address>().expect("an address");
     let entry = |epoch: &str, what: &str| {
@@ -159,10 +163,12 @@ fn note(verb: &str, rest: &[&str]) -> ProtocolEvent {
             ProtocolEvent::Restored(rest.iter().filter_map(slot).collect())
         }
         "buries" => ProtocolEvent::Buries(who(0)),
-        "holds" => ProtocolEvent::Holds(held(rest[0], rest[1], rest[2])),
+        "holds" => ProtocolEvent::Holds(parse_stored_version(rest[0], rest[1], rest[2])),
         "finds" => {
             let copies = rest.iter().map(|word| word.split(':').collect::<Vec<_>>());
-            ProtocolEvent::Found(copies.map(|copy| held(copy[0], copy[1], copy[2])).collect())
+            ProtocolEvent::Found(
+                copies.map(|copy| parse_stored_version(copy[0], copy[1], copy[2])).collect(),
+            )
         }
         "suspects" => ProtocolEvent::Suspects(who(0)),
         "trusts" => ProtocolEvent::Trusts(who(0)),
@@ -194,13 +200,13 @@ fn note(verb: &str, rest: &[&str]) -> ProtocolEvent {
 }
 
 /// Parses a stored value from its key, version (such as `5.n1`) and value (0 is a tombstone).
-fn held(key: &str, version: &str, value: &str) -> StoredVersion {
+fn parse_stored_version(key: &str, version: &str, value: &str) -> StoredVersion {
     let (stamp, by) = version.split_once('.').expect("a version is a stamp and a node");
     let by = by.parse().expect("an address");
     StoredVersion { key: number(key), version: (number(stamp), by), value: number(value) }
 }
 
-fn client_note(
+fn parse_client_report(
     client: Address,
     verb: &str,
     rest: &[&str],

@@ -33,6 +33,9 @@ const LABELLERS: [Labeller; PROTOCOLS.len()] = [
 /// Returns the label from the first protocol that has one for this message. If two protocols share
 /// a message name, such as `Ask`, their label functions must compare the whole `MessageKind` and
 /// not only the name.
-pub(crate) fn find(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn find_label(
+    summary: &MessageSummary,
+    cause: Option<&MessageSummary>,
+) -> Option<Label> {
     LABELLERS.iter().find_map(|label| label(summary, cause))
 }

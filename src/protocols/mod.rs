@@ -114,7 +114,7 @@ impl ProtocolSpec {
     /// # Errors
     /// Fails if `nodes` or a setting is invalid for the protocol.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        within("nodes", u64::from(nodes), self.entry().nodes.clone())?;
+        check_range("nodes", u64::from(nodes), self.entry().nodes.clone())?;
         match self {
             ProtocolSpec::Raft(spec) => spec.check().and_then(|()| spec.check_members(nodes)),
             ProtocolSpec::Generals(spec) => spec.check(nodes),
@@ -224,7 +224,7 @@ pub const TIMER_MAX: Span = Span::secs(60);
 ///
 /// # Errors
 /// Fails if `found` is outside `range`.
-pub(crate) fn within(
+pub(crate) fn check_range(
     field: &'static str,
     found: u64,
     range: RangeInclusive<u64>,
@@ -241,15 +241,18 @@ pub(crate) fn within(
 ///
 /// # Errors
 /// Fails if `found` is outside `TIMER_MIN..=TIMER_MAX`.
-pub(crate) fn timer(field: &'static str, found: Span) -> Result<(), InvalidSetting> {
-    timers(field, &SpanRange(found..=found))
+pub(crate) fn check_timer(field: &'static str, found: Span) -> Result<(), InvalidSetting> {
+    check_timer_range(field, &SpanRange(found..=found))
 }
 
 /// Validates a range of timer durations.
 ///
 /// # Errors
 /// Fails if `found` extends outside `TIMER_MIN..=TIMER_MAX`.
-pub(crate) fn timers(field: &'static str, found: &SpanRange) -> Result<(), InvalidSetting> {
+pub(crate) fn check_timer_range(
+    field: &'static str,
+    found: &SpanRange,
+) -> Result<(), InvalidSetting> {
     if *found.0.start() >= TIMER_MIN && *found.0.end() <= TIMER_MAX {
         return Ok(());
     }

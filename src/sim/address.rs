@@ -35,7 +35,7 @@ impl Address {
     }
 
     /// Returns an integer sort key that orders nodes before clients, and clients before monitors.
-    pub(super) const fn rank(self) -> u32 {
+    pub(super) const fn sort_key(self) -> u32 {
         match self {
             Address::Node(k) => k as u32,
             Address::Client(k) => 1 << 16 | k as u32,
@@ -57,7 +57,7 @@ impl Address {
 impl Ord for Address {
     #[inline]
     fn cmp(&self, other: &Address) -> Ordering {
-        self.rank().cmp(&other.rank())
+        self.sort_key().cmp(&other.sort_key())
     }
 }
 

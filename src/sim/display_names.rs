@@ -17,10 +17,10 @@ pub(crate) const COMMAND_ABORTED: &str = "doesn't give its command: the check re
 pub(crate) const OUTAGE_NOTICED: &str = "sees that something is wrong, and looks for the cause";
 /// Trace text for a service instance that reports itself unhealthy because it cannot reach its
 /// dependencies.
-pub(crate) const WITHDRAWN: &str =
+pub(crate) const SELF_UNHEALTHY: &str =
     "it reaches none of those that its check asks, so it calls itself ill";
 /// Trace text for a service instance that readmits traffic gradually after a long outage.
-pub(crate) const RAMPING: &str =
+pub(crate) const RAMPING_UP: &str =
     "it could answer nobody for long, and lets users back in step by step";
 /// Trace text for a service instance that restarted with an empty cache.
 pub(crate) const COLD_CACHE: &str = "it has lost what it kept, and asks for everything anew";
@@ -28,7 +28,8 @@ pub(crate) const COLD_CACHE: &str = "it has lost what it kept, and asks for ever
 pub(crate) const STALE_CACHE: &str = "it hears no more of those whose answers it keeps";
 
 /// Trace text for a service instance that has reached its connection limit.
-pub(crate) const NO_CONNECTIONS: &str = "its connection limit is reached, so it refuses new ones";
+pub(crate) const AT_CONNECTION_LIMIT: &str =
+    "its connection limit is reached, so it refuses new ones";
 /// Trace text for a message queue whose oldest message has waited too long.
 pub(crate) const BACKLOG: &str = "its consumers fall behind, so a backlog builds up";
 /// Trace text for a message queue that delivers messages again.
@@ -58,8 +59,8 @@ pub(crate) fn note_text(note: &str) -> &str {
         COMMAND_REJECTED => "rejects a command that would stop the last instances",
         COMMAND_ABORTED => "aborts its command, which the safety check rejected",
         OUTAGE_NOTICED => "the outage is noticed and diagnosis begins",
-        WITHDRAWN => "its health check cannot reach its dependencies, so it reports unhealthy",
-        RAMPING => "ramping traffic back up after a long outage",
+        SELF_UNHEALTHY => "its health check cannot reach its dependencies, so it reports unhealthy",
+        RAMPING_UP => "ramping traffic back up after a long outage",
         COLD_CACHE => "its cache is cold, so every request goes to its dependencies",
         STALE_CACHE => "it cannot refresh its cache, so it serves stale data",
         LOCKED_OUT => "the operators are locked out: their tools depend on a failed service",
@@ -100,15 +101,15 @@ pub(crate) fn timer_title(timer: &str) -> &str {
 }
 
 /// Formats a number with thousands separators: `3,381`.
-pub(crate) fn thousands(number: u64) -> String {
+pub(crate) fn format_thousands(number: u64) -> String {
     match number {
         0..1_000 => number.to_string(),
-        _ => format!("{},{:03}", thousands(number / 1_000), number % 1_000),
+        _ => format!("{},{:03}", format_thousands(number / 1_000), number % 1_000),
     }
 }
 
 /// Joins words as in a sentence: `a, b and c`.
-pub(crate) fn list(words: &[impl ToString], conjunction: &str) -> String {
+pub(crate) fn join_with_and(words: &[impl ToString], conjunction: &str) -> String {
     let words: Vec<String> = words.iter().map(ToString::to_string).collect();
     match &words[..] {
         [] => String::new(),

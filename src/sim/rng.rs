@@ -38,7 +38,7 @@ impl Identity {
     /// forever.
     #[must_use]
     pub const fn twin(self) -> Identity {
-        Identity(mix(self.0.rotate_left(32) ^ GOLDEN))
+        Identity(mix(self.0.rotate_left(32) ^ GOLDEN_GAMMA))
     }
 }
 
@@ -58,13 +58,13 @@ static INDEX_HASHES: [u64; 32] = {
 };
 
 /// The `SplitMix64` increment: 2^64 divided by the golden ratio.
-const GOLDEN: u64 = 0x9E37_79B9_7F4A_7C15;
+const GOLDEN_GAMMA: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// Mixes 64 bits so that each input bit affects about half of the output bits (`SplitMix64`,
 /// Steele, Lea and Flood 2014). This is the stable hash behind identities and digests.
 #[inline]
 pub const fn mix(bits: u64) -> u64 {
-    let mut z = bits.wrapping_add(GOLDEN);
+    let mut z = bits.wrapping_add(GOLDEN_GAMMA);
     z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
     z ^ (z >> 31)
@@ -129,14 +129,14 @@ impl KeyedRng {
 
     /// Returns the generator seed for this identity and purpose.
     #[inline(always)]
-    const fn key(self, identity: Identity, purpose: Purpose) -> u64 {
+    const fn derive_seed(self, identity: Identity, purpose: Purpose) -> u64 {
         mix(self.seed ^ mix(identity.0 ^ mix(purpose.stream())))
     }
 
     /// Computes the first output of xoshiro256++ seeded with `key`, without building the generator.
     /// Nearly every sample needs only this output, which depends on just half of the state.
     const fn first_output(key: u64) -> u64 {
-        let (first, last) = (mix(key), mix(key.wrapping_add(GOLDEN.wrapping_mul(3))));
+        let (first, last) = (mix(key), mix(key.wrapping_add(GOLDEN_GAMMA.wrapping_mul(3))));
         first.wrapping_add(last).rotate_left(23).wrapping_add(first)
     }
 
@@ -164,7 +164,7 @@ impl KeyedRng {
         if low >= high {
             return Span(low);
         }
-        Span(low + KeyedRng::below(self.key(identity, purpose), high - low + 1))
+        Span(low + KeyedRng::below(self.derive_seed(identity, purpose), high - low + 1))
     }
 
     /// Samples an integer uniformly from `range`.
@@ -172,7 +172,7 @@ impl KeyedRng {
         if range.start() >= range.end() {
             return *range.start();
         }
-        let key = self.key(identity, purpose);
+        let key = self.derive_seed(identity, purpose);
         match (range.end() - range.start()).checked_add(1) {
             Some(count) => range.start() + KeyedRng::below(key, count),
             None => KeyedRng::first_output(key),
@@ -186,7 +186,7 @@ impl KeyedRng {
             Rate::NEVER => false,
             Rate::ALWAYS => true,
             _ => {
-                let key = self.key(identity, purpose);
+                let key = self.derive_seed(identity, purpose);
                 let draw = Xoshiro256PlusPlus::seed_from_u64(key).random_range(0..1_000_000_u32);
                 draw < rate.as_ppm()
             }
@@ -242,7 +242,7 @@ mod tests {
         let (rng, whole) = (KeyedRng::new(5), 0..=u64::MAX);
         let ranges = (0..20_000).map(|k| k % 9..=(mix(k) >> (k % 64)).max(9));
         for (k, range) in (0..).zip(ranges.chain([whole, 0..=u64::MAX - 1, 1..=u64::MAX])) {
-            let key = rng.key(Identity(k), Purpose::Own);
+            let key = rng.derive_seed(Identity(k), Purpose::Own);
             let drawn = Xoshiro256PlusPlus::seed_from_u64(key).random_range(range.clone());
             assert_eq!(rng.number(Identity(k), Purpose::Own, &range), drawn, "{range:?}");
         }

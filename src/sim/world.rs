@@ -56,15 +56,15 @@ impl<P: Protocol, C: Client> World<P, C> {
         let Setup { protocol, disks, clients, monitors, topology, network, disk, service, seed } =
             setup;
         let parts = KernelSetup {
-            size: disks.len(),
+            node_count: disks.len(),
             program: Box::new(ProtocolHost::new(protocol, disks, KeyedRng::new(seed))),
-            services: P::SERVICES,
-            clients: clients.len() as u16,
-            callers: callers(clients, monitors),
+            is_service_graph: P::SERVICES,
+            client_count: clients.len() as u16,
+            client_hosts: client_hosts(clients, monitors),
             topology,
             network,
             disk,
-            service,
+            queueing: service,
             seed,
         };
         World { kernel: Kernel::new(parts, sink), types: PhantomData }
@@ -79,7 +79,7 @@ impl<P: Protocol, C: Client> World<P, C> {
 
     /// Returns the state of a client, for tests and experiments that know its concrete type.
     pub fn client(&self, who: Address) -> &C {
-        let client: &dyn Any = &*self.kernel.callers[who.index()].client;
+        let client: &dyn Any = &*self.kernel.client_hosts[who.index()].client;
         client.downcast_ref().expect("its clients are of this type")
     }
 
@@ -90,7 +90,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 }
 
-fn callers<C: Client>(clients: Vec<C>, monitors: Vec<C>) -> Vec<ClientHost> {
+fn client_hosts<C: Client>(clients: Vec<C>, monitors: Vec<C>) -> Vec<ClientHost> {
     clients.into_iter().chain(monitors).map(ClientHost::new).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 
 /// Maximum number of votes for an answer: more than any hall has seats.
 pub const HANDS_MAX: u32 = 100_000;
@@ -31,12 +31,12 @@ impl Votes {
         let parts = text.split(|c: char| c == ',' || c.is_whitespace()).filter(|s| !s.is_empty());
         let hands: Option<Vec<u32>> =
             parts.map(|part| part.parse().ok().filter(|n| *n <= HANDS_MAX)).collect();
-        let expected = format!("expected {answers} numbers, such as {}", example(answers));
+        let expected = format!("expected {answers} numbers, such as {}", example_input(answers));
         let Some(hands) = hands else {
             return Err(format!("A count is not a number from 0 to {HANDS_MAX}; {expected}"));
         };
         if hands.len() != answers {
-            return Err(format!("Found {}; {expected}", counted(hands.len(), "number")));
+            return Err(format!("Found {}; {expected}", format_count(hands.len(), "number")));
         }
         if total(&hands) == 0 {
             return Err("All counts are zero; expected at least one vote".to_owned());
@@ -62,9 +62,9 @@ impl Votes {
 
     /// Formats the percentage of votes for an answer before and after the discussion: `55% → 80%`,
     /// or `55%` if the audience voted only once.
-    pub(crate) fn shares(&self, answer: usize) -> String {
+    pub(crate) fn format_percentages(&self, answer: usize) -> String {
         let tallies = [&self.first, &self.second].into_iter().filter(|tally| !tally.is_empty());
-        let shares = tallies.map(|tally| format!("{}%", share(tally, answer, 100)));
+        let shares = tallies.map(|tally| format!("{}%", scaled_share(tally, answer, 100)));
         shares.collect::<Vec<_>>().join(" → ")
     }
 
@@ -79,20 +79,21 @@ impl Votes {
 
 /// Returns the letter that labels an answer. Answers are not numbered, because the digit keys
 /// inject faults.
-pub(crate) fn label(answer: usize) -> char {
+pub(crate) fn answer_letter(answer: usize) -> char {
     ('A'..='Z').nth(answer).unwrap_or('?')
 }
 
 /// Returns the prompt that asks the presenter to enter the vote counts. `answers` is the number of
 /// answer options.
 pub(crate) fn prompt(answers: usize) -> String {
-    let labels: Vec<String> = (0..answers).map(|answer| label(answer).to_string()).collect();
-    format!("How many votes for {}? For example: {}", labels.join(", "), example(answers))
+    let labels: Vec<String> =
+        (0..answers).map(|answer| answer_letter(answer).to_string()).collect();
+    format!("How many votes for {}? For example: {}", labels.join(", "), example_input(answers))
 }
 
 /// Returns example input for the vote prompt, with one count per answer option: `12 7 3` if
 /// `answers` is 3.
-fn example(answers: usize) -> String {
+fn example_input(answers: usize) -> String {
     let counts = ["12", "7", "3"].into_iter().chain(std::iter::repeat("1"));
     counts.take(answers).collect::<Vec<_>>().join(" ")
 }
@@ -104,7 +105,7 @@ pub(crate) fn total(tally: &[u32]) -> usize {
 
 /// Returns the fraction of the votes in `tally` that went to `answer`, as a rounded integer from 0
 /// to `scale`.
-pub(crate) fn share(tally: &[u32], answer: usize, scale: u16) -> u16 {
+pub(crate) fn scaled_share(tally: &[u32], answer: usize, scale: u16) -> u16 {
     let (count, all) = (u64::from(tally.get(answer).copied().unwrap_or(0)), total(tally) as u64);
     (count * u64::from(scale) + all / 2).checked_div(all).unwrap_or(0) as u16
 }

@@ -215,7 +215,7 @@ impl Run {
 
     /// Applies setting overrides to the run's scenario. Errors are reported at the run's `with`
     /// field.
-    fn change(&mut self, settings: &str) -> Result<(), Problem> {
+    fn apply_overrides(&mut self, settings: &str) -> Result<(), Problem> {
         // Drop the scenario's expectations and its place in the `faultlab matrix` table, which no
         // longer apply once its settings change.
         let plain = Scenario { cell: None, expect: Vec::new(), ..self.scenario().clone() };
@@ -236,7 +236,7 @@ impl Run {
         // Report errors at the path `scenario`, without `Item(0)`. In the file, the scenario's
         // fields are written directly inside `Inline(…)`.
         self.scenario().check().map_err(|problem| problem.under(&path[..1]))?;
-        self.with.clone().map_or(Ok(()), |settings| self.change(&settings))
+        self.with.clone().map_or(Ok(()), |settings| self.apply_overrides(&settings))
     }
 }
 
@@ -257,7 +257,7 @@ impl Talk {
         }
         let run = talk.runs.iter_mut().find(|run| run.name == step.run);
         if let Some((run, settings)) = run.zip(variant.with.as_ref()) {
-            run.change(settings)?;
+            run.apply_overrides(settings)?;
         }
         Ok(talk)
     }
@@ -278,7 +278,7 @@ pub fn read_talk(name: &str, text: &str) -> Result<Talk, Report> {
     for (k, run) in talk.runs.iter_mut().enumerate() {
         run.resolve().map_err(|wrong| wrong.under(&[Field("runs"), Item(k)]).report(name, text))?;
     }
-    match validate::talk(&talk) {
+    match validate::first_problem(&talk) {
         Some(problem) => Err(problem.report(name, text)),
         None => Ok(talk),
     }

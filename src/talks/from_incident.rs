@@ -2,9 +2,9 @@
 //! asked which failure class it belongs to.
 
 use super::format::{Answer, Question, Talk, TalkStep};
-use super::from_replay_or_lesson::{caption_step, empty, run};
+use super::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::lab::incidents::scenario_reference::World;
-use crate::lab::incidents::{Class, Day, Incident};
+use crate::lab::incidents::{Class, Incident, IncidentRun};
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Span;
 
@@ -21,13 +21,13 @@ const DISTRACTORS: [(Class, &str); 5] = [
 /// on the handout.
 const DISCUSSED_WHAT_IFS_MAX: usize = 3;
 
-pub(crate) fn talk(incident: &'static Incident) -> Talk {
+pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     let day = incident.actual_run();
     let (mut steps, mut previous) = (Vec::new(), 0);
     for (number, (step, at)) in day.timeline().into_iter().enumerate() {
         // Ask the audience for the event's failure class, unless the event happens at the same time
         // as the previous one. In that case the answer is already on screen.
-        let asks = (at > previous).then(|| question(&day, step, number)).flatten();
+        let asks = (at > previous).then(|| class_question(&day, step, number)).flatten();
         let step = incident.step(step);
         let notes = format!("{} {}", step.details, step.why);
         let until = Some(Span(at as u64 * PERIOD.0));
@@ -46,15 +46,15 @@ pub(crate) fn talk(incident: &'static Incident) -> Talk {
     });
     let words = incident.terms.0.clone();
     Talk {
-        runs: vec![run(World::Incident(incident), incident.seed)],
+        runs: vec![single_run(World::Incident(incident), incident.seed)],
         discussion: discussion.collect(),
         beats: steps,
         words,
-        ..empty(incident.title.clone(), incident.summary.clone())
+        ..empty_talk(incident.title.clone(), incident.summary.clone())
     }
 }
 
-fn question(day: &Day, step: usize, number: usize) -> Option<Question> {
+fn class_question(day: &IncidentRun, step: usize, number: usize) -> Option<Question> {
     let step = day.incident.step(step);
     let class = step.class?;
     let others =

@@ -12,7 +12,7 @@ use crate::sim::{Instant, Span};
 /// Default speaking time for a generated step.
 const DEFAULT_STEP_TIME: Span = Span::secs(60);
 /// Name of the run in a generated talk that has only one.
-const RUN: &str = "run";
+const RUN_NAME: &str = "run";
 
 /// Generates a talk from a replay. The talk pauses before each user command and at the end of the
 /// replay.
@@ -37,11 +37,11 @@ pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
 pub fn of_lesson(lesson: &Lesson) -> Talk {
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
     let (title, goal) = (lesson.title.clone(), lesson.goal.clone());
-    let mut talk = Talk { sources: lesson.sources.clone(), ..empty(title, goal) };
+    let mut talk = Talk { sources: lesson.sources.clone(), ..empty_talk(title, goal) };
     let mut open: Option<(TalkStep, Session)> = None;
     let mut newest = session.clone();
     while !tutor.is_over() {
-        let at = tutor.at();
+        let at = tutor.step_index();
         if let Step::Predict(question) | Step::Quiz(question) = &lesson.beats[at] {
             push_question_step(open.take(), &newest, &mut talk);
             open = Some((question_step(question, &tutor, &session), session.clone()));
@@ -50,7 +50,7 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
         // fast-forwards the run during playback.
         let _ = tutor.step(&mut session, Input::Skip);
         newest = session.clone();
-        if tutor.at() == at && tutor.step(&mut session, Input::Next).is_err() {
+        if tutor.step_index() == at && tutor.step(&mut session, Input::Next).is_err() {
             break;
         }
     }
@@ -65,15 +65,16 @@ fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk:
     let run = |session: &Session| (session.seed(), session.scenario().title.clone());
     let is_continuation = run(&asked) == run(newest)
         && newest.clock() >= asked.clock()
-        && newest.acts().starts_with(asked.acts());
+        && newest.commands().starts_with(asked.commands());
     let end_session = if is_continuation { newest } else { &asked };
     let name = format!("run-{}", talk.runs.len() + 1);
-    let commands = end_session.acts().iter().map(|(at, command)| (at.0, command.clone())).collect();
+    let commands =
+        end_session.commands().iter().map(|(at, command)| (at.0, command.clone())).collect();
     let scenario = World::Inline(Box::new(end_session.scenario().clone()));
     talk.runs.push(Run {
         name: name.clone(),
         acts: commands,
-        ..self::run(scenario, end_session.seed())
+        ..self::single_run(scenario, end_session.seed())
     });
     talk.beats.push(TalkStep { run: name, until: Some(Span(end_session.clock().0)), ..step });
 }
@@ -81,7 +82,7 @@ fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk:
 /// Builds the talk step that asks a lesson's question, filling the placeholders in its text with
 /// values from the run.
 fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) -> TalkStep {
-    let (marks, scenario, seed) = (tutor.marks(), session.scenario(), session.seed());
+    let (marks, scenario, seed) = (tutor.named_events(), session.scenario(), session.seed());
     let filling = Filling { marks, seen: None, scenario, seed };
     let fill = |text: &str| filling.fill(text).0;
     let answers = question.options.iter().map(|option| match option.misconception() {
@@ -97,7 +98,7 @@ fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) 
 pub(super) fn caption_step(name: &str, at: Span, caption: &str) -> TalkStep {
     TalkStep {
         name: name.to_owned(),
-        run: RUN.to_owned(),
+        run: RUN_NAME.to_owned(),
         at,
         asks: None,
         does: Vec::new(),
@@ -135,18 +136,25 @@ fn talk_from_commands(
     }
     let scenario = World::Inline(Box::new(scenario));
     Talk {
-        runs: vec![run(scenario, seed)],
+        runs: vec![single_run(scenario, seed)],
         beats: steps,
-        ..empty(title.to_owned(), goal.to_owned())
+        ..empty_talk(title.to_owned(), goal.to_owned())
     }
 }
 
 /// Creates the `Run` for a generated talk, which shows only one simulation run.
-pub(super) fn run(scenario: World, seed: u64) -> Run {
-    Run { name: RUN.to_owned(), scenario, with: None, seed, title: String::new(), acts: Vec::new() }
+pub(super) fn single_run(scenario: World, seed: u64) -> Run {
+    Run {
+        name: RUN_NAME.to_owned(),
+        scenario,
+        with: None,
+        seed,
+        title: String::new(),
+        acts: Vec::new(),
+    }
 }
 
-pub(super) fn empty(title: String, goal: String) -> Talk {
+pub(super) fn empty_talk(title: String, goal: String) -> Talk {
     let (words, runs, steps) = (Vec::new(), Vec::new(), Vec::new());
     Talk {
         title,

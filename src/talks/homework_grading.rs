@@ -34,7 +34,7 @@ pub struct Marked {
 pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, ReplayError> {
     let switches = replay.acts.iter().filter_map(|(_, command)| describe_switch(command));
     if let Some(homework) = homework
-        && let Some(reason) = wrong_scenario(replay, &homework.scenario)?
+        && let Some(reason) = scenario_mismatch(replay, &homework.scenario)?
     {
         let injected =
             replay.acts.iter().filter(|command| matches!(command.1, RunCommand::Inject { .. }));
@@ -51,7 +51,7 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
     let broken = verdicts.iter().filter(|verdict| is_broken(verdict.grade, verdict.state));
     let broke: Vec<&'static str> = broken.map(|verdict| verdict.property).collect();
     let reasons = match homework {
-        Some(homework) => shortcomings(&session, homework, how.len()),
+        Some(homework) => unmet_requirements(&session, homework, how.len()),
         None if broke.is_empty() => vec!["The run violates no guarantee.".to_owned()],
         None => Vec::new(),
     };
@@ -73,16 +73,17 @@ fn describe_switch(command: &RunCommand) -> Option<String> {
 
 /// Clears the fields of a scenario that do not affect an interactive run, such as its title, so
 /// that two scenarios can be compared.
-pub(crate) fn essentials(scenario: Scenario) -> Scenario {
+pub(crate) fn normalize_scenario(scenario: Scenario) -> Scenario {
     Scenario { title: String::new(), cell: None, expect: Vec::new(), until: Span::ZERO, ..scenario }
 }
 
-fn wrong_scenario(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
-    let found = essentials(replay.scenario.scenario()?);
+fn scenario_mismatch(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
+    let found = normalize_scenario(replay.scenario.scenario()?);
     let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
     // The run uses the right scenario if either its name or its contents match. The name alone is
     // enough because the replay may come from an earlier version of that scenario.
-    let is_wrong = replay.name() != Some(name) && asked.is_ok_and(|it| essentials(it) != found);
+    let is_wrong =
+        replay.name() != Some(name) && asked.is_ok_and(|it| normalize_scenario(it) != found);
     Ok(is_wrong.then(|| {
         let used = replay.name().map_or("another scenario".to_owned(), |it| format!("`{it}`"));
         format!("The exercise is about the scenario `{name}`, but the run uses {used}.")
@@ -90,12 +91,12 @@ fn wrong_scenario(replay: &Replay, name: &str) -> Result<Option<String>, ReplayE
 }
 
 /// Returns a sentence for each requirement that the run does not meet.
-fn shortcomings(session: &Session, homework: &Homework, actions: usize) -> Vec<String> {
+fn unmet_requirements(session: &Session, homework: &Homework, actions: usize) -> Vec<String> {
     let mut reasons = Vec::new();
     if actions > homework.faults as usize {
         let (limit, s) = (homework.faults, if homework.faults == 1 { "" } else { "s" });
         let has_switch =
-            session.acts().iter().any(|(_, command)| describe_switch(command).is_some());
+            session.commands().iter().any(|(_, command)| describe_switch(command).is_some());
         let counting = if has_switch { ", counting switch changes" } else { "" };
         reasons.push(format!(
             "The exercise allows at most {limit} fault{s}, but the run has {actions}{counting}."
@@ -128,7 +129,7 @@ fn shortcomings(session: &Session, homework: &Homework, actions: usize) -> Vec<S
 /// than the gray-failure oracle, which detects only requests that time out or are often slow.
 fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
     let (truth, now) = (session.panel().truth(), session.clock());
-    let health = truth.views();
+    let health = truth.observed_health();
     let failures = verdicts.iter().filter(|it| it.grade == Severity::Failure);
     let failures: Vec<&Verdict> = failures.filter(|it| it.state != State::Held).collect();
     let mut standings = truth.members().flat_map(|(node, _)| health.of(node));

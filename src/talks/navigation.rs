@@ -102,7 +102,7 @@ impl Talk {
         });
         let start = Start { at_us: self.at(stop).0, ..Start::default() };
         // Skip the commands that the session has already applied.
-        let (done, lived) = (self.done(stop), session.acts().len());
+        let (done, lived) = (self.done(stop), session.commands().len());
         checkpoint::go_on(&mut session, done.get(lived..).unwrap_or_default(), start);
         session
     }

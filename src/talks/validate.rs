@@ -14,12 +14,12 @@ use crate::lab::{Problem, RUN_MAX, Scenario, read_scenario};
 use crate::sim::Span;
 
 /// Maximum number of steps in a talk: more than fit in an hour.
-pub const BEATS_MAX: usize = 60;
+pub const STEPS_MAX: usize = 60;
 /// Maximum number of answers to a question, so that audience members can vote by holding up
 /// fingers.
 pub const ANSWERS_MAX: usize = 4;
 /// Maximum speaking time for a step.
-pub const TAKES_MAX: Span = Span::secs(3_600);
+pub const SPEAKING_TIME_MAX: Span = Span::secs(3_600);
 /// Maximum number of alternative runs that a talk step may show side by side. More would not fit on
 /// an 80x24 screen.
 const VARIANTS_MAX: usize = 4;
@@ -27,18 +27,18 @@ const VARIANTS_MAX: usize = 4;
 /// of an 80-column screen.
 const LABEL_WIDTH_MAX: usize = 38;
 
-type Checked = Result<(), Problem>;
+type CheckResult = Result<(), Problem>;
 
-fn require(holds: bool, path: &[Step], message: impl Into<String>, expected: &str) -> Checked {
+fn require(holds: bool, path: &[Step], message: impl Into<String>, expected: &str) -> CheckResult {
     if holds { Ok(()) } else { Err(Problem::at(path, message, expected)) }
 }
 
 /// Returns the first problem in a talk, if any.
-pub(super) fn talk(talk: &Talk) -> Option<Problem> {
+pub(super) fn first_problem(talk: &Talk) -> Option<Problem> {
     check_talk(talk).err()
 }
 
-fn check_talk(talk: &Talk) -> Checked {
+fn check_talk(talk: &Talk) -> CheckResult {
     for (field, text) in [("title", &talk.title), ("goal", &talk.goal)] {
         require_text(text, &[Field(field)])?;
     }
@@ -60,8 +60,8 @@ fn check_talk(talk: &Talk) -> Checked {
     }
     let count = talk.beats.len();
     let message = format!("the number of steps, {count}, is out of range");
-    let range = format!("1 to {BEATS_MAX} steps");
-    require((1..=BEATS_MAX).contains(&count), &[Field("beats")], message, &range)?;
+    let range = format!("1 to {STEPS_MAX} steps");
+    require((1..=STEPS_MAX).contains(&count), &[Field("beats")], message, &range)?;
     let mut names = BTreeSet::new();
     for (k, step) in talk.beats.iter().enumerate() {
         let path = [Field("beats"), Item(k)];
@@ -71,12 +71,12 @@ fn check_talk(talk: &Talk) -> Checked {
         self::check_step(talk, k, step).map_err(|problem| problem.under(&path))?;
     }
     talk.homework.as_ref().map_or(Ok(()), |homework| {
-        self::homework(homework).map_err(|problem| problem.under(&[Field("homework")]))
+        self::check_homework(homework).map_err(|problem| problem.under(&[Field("homework")]))
     })
 }
 
 /// Requires one line of text that is not empty.
-fn require_text(text: &str, path: &[Step]) -> Checked {
+fn require_text(text: &str, path: &[Step]) -> CheckResult {
     require(!text.trim().is_empty(), path, "this text is empty", "one line of text")?;
     if text.contains(['\n', '\r']) {
         let problem = Problem::at(path, "this text has a line break", "one line of text");
@@ -88,7 +88,7 @@ fn require_text(text: &str, path: &[Step]) -> Checked {
 }
 
 /// Rejects control characters, which a terminal would interpret. Line breaks and tabs are allowed.
-fn require_printable(text: &str, path: &[Step]) -> Checked {
+fn require_printable(text: &str, path: &[Step]) -> CheckResult {
     let control = text.chars().find(|c| c.is_control() && !matches!(c, '\n' | '\r' | '\t'));
     control.map_or(Ok(()), |control| {
         let message = format!("this text has the control character U+{:04X}", u32::from(control));
@@ -96,7 +96,7 @@ fn require_printable(text: &str, path: &[Step]) -> Checked {
     })
 }
 
-fn check_step(talk: &Talk, index: usize, step: &TalkStep) -> Checked {
+fn check_step(talk: &Talk, index: usize, step: &TalkStep) -> CheckResult {
     require_text(&step.name, &[Field("name")])?;
     require_text(&step.says, &[Field("says")])?;
     let optional = [("meanwhile", &step.meanwhile), ("shows", &step.shows), ("notes", &step.notes)];
@@ -126,19 +126,19 @@ fn check_step(talk: &Talk, index: usize, step: &TalkStep) -> Checked {
         require(known.contains(&other.as_str()), &path, message, &one_of(&known))?;
         require_printable(label, &[path[0], path[1], Item(1)])?;
     }
-    validate_commands::check(talk, index)?;
+    validate_commands::check_commands(talk, index)?;
     if !step.beside.is_empty() {
         side_by_side(talk, index, run.scenario.incident().is_some())?;
     }
     let message = format!("`{}` is out of range", step.takes);
-    let fits = step.takes > Span::ZERO && step.takes <= TAKES_MAX;
+    let fits = step.takes > Span::ZERO && step.takes <= SPEAKING_TIME_MAX;
     require(fits, &[Field("takes")], message, "a duration such as `90s`, at most one hour")?;
     step.asks.as_ref().map_or(Ok(()), |question| {
-        self::question(question).map_err(|problem| problem.under(&[Field("asks")]))
+        self::check_question(question).map_err(|problem| problem.under(&[Field("asks")]))
     })
 }
 
-fn leaves_time_for_commands(step: &TalkStep) -> Checked {
+fn leaves_time_for_commands(step: &TalkStep) -> CheckResult {
     let least = if step.does.is_empty() { step.at } else { step.at + Span::millis(1) };
     let message = match step.until {
         Some(until) => format!("`{until}` is too early"),
@@ -151,7 +151,7 @@ fn leaves_time_for_commands(step: &TalkStep) -> Checked {
 
 /// Validates the alternative runs (the `beside` field) that the talk step at `index` shows side by
 /// side.
-fn side_by_side(talk: &Talk, index: usize, is_incident: bool) -> Checked {
+fn side_by_side(talk: &Talk, index: usize, is_incident: bool) -> CheckResult {
     let (step, path) = (&talk.beats[index], [Field("beside")]);
     let expected = "a `WhatIf(…)` run, which is always compared with the real day";
     require(!is_incident, &path, "an incident cannot be shown side by side", expected)?;
@@ -161,18 +161,19 @@ fn side_by_side(talk: &Talk, index: usize, is_incident: bool) -> Checked {
     require(step.beside.len() <= VARIANTS_MAX, &path, message, &format!("at most {VARIANTS_MAX}"))?;
     require_label(&step.run, &[Field("run")])?;
     step.beside.iter().enumerate().try_for_each(|(k, variant)| {
-        self::variant(talk, index, variant).map_err(|problem| problem.under(&[path[0], Item(k)]))
+        self::check_variant(talk, index, variant)
+            .map_err(|problem| problem.under(&[path[0], Item(k)]))
     })
 }
 
-fn require_label(name: &str, path: &[Step]) -> Checked {
+fn require_label(name: &str, path: &[Step]) -> CheckResult {
     require_text(name, path)?;
     let (fits, expected) =
         (name.width() <= LABEL_WIDTH_MAX, format!("at most {LABEL_WIDTH_MAX} columns"));
     require(fits, path, "this name is too long to label one side of the screen", &expected)
 }
 
-fn variant(talk: &Talk, index: usize, variant: &Variant) -> Checked {
+fn check_variant(talk: &Talk, index: usize, variant: &Variant) -> CheckResult {
     require_label(&variant.name, &[Field("name")])?;
     require_printable(&variant.shows, &[Field("shows")])?;
     let differs = variant.with.is_some() || variant.does.is_some();
@@ -183,7 +184,7 @@ fn variant(talk: &Talk, index: usize, variant: &Variant) -> Checked {
     // removed a node or feature toggle that a command refers to.
     let inherited = varied.beats.iter().enumerate();
     for (k, step) in inherited.filter(|(_, step)| step.run == varied.beats[index].run) {
-        validate_commands::check(&varied, k).map_err(|problem| {
+        validate_commands::check_commands(&varied, k).map_err(|problem| {
             if k == index && variant.does.is_some() {
                 return problem;
             }
@@ -195,7 +196,7 @@ fn variant(talk: &Talk, index: usize, variant: &Variant) -> Checked {
     Ok(())
 }
 
-fn question(question: &Question) -> Checked {
+fn check_question(question: &Question) -> CheckResult {
     require_text(&question.question, &[Field("question")])?;
     let path = [Field("answers")];
     let count = question.answers.len();
@@ -219,7 +220,7 @@ fn question(question: &Question) -> Checked {
     Ok(())
 }
 
-fn homework(homework: &Homework) -> Checked {
+fn check_homework(homework: &Homework) -> CheckResult {
     require_text(&homework.task, &[Field("task")])?;
     let classes = crate::faults::FAULTS.map(|class| class.name);
     if let Some(name) = homework.forbids.iter().find(|name| !classes.contains(&name.as_str())) {

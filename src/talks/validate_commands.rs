@@ -2,17 +2,17 @@
 
 use super::format::Talk;
 use super::navigation::TalkPosition;
-use crate::lab::incidents::scenario_reference::unknown;
+use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::PlannedFault;
-use crate::lab::scenario::validate::{Checked, injectable, require};
+use crate::lab::scenario::validate::{Checked, check_fault_spec, require};
 use crate::lab::{Problem, RunCommand, Scenario, Session};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{FaultId, Span};
 
 /// Validates the commands (the `does` field) of the talk step at `index`. The earlier steps must be
 /// valid.
-pub(super) fn check(talk: &Talk, index: usize) -> Checked {
+pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
     let step = &talk.beats[index];
     let Some(run) = talk.run(&step.run) else { return Ok(()) };
     let (scenario, begins) = (run.scenario(), TalkPosition::begins(index));
@@ -21,7 +21,7 @@ pub(super) fn check(talk: &Talk, index: usize) -> Checked {
         let checked = match command {
             RunCommand::Inject { fault, .. } => {
                 let (id, fault) = (String::new(), fault.clone());
-                injectable(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
+                check_fault_spec(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
             }
             RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
             // Check that the feature toggle exists, first in a fresh run, which is cheap. If it is
@@ -71,5 +71,5 @@ fn check_switch(switch: &str, session: &Session) -> Checked {
     if known.contains(&switch) {
         return Ok(());
     }
-    Err(unknown(&[Field("switch")], switch, "a switch of this run", known))
+    Err(unknown_name_error(&[Field("switch")], switch, "a switch of this run", known))
 }

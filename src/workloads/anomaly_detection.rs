@@ -17,7 +17,7 @@ pub const BASELINE_AGE_MAX: Span = Span::secs(12);
 pub const SAMPLES_MIN: usize = 10;
 /// A node is anomalous if its share of failed or slow attempts exceeds the baseline by more than
 /// this many percentage points.
-pub const WORSE_PERCENT: usize = 5;
+pub const ANOMALY_MARGIN_PERCENT: usize = 5;
 /// A response counts as slow if its latency exceeds the baseline's 99th percentile by this factor.
 pub const SLOW_LATENCY_FACTOR: u64 = 3;
 /// The latency percentile used as the baseline.
@@ -54,7 +54,7 @@ pub struct Anomaly {
 struct Baseline {
     bad_percent: usize,
     /// Latency above which a response counts as slow, or `None` if there are too few samples.
-    slow: Option<Span>,
+    slow_threshold: Option<Span>,
 }
 
 impl Anomaly {
@@ -91,7 +91,7 @@ impl Anomaly {
             let Some(count) = node_index(*sample).and_then(|index| counts.get_mut(index)) else {
                 continue;
             };
-            let slow = usual.slow.is_some_and(|slow| sample.took > slow);
+            let slow = usual.slow_threshold.is_some_and(|slow| sample.took > slow);
             count.0 += 1;
             count.1 += usize::from(!sample.answered || slow);
         }
@@ -103,7 +103,7 @@ impl Anomaly {
                 continue;
             }
             health.evaluated_at = now;
-            let odd = bad * 100 > all * (usual.bad_percent + WORSE_PERCENT);
+            let odd = bad * 100 > all * (usual.bad_percent + ANOMALY_MARGIN_PERCENT);
             let (up, down) = if odd {
                 (&mut health.anomalous_streak, &mut health.normal_streak)
             } else {
@@ -135,12 +135,12 @@ fn compute_baseline<'a>(samples: impl Iterator<Item = &'a Sample>) -> Baseline {
         }
     }
     if all < SAMPLES_MIN || took.is_empty() {
-        return Baseline { bad_percent: 0, slow: None };
+        return Baseline { bad_percent: 0, slow_threshold: None };
     }
     took.sort_unstable();
     let percentile_latency = took[(took.len() * LATENCY_PERCENTILE).div_ceil(100) - 1];
     let bad_percent = (all - took.len()) * 100 / all;
-    Baseline { bad_percent, slow: Some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)) }
+    Baseline { bad_percent, slow_threshold: Some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)) }
 }
 
 #[cfg(test)]

@@ -25,28 +25,28 @@ pub enum EndpointPolicy {
 /// Selects the node for a client's next attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Rotation {
-    nodes: u16,
-    pick: EndpointPolicy,
+    node_count: u16,
+    policy: EndpointPolicy,
     /// The preferred node, or the next one in round-robin order.
     next: Address,
     /// The node that the client last selected by itself, ignoring redirects. If the preferred node
     /// fails, the client tries the node after this one.
     search_position: Address,
-    ejects: bool,
+    ejects_unhealthy: bool,
     /// Nodes reported as unhealthy, with the time at which each report expires.
     unhealthy: BTreeMap<Address, Instant>,
 }
 
 impl Rotation {
-    /// Creates a selector over `nodes` nodes. If `ejects` is set, it skips unhealthy nodes.
-    pub fn new(nodes: u16, pick: EndpointPolicy, ejects: bool) -> Rotation {
+    /// Creates a selector over `node_count` nodes. If `ejects_unhealthy` is set, it skips unhealthy nodes.
+    pub fn new(node_count: u16, policy: EndpointPolicy, ejects_unhealthy: bool) -> Rotation {
         let first = Address::Node(1);
         Rotation {
-            nodes,
-            pick,
+            node_count,
+            policy,
             next: first,
             search_position: first,
-            ejects,
+            ejects_unhealthy,
             unhealthy: BTreeMap::new(),
         }
     }
@@ -65,16 +65,16 @@ impl Rotation {
     pub fn choose(&mut self, now: Instant) -> (Address, Option<Address>) {
         let wanted = self.next;
         let mut chosen = wanted;
-        if self.ejects && !self.unhealthy.is_empty() {
+        if self.ejects_unhealthy && !self.unhealthy.is_empty() {
             self.unhealthy.retain(|_, until| *until > now);
-            if self.unhealthy.len() * 2 <= usize::from(self.nodes) {
+            if self.unhealthy.len() * 2 <= usize::from(self.node_count) {
                 while self.unhealthy.contains_key(&chosen) {
-                    chosen = next_node(chosen, self.nodes);
+                    chosen = next_node(chosen, self.node_count);
                 }
             }
         }
-        if self.pick == EndpointPolicy::InTurn {
-            self.next = next_node(chosen, self.nodes);
+        if self.policy == EndpointPolicy::InTurn {
+            self.next = next_node(chosen, self.node_count);
         }
         (chosen, (chosen != wanted).then_some(wanted))
     }
@@ -82,7 +82,7 @@ impl Rotation {
     /// Makes `node`, which has just responded, the client's preferred node. Does nothing unless
     /// routing is sticky.
     pub fn prefer(&mut self, node: Address) {
-        if self.pick == EndpointPolicy::Favourite {
+        if self.policy == EndpointPolicy::Favourite {
             self.begin(node);
         }
     }
@@ -90,7 +90,7 @@ impl Rotation {
     /// Makes `node`, the target of a redirect, the client's preferred node. Does nothing unless
     /// routing is sticky.
     pub fn follow(&mut self, node: Address) {
-        if self.pick == EndpointPolicy::Favourite {
+        if self.policy == EndpointPolicy::Favourite {
             self.next = node;
         }
     }
@@ -101,15 +101,15 @@ impl Rotation {
     /// because partitioned nodes keep redirecting to their old leader. If several requests fail at
     /// one node, only the first failure changes the preferred node.
     pub fn leave(&mut self, node: Address) {
-        if self.pick == EndpointPolicy::Favourite && self.next == node {
-            self.begin(next_node(self.search_position, self.nodes));
+        if self.policy == EndpointPolicy::Favourite && self.next == node {
+            self.begin(next_node(self.search_position, self.node_count));
         }
     }
 
     /// Applies a monitor's health report.
     pub fn hear(&mut self, health_message: HealthMessage, now: Instant) {
         match health_message {
-            HealthMessage::Ill(node, ttl) if node.node().is_some_and(|k| k <= self.nodes) => {
+            HealthMessage::Ill(node, ttl) if node.node().is_some_and(|k| k <= self.node_count) => {
                 self.unhealthy.insert(node, now + ttl);
             }
             HealthMessage::Well(node) => {
@@ -121,12 +121,12 @@ impl Rotation {
 
     /// Sets whether nodes that a monitor reports as unhealthy are skipped.
     pub fn set_ejects(&mut self, on: bool) {
-        self.ejects = on;
+        self.ejects_unhealthy = on;
     }
 
     /// Returns whether nodes that a monitor reports as unhealthy are skipped.
-    pub const fn ejects(&self) -> bool {
-        self.ejects
+    pub const fn ejects_unhealthy(&self) -> bool {
+        self.ejects_unhealthy
     }
 }
 

@@ -82,26 +82,26 @@ pub struct MonitorSpec {
     /// How the monitor checks a node's health.
     pub probe: Probe,
     /// Interval between probes of each node.
-    #[serde(default = "every")]
+    #[serde(default = "default_interval")]
     pub every: Span,
     /// Probe timeout. Must be less than `every`.
-    #[serde(default = "timeout")]
+    #[serde(default = "default_timeout")]
     pub timeout: Span,
     /// Number of consecutive failed probes after which a node is marked unhealthy (1 to 100). The
     /// same number of successful probes marks it healthy again.
-    #[serde(default = "misses")]
+    #[serde(default = "default_misses")]
     pub misses: u16,
 }
 
-fn every() -> Span {
+fn default_interval() -> Span {
     Span::millis(500)
 }
 
-fn timeout() -> Span {
+fn default_timeout() -> Span {
     Span::millis(200)
 }
 
-const fn misses() -> u16 {
+const fn default_misses() -> u16 {
     3
 }
 
@@ -129,7 +129,7 @@ enum ExpectedResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct ProbedNode {
     /// Serial number and expected response of the probe in flight.
-    probing: Option<(u32, ExpectedResponse)>,
+    pending_probe: Option<(u32, ExpectedResponse)>,
     /// Number of consecutive failed probes of this node.
     consecutive_failures: u16,
     consecutive_successes: u16,
@@ -145,43 +145,49 @@ struct ProbedNode {
 pub struct Monitor {
     me: Address,
     spec: MonitorSpec,
-    clients: u16,
+    client_count: u16,
     /// Whether the monitor uses the probe type in `spec`, such as a deep health check. If not, it
     /// only pings.
-    on: bool,
+    uses_spec_probe: bool,
     serial: u32,
     /// State of each node, in node order.
     nodes: Vec<ProbedNode>,
-    anomaly: Anomaly,
+    anomaly_detector: Anomaly,
 }
 
 impl Monitor {
-    /// Creates monitor `number` for a system with the given numbers of nodes and clients. If `on`
+    /// Creates monitor `number` for a system with the given numbers of nodes and clients. If `uses_spec_probe`
     /// is false, the monitor only pings, whichever probe type `spec` selects.
-    pub fn new(number: u16, spec: MonitorSpec, nodes: u16, clients: u16, on: bool) -> Monitor {
+    pub fn new(
+        number: u16,
+        spec: MonitorSpec,
+        nodes: u16,
+        client_count: u16,
+        uses_spec_probe: bool,
+    ) -> Monitor {
         Monitor {
             me: Address::Monitor(number),
             spec,
-            clients,
-            on,
+            client_count,
+            uses_spec_probe,
             serial: 0,
             nodes: vec![ProbedNode::default(); usize::from(nodes)],
-            anomaly: Anomaly::new(nodes, spec.misses),
+            anomaly_detector: Anomaly::new(nodes, spec.misses),
         }
     }
 
-    fn probe(&self) -> Probe {
-        if self.on { self.spec.probe } else { Probe::Ping }
+    fn probe_kind(&self) -> Probe {
+        if self.uses_spec_probe { self.spec.probe } else { Probe::Ping }
     }
 
     /// Probes every node that has no probe in flight, and repeats the reports of unhealthy nodes.
     fn probe_all(&mut self, out: &mut ClientOutbox) {
         out.arm(ClientTimer::Next, self.spec.every..=self.spec.every);
-        if self.probe() == Probe::Anomaly {
-            self.anomaly.evaluate(out.now());
+        if self.probe_kind() == Probe::Anomaly {
+            self.anomaly_detector.evaluate(out.now());
         }
         for index in 0..self.nodes.len() {
-            if self.nodes[index].probing.is_none() {
+            if self.nodes[index].pending_probe.is_none() {
                 self.send_probe(index, out);
             }
             self.update_status(index, out);
@@ -195,14 +201,14 @@ impl Monitor {
         // Serial numbers stay unique: a run ends long before 2^32 trace records, so this counter
         // never saturates.
         self.serial = self.serial.saturating_add(1);
-        let (serial, to) = (self.serial, node(index));
-        let expected = match self.probe() {
+        let (serial, to) = (self.serial, node_address(index));
+        let expected = match self.probe_kind() {
             Probe::Ping | Probe::Anomaly => {
                 out.say(to, HealthMessage::Ping(serial));
                 ExpectedResponse::Pong
             }
             Probe::Deep => {
-                self.send_request(serial, index, Op::Read { key: self.key(index) }, out);
+                self.send_request(serial, index, Op::Read { key: self.probe_key(index) }, out);
                 ExpectedResponse::Any
             }
             Probe::Synthetic => {
@@ -211,24 +217,24 @@ impl Monitor {
                 self.send_request(
                     serial,
                     index,
-                    Op::Write { key: self.key(index), value: written },
+                    Op::Write { key: self.probe_key(index), value: written },
                     out,
                 );
                 ExpectedResponse::WriteAck(written)
             }
         };
-        self.nodes[index].probing = Some((serial, expected));
+        self.nodes[index].pending_probe = Some((serial, expected));
         out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
     }
 
     fn send_request(&self, serial: u32, index: usize, op: Op, out: &mut ClientOutbox) {
         let call = CallId { client: self.me, serial, attempt: 1 };
         out.note(ClientReport::Called { call, op });
-        out.call(node(index), call, op);
+        out.call(node_address(index), call, op);
     }
 
     /// Returns the key reserved for this monitor's probes of this node.
-    fn key(&self, index: usize) -> u64 {
+    fn probe_key(&self, index: usize) -> u64 {
         RESERVED_KEYS + self.me.index() as u64 * KEYS_PER_MONITOR + index as u64 + 1
     }
 
@@ -240,12 +246,12 @@ impl Monitor {
         out: &mut ClientOutbox,
     ) {
         let Some(index) = self.probed_node_index(from, call.serial) else { return };
-        let Some((serial, expected)) = self.nodes[index].probing else { return };
+        let Some((serial, expected)) = self.nodes[index].pending_probe else { return };
         let op = match expected {
-            ExpectedResponse::WriteAck(value) => Op::Write { key: self.key(index), value },
+            ExpectedResponse::WriteAck(value) => Op::Write { key: self.probe_key(index), value },
             ExpectedResponse::Pong => return,
             ExpectedResponse::Any | ExpectedResponse::ReadBack(_) => {
-                Op::Read { key: self.key(index) }
+                Op::Read { key: self.probe_key(index) }
             }
         };
         out.note(ClientReport::Returned { call, op, outcome });
@@ -257,8 +263,8 @@ impl Monitor {
                 out.disarm(ClientTimer::Probe { serial });
                 self.serial = self.serial.saturating_add(1);
                 let serial = self.serial;
-                self.send_request(serial, index, Op::Read { key: self.key(index) }, out);
-                self.nodes[index].probing = Some((serial, ExpectedResponse::ReadBack(value)));
+                self.send_request(serial, index, Op::Read { key: self.probe_key(index) }, out);
+                self.nodes[index].pending_probe = Some((serial, ExpectedResponse::ReadBack(value)));
                 out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
                 return;
             }
@@ -271,19 +277,20 @@ impl Monitor {
     /// Returns the index of node `from` if probe `serial` is in flight to it.
     fn probed_node_index(&self, from: Address, serial: u32) -> Option<usize> {
         let index = usize::from(from.node()?).checked_sub(1)?;
-        let probing = self.nodes.get(index)?.probing?;
+        let probing = self.nodes.get(index)?.pending_probe?;
         (probing.0 == serial).then_some(index)
     }
 
-    fn timed_out(&mut self, serial: u32, out: &mut ClientOutbox) {
-        let under_way = |watched: &ProbedNode| watched.probing.is_some_and(|(s, _)| s == serial);
+    fn on_timeout(&mut self, serial: u32, out: &mut ClientOutbox) {
+        let under_way =
+            |watched: &ProbedNode| watched.pending_probe.is_some_and(|(s, _)| s == serial);
         let Some(index) = self.nodes.iter().position(under_way) else { return };
-        let op = match self.nodes[index].probing {
+        let op = match self.nodes[index].pending_probe {
             Some((_, ExpectedResponse::WriteAck(value))) => {
-                Some(Op::Write { key: self.key(index), value })
+                Some(Op::Write { key: self.probe_key(index), value })
             }
             Some((_, ExpectedResponse::Any | ExpectedResponse::ReadBack(_))) => {
-                Some(Op::Read { key: self.key(index) })
+                Some(Op::Read { key: self.probe_key(index) })
             }
             Some((_, ExpectedResponse::Pong)) | None => None,
         };
@@ -297,7 +304,7 @@ impl Monitor {
     /// Records the result of a probe and updates the node's status.
     fn finish_probe(&mut self, index: usize, is_healthy: bool, out: &mut ClientOutbox) {
         let watched = &mut self.nodes[index];
-        if let Some((serial, _)) = watched.probing.take() {
+        if let Some((serial, _)) = watched.pending_probe.take() {
             out.disarm(ClientTimer::Probe { serial });
         }
         let (up, down) = if is_healthy {
@@ -314,19 +321,20 @@ impl Monitor {
 
     /// Reports the node's health if it has changed.
     fn update_status(&mut self, index: usize, out: &mut ClientOutbox) {
-        let is_anomalous = self.probe() == Probe::Anomaly && self.anomaly.is_unhealthy(index);
+        let is_anomalous =
+            self.probe_kind() == Probe::Anomaly && self.anomaly_detector.is_unhealthy(index);
         let is_unhealthy = self.nodes[index].fails_probes || is_anomalous;
         if std::mem::replace(&mut self.nodes[index].reported_unhealthy, is_unhealthy)
             != is_unhealthy
         {
             // Choose the probe type that the trace names as the source of this health report. An
             // anomaly monitor also sends pings, so name `Ping` if those are what failed.
-            let by = match self.probe() {
+            let by = match self.probe_kind() {
                 Probe::Anomaly if self.nodes[index].fails_probes => Probe::Ping,
                 probe => probe,
             };
             out.note(ClientReport::Judged {
-                node: node(index),
+                node: node_address(index),
                 healthy: !is_unhealthy,
                 by: by.word(),
             });
@@ -338,11 +346,11 @@ impl Monitor {
     fn broadcast_status(&self, index: usize, out: &mut ClientOutbox) {
         let ttl = Span(self.spec.every.0 * REPORT_TTL_INTERVALS);
         let health_message = if self.nodes[index].reported_unhealthy {
-            HealthMessage::Ill(node(index), ttl)
+            HealthMessage::Ill(node_address(index), ttl)
         } else {
-            HealthMessage::Well(node(index))
+            HealthMessage::Well(node_address(index))
         };
-        for client in 1..=self.clients {
+        for client in 1..=self.client_count {
             out.say(Address::Client(client), health_message);
         }
     }
@@ -357,19 +365,19 @@ impl Monitor {
         match health_message {
             HealthMessage::Pong(serial) => {
                 if let Some(index) = self.probed_node_index(from, serial)
-                    && self.nodes[index].probing == Some((serial, ExpectedResponse::Pong))
+                    && self.nodes[index].pending_probe == Some((serial, ExpectedResponse::Pong))
                 {
                     self.finish_probe(index, true, out);
                 }
             }
-            HealthMessage::Saw(sample) => self.anomaly.record_sample(now, sample),
+            HealthMessage::Saw(sample) => self.anomaly_detector.record_sample(now, sample),
             HealthMessage::Ping(_) | HealthMessage::Ill(..) | HealthMessage::Well(_) => {}
         }
     }
 }
 
 /// Returns the address of the node at a 0-based index.
-const fn node(index: usize) -> Address {
+const fn node_address(index: usize) -> Address {
     Address::Node(index as u16 + 1)
 }
 
@@ -384,7 +392,7 @@ impl Client for Monitor {
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => self.probe_all(out),
-            ClientEvent::Timeout(ClientTimer::Probe { serial }) => self.timed_out(serial, out),
+            ClientEvent::Timeout(ClientTimer::Probe { serial }) => self.on_timeout(serial, out),
             ClientEvent::Timeout(_) => {}
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);
@@ -398,12 +406,12 @@ impl Client for Monitor {
     fn set(&mut self, switch: &str, on: bool) -> bool {
         let known = self.spec.probe.switch() == Some(switch);
         if known {
-            self.on = on;
+            self.uses_spec_probe = on;
         }
         known
     }
 
     fn switches(&self) -> Vec<(&'static str, bool)> {
-        self.spec.probe.switch().map(|switch| (switch, self.on)).into_iter().collect()
+        self.spec.probe.switch().map(|switch| (switch, self.uses_spec_probe)).into_iter().collect()
     }
 }

@@ -57,7 +57,7 @@ pub struct CalledService {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct OpenRequest {
     /// Index of the next service that the request will call.
-    next: usize,
+    next_service: usize,
     calls_left: u32,
     /// Number of attempts so far, across all calls that the request has made.
     attempt: u16,
@@ -66,7 +66,7 @@ struct OpenRequest {
     sent_at: Instant,
     /// The failure to report if the current attempt's timer expires. `None` once the attempt has
     /// ended.
-    expiry: Option<CallFailure>,
+    timeout_failure: Option<CallFailure>,
     /// The deadline of the current call.
     deadline: Option<Instant>,
     /// The outcome to report if the request completes. It starts as `Written`, which stands for
@@ -79,42 +79,42 @@ struct OpenRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Users {
     me: Address,
-    gap: Span,
+    mean_interval: Span,
     /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
-    surge_gap: Option<Span>,
+    surge_interval: Option<Span>,
     dependencies: Vec<CalledService>,
     /// The request mix: each non-default request type, encoded as an operation, with its share in
     /// parts per million.
     request_mix: Vec<(Op, u32)>,
     serial: u32,
-    extras: u32,
+    extra_requests: u32,
     open: BTreeMap<u32, OpenRequest>,
 }
 
 impl Users {
-    /// Creates client `number`, with a mean time of `gap` between requests. `request_mix` lists
+    /// Creates client `number`, with a mean time of `mean_interval` between requests. `request_mix` lists
     /// operations other than the default, each with its share in parts per million.
     pub fn new(
         number: u16,
-        gap: Span,
+        mean_interval: Span,
         dependencies: Vec<CalledService>,
         request_mix: Vec<(Op, u32)>,
     ) -> Users {
         let me = Address::Client(number);
         Users {
             me,
-            gap,
-            surge_gap: None,
+            mean_interval,
+            surge_interval: None,
             dependencies,
             request_mix,
             serial: 0,
-            extras: 0,
+            extra_requests: 0,
             open: BTreeMap::new(),
         }
     }
 
     /// Picks a random operation from the request mix.
-    fn op(&self, out: &mut ClientOutbox) -> Op {
+    fn random_op(&self, out: &mut ClientOutbox) -> Op {
         if self.request_mix.is_empty() {
             return DEFAULT_OP;
         }
@@ -128,21 +128,21 @@ impl Users {
         DEFAULT_OP
     }
 
-    fn begin(&mut self, serial: u32, out: &mut ClientOutbox) {
+    fn start_request(&mut self, serial: u32, out: &mut ClientOutbox) {
         if self.open.len() >= OPEN_MAX {
             return;
         }
         let call = CallId { client: self.me, serial, attempt: 1 };
-        let op = self.op(out);
+        let op = self.random_op(out);
         out.note(ClientReport::Called { call, op });
         let request = OpenRequest {
-            next: 0,
+            next_service: 0,
             calls_left: 0,
             attempt: 0,
             call_attempts: 0,
             target: None,
             sent_at: out.now(),
-            expiry: None,
+            timeout_failure: None,
             deadline: None,
             outcome: Outcome::Written,
             op,
@@ -158,12 +158,12 @@ impl Users {
             let Some(request) = self.open.get_mut(&serial) else { return };
             if request.calls_left > 0 {
                 (request.call_attempts, request.target) = (0, None);
-                let retry = &mut self.dependencies[request.next - 1].retry;
+                let retry = &mut self.dependencies[request.next_service - 1].retry;
                 retry.called();
                 request.deadline = retry.limits.deadline.map(|allowed| out.now() + allowed);
-                return self.attempt(serial, out);
+                return self.send_attempt(serial, out);
             }
-            let Some(dependency) = self.dependencies.get(request.next) else {
+            let Some(dependency) = self.dependencies.get(request.next_service) else {
                 let (attempt, outcome, op) = (request.attempt.max(1), request.outcome, request.op);
                 let call = CallId { client: me, serial, attempt };
                 self.open.remove(&serial);
@@ -172,15 +172,15 @@ impl Users {
             let (always, chance) = dependency.times;
             let once_more = chance > 0 && out.draw(&(1..=1_000_000)) <= u64::from(chance);
             request.calls_left = always + u32::from(once_more);
-            request.next += 1;
+            request.next_service += 1;
         }
     }
 
     /// Sends an attempt to the next instance that the load balancer and circuit breaker allow.
-    fn attempt(&mut self, serial: u32, out: &mut ClientOutbox) {
+    fn send_attempt(&mut self, serial: u32, out: &mut ClientOutbox) {
         let (me, now) = (self.me, out.now());
         let Some(request) = self.open.get_mut(&serial) else { return };
-        let dependency = &mut self.dependencies[request.next - 1];
+        let dependency = &mut self.dependencies[request.next_service - 1];
         (request.attempt, request.call_attempts) =
             (request.attempt.saturating_add(1), request.call_attempts + 1);
         request.sent_at = now;
@@ -198,7 +198,7 @@ impl Users {
         let to = match selected {
             Ok(to) => to,
             Err(why) => {
-                request.expiry = Some(why);
+                request.timeout_failure = Some(why);
                 return out.arm(timer, NO_INSTANCE_DELAY..=NO_INSTANCE_DELAY);
             }
         };
@@ -206,7 +206,7 @@ impl Users {
             Some(left) if left < dependency.timeout => (left, CallFailure::Deadline),
             _ => (dependency.timeout, CallFailure::Timeout),
         };
-        (request.target, request.expiry) = (Some(to), Some(expiry));
+        (request.target, request.timeout_failure) = (Some(to), Some(expiry));
         if request.call_attempts > 1 {
             out.note(ClientReport::Retried { call, to });
         }
@@ -231,10 +231,10 @@ impl Users {
         }
         let took = out.now().since(request.sent_at);
         out.note(ClientReport::Saw(Sample { node: from, took, answered: true }));
-        let dependency = &mut self.dependencies[request.next - 1];
+        let dependency = &mut self.dependencies[request.next_service - 1];
         dependency.breaker.succeeded(from);
-        if request.expiry.take().is_some() {
-            dependency.copies.finished(from);
+        if request.timeout_failure.take().is_some() {
+            dependency.copies.finish_request(from);
         }
         if outcome != Outcome::Written {
             request.outcome = outcome;
@@ -247,11 +247,11 @@ impl Users {
     /// optional, or abandons the request.
     fn on_attempt_failed(&mut self, serial: u32, why: CallFailure, out: &mut ClientOutbox) {
         let Some(request) = self.open.get_mut(&serial) else { return };
-        let dependency = &mut self.dependencies[request.next - 1];
+        let dependency = &mut self.dependencies[request.next_service - 1];
         let service = dependency.copies.all().next().expect("a service has an instance");
-        if request.expiry.take().is_some() {
+        if request.timeout_failure.take().is_some() {
             out.trace(CallEvent::Failed { service, instance: request.target, why });
-            request.target.inspect(|node| dependency.copies.finished(*node));
+            request.target.inspect(|node| dependency.copies.finish_request(*node));
         }
         if let Some(node) = request.target {
             let took = out.now().since(request.sent_at);
@@ -324,30 +324,30 @@ impl Client for Users {
                 out.arm(ClientTimer::Probe { serial }, first..=first);
             }
         }
-        let first = next_arrival(self.gap, out);
+        let first = next_arrival(self.mean_interval, out);
         out.arm(ClientTimer::Next, first..=first);
     }
 
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => {
-                let next = next_arrival(self.gap, out);
+                let next = next_arrival(self.mean_interval, out);
                 out.arm(ClientTimer::Next, next..=next);
                 self.serial = self.serial.saturating_add(1);
-                self.begin(self.serial, out);
+                self.start_request(self.serial, out);
             }
             ClientEvent::Timeout(ClientTimer::Extra) => {
-                if let Some(gap) = self.surge_gap {
+                if let Some(gap) = self.surge_interval {
                     let next = next_arrival(gap, out);
                     out.arm(ClientTimer::Extra, next..=next);
                     self.burst(1, out);
                 }
             }
             ClientEvent::Timeout(ClientTimer::Patience { serial }) => {
-                let why = self.open.get(&serial).and_then(|request| request.expiry);
+                let why = self.open.get(&serial).and_then(|request| request.timeout_failure);
                 self.on_attempt_failed(serial, why.unwrap_or(CallFailure::Timeout), out);
             }
-            ClientEvent::Timeout(ClientTimer::Retry { serial }) => self.attempt(serial, out),
+            ClientEvent::Timeout(ClientTimer::Retry { serial }) => self.send_attempt(serial, out),
             ClientEvent::Timeout(ClientTimer::Probe { serial }) => {
                 self.on_check_expired(Address::Node(serial as u16), out);
             }
@@ -362,7 +362,7 @@ impl Client for Users {
                 self.dependencies
                     .iter_mut()
                     .filter(has_it)
-                    .for_each(|dependency| dependency.copies.remove(from));
+                    .for_each(|dependency| dependency.copies.deregister(from));
             }
             ClientEvent::Heard { .. } => {}
             ClientEvent::Answer { from, call, outcome } => {
@@ -373,8 +373,8 @@ impl Client for Users {
 
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
         let more = u64::from(factor.saturating_sub(1));
-        self.surge_gap = self.gap.0.checked_div(more).map(|gap| Span(gap.max(1)));
-        match self.surge_gap {
+        self.surge_interval = self.mean_interval.0.checked_div(more).map(|gap| Span(gap.max(1)));
+        match self.surge_interval {
             Some(gap) => out.arm(ClientTimer::Extra, Span::ZERO..=gap),
             None => out.disarm(ClientTimer::Extra),
         }
@@ -382,8 +382,8 @@ impl Client for Users {
 
     fn burst(&mut self, calls: u32, out: &mut ClientOutbox) {
         for _ in 0..calls {
-            self.extras = self.extras.saturating_add(1);
-            self.begin(EXTRA_SERIALS.saturating_add(self.extras), out);
+            self.extra_requests = self.extra_requests.saturating_add(1);
+            self.start_request(EXTRA_SERIALS.saturating_add(self.extra_requests), out);
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::causes::trace::backward_slice::Strength;
 use crate::sim::FaultId;
 
 /// Two runs whose numbers of failed requests differ by at most this much are treated as equal.
-pub(crate) const NOISE: u64 = 2;
+pub(crate) const NOISE_TOLERANCE: u64 = 2;
 /// A failure counts as persisting in a rerun if at least this percentage of its harm (such as
 /// failed requests) remains.
 const PERSISTS_PERCENT: u64 = 70;
@@ -24,7 +24,7 @@ const GONE_PERCENT: u64 = 25;
 pub(super) const SUSPECTS_MAX: usize = 10;
 /// Number of reruns with different random seeds used to check that a fault is really a necessary
 /// cause.
-const VARIATIONS: u64 = 3;
+const RESEEDED_RERUNS: u64 = 3;
 
 /// A rerun that omits some faults, to measure how much of the failure remains without them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,18 +43,19 @@ pub(super) enum Omission {
 /// faults and with none.
 #[derive(Clone, Copy, Debug)]
 struct HarmScale {
-    whole: u64,
-    background: u64,
+    with_all_faults: u64,
+    without_faults: u64,
 }
 
 impl HarmScale {
     fn persists(self, size: u64) -> bool {
-        let (left, of) = (size.saturating_sub(self.background), self.whole - self.background);
-        left > 0 && (left + NOISE) * 100 >= of * PERSISTS_PERCENT
+        let (left, of) =
+            (size.saturating_sub(self.without_faults), self.with_all_faults - self.without_faults);
+        left > 0 && (left + NOISE_TOLERANCE) * 100 >= of * PERSISTS_PERCENT
     }
 
     fn is_gone(self, size: u64) -> bool {
-        size * 100 <= self.whole * GONE_PERCENT
+        size * 100 <= self.with_all_faults * GONE_PERCENT
     }
 }
 
@@ -66,22 +67,25 @@ impl HarmScale {
 ///
 /// # Errors
 /// Returns the rerun that is needed next.
-pub(super) fn causes(
+pub(super) fn find_causes(
     proposed: &[FaultId],
     all: &BTreeSet<FaultId>,
     size: &dyn Fn(&Omission) -> Option<u64>,
 ) -> Result<Option<Causes>, Omission> {
     let ask = |omission: Omission| size(&omission).ok_or(omission);
     let without = |faults: &BTreeSet<FaultId>| ask(Omission::Faults(faults.clone()));
-    let whole = without(&BTreeSet::new())?;
-    if whole == 0 {
+    let with_all_faults = without(&BTreeSet::new())?;
+    if with_all_faults == 0 {
         return Ok(None);
     }
-    let background = without(all)?;
-    if background > 0 && whole.saturating_sub(background) <= NOISE.max(whole / 5) {
+    let without_faults = without(all)?;
+    if without_faults > 0
+        && with_all_faults.saturating_sub(without_faults)
+            <= NOISE_TOLERANCE.max(with_all_faults / 5)
+    {
         return Ok(Some(Causes::new()));
     }
-    let scale = HarmScale { whole, background };
+    let scale = HarmScale { with_all_faults, without_faults };
     // The faults in `proposed` usually include every cause. Check that with two reruns, one without
     // them and one with only them, to avoid testing each other fault separately.
     let named: BTreeSet<FaultId> = proposed.iter().copied().collect();
@@ -105,7 +109,7 @@ pub(super) fn causes(
         // A fault may seem necessary only because it changed when or where another fault hit. Omit
         // it in more reruns, with other seeds or with targets such as "the leader" resolved again.
         // If the failure persists in any of them, it is not a cause.
-        let reseeded = (1..=VARIATIONS).map(|seed| Omission::Reseeded(fault, seed));
+        let reseeded = (1..=RESEEDED_RERUNS).map(|seed| Omission::Reseeded(fault, seed));
         let variations = std::iter::once(Omission::Retargeted(fault)).chain(reseeded);
         let mut is_replaceable = false;
         for variation in variations.take_while(|_| causes.len() > 1) {
@@ -139,7 +143,7 @@ mod tests {
                 }
             })
         };
-        let found = causes(&both, &both.into(), &size).expect("every size is known");
+        let found = find_causes(&both, &both.into(), &size).expect("every size is known");
         found.expect("the harm recurs").into_iter().map(|(fault, how)| (fault.0, how)).collect()
     }
 

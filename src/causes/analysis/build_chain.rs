@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::collect_evidence::OriginalRun;
-use super::{CauseAnalysis, Rerun, Verdict};
+use super::{CauseAnalysis, RerunPurpose, Verdict};
 use crate::causes::chain::{Chain, Confirmed, Named};
-use crate::causes::conditions::condition_kind::Explains;
+use crate::causes::conditions::condition_kind::ExplainedFailures;
 use crate::causes::conditions::condition_log::Condition;
 use crate::causes::conditions::select_relevant::{self, Failure};
 use crate::causes::counterfactual::rerun::GRACE;
@@ -39,7 +39,11 @@ impl CauseAnalysis {
         };
         let faults = self.blamed_faults(original);
         Chain {
-            errors: self.errors(original).into_iter().map(|(error, _)| error).collect(),
+            errors: self
+                .intermediate_errors(original)
+                .into_iter()
+                .map(|(error, _)| error)
+                .collect(),
             containment: self.containment(original),
             path: shorten_causal_path::best_path(&finding, &faults, &original.slice.proposals),
             finding,
@@ -53,7 +57,7 @@ impl CauseAnalysis {
     pub fn ends(&self) -> Vec<Option<Instant>> {
         self.original
             .iter()
-            .flat_map(|original| self.errors(original))
+            .flat_map(|original| self.intermediate_errors(original))
             .map(|(_, until)| until)
             .collect()
     }
@@ -62,19 +66,20 @@ impl CauseAnalysis {
     /// need a separate analysis. Call this once the analysis is complete.
     pub fn rest(&self) -> Option<Episode> {
         let (here, there) =
-            (&self.original.as_ref()?.measurements, &self.results.get(&Rerun::Baseline)?.1);
+            (&self.original.as_ref()?.measurements, &self.results.get(&RerunPurpose::Baseline)?.1);
         let remains = |failure: &&Finding| {
-            let Some(harm) = Harm::of(failure).filter(|harm| harm.is_counted()) else {
+            let Some(harm) = Harm::of(failure).filter(|harm| harm.is_per_request()) else {
                 return false;
             };
             let around = (Instant(failure.at.0.saturating_sub(GRACE.0)), failure.at + GRACE);
             // The baseline rerun (without the causing faults) stops at `target.until`. It therefore
             // cannot show whether a later failure of another kind depends on those faults.
-            let is_later = failure.at > self.target.until && Some(harm) != Harm::of(&self.finding);
+            let is_later =
+                failure.at > self.failure_window.until && Some(harm) != Harm::of(&self.finding);
             let is_own = failure.same(&self.finding) || is_later && self.is_aftermath(failure);
             !is_own
                 && (is_later
-                    || there.harm.size(harm, around) * 2 >= here.harm.size(harm, around).max(1))
+                    || there.harm.amount(harm, around) * 2 >= here.harm.amount(harm, around).max(1))
         };
         episodes::from_findings(self.failures.iter().filter(remains).collect())
     }
@@ -83,7 +88,7 @@ impl CauseAnalysis {
     /// because no new fault began in between.
     fn is_aftermath(&self, failure: &Finding) -> bool {
         let mut onsets = self.original.iter().flat_map(|original| original.onsets.values());
-        !onsets.any(|(at, _)| *at > self.target.cutoff && *at <= failure.at)
+        !onsets.any(|(at, _)| *at > self.failure_window.cutoff && *at <= failure.at)
     }
 
     /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
@@ -94,7 +99,7 @@ impl CauseAnalysis {
             let proposal = original.slice.proposals.iter().find(|it| it.fault == *fault);
             let strength = proposal.map(|proposal| proposal.strength);
             let confirmed = match &self.verdict {
-                Verdict::Open => (strength? == strongest?).then_some(Confirmed::Proposed),
+                Verdict::Undecided => (strength? == strongest?).then_some(Confirmed::Proposed),
                 Verdict::Untestable => {
                     (strength? == Strength::Strong).then_some(Confirmed::Unconfirmed)
                 }
@@ -111,18 +116,18 @@ impl CauseAnalysis {
 
     /// Returns the intermediate errors between the faults and the finding, each with the time at
     /// which it cleared, if it did.
-    fn errors(&self, original: &OriginalRun) -> Vec<(Finding, Option<Instant>)> {
+    fn intermediate_errors(&self, original: &OriginalRun) -> Vec<(Finding, Option<Instant>)> {
         let Some(watcher) = &original.measurements.detector else { return Vec::new() };
-        let (finding, harm) = (&self.finding, self.target.harm);
+        let (finding, harm) = (&self.finding, self.failure_window.harm);
         let faults: BTreeSet<FaultId> =
             self.blamed_faults(original).iter().map(|named| named.fault).collect();
         let targets = faults.iter().filter_map(|fault| original.targets.get(fault));
         let targets = targets.flatten().copied().collect();
         let onsets = faults.iter().filter_map(|fault| original.onsets.get(fault));
         let onset = onsets.map(|(at, _)| *at).min();
-        let outage = harm.filter(|harm| harm.is_counted());
-        let outage =
-            outage.and_then(|harm| original.measurements.harm.span(harm, self.target.window));
+        let outage = harm.filter(|harm| harm.is_per_request());
+        let outage = outage
+            .and_then(|harm| original.measurements.harm.span(harm, self.failure_window.window));
         let recent = (Instant(finding.at.0.saturating_sub(LOOK_BACK.0)), finding.at);
         let (begin, end) = outage.unwrap_or(recent);
         let is_inherent = original.onsets.is_empty() && self.scenario.services().is_some();
@@ -132,30 +137,35 @@ impl CauseAnalysis {
         };
         let failure = Failure {
             class: match harm {
-                Some(Harm::Unsafe(_)) => Explains::Safety,
-                Some(_) => Explains::Liveness,
-                None => Explains::Both,
+                Some(Harm::Unsafe(_)) => ExplainedFailures::Safety,
+                Some(_) => ExplainedFailures::Liveness,
+                None => ExplainedFailures::Both,
             },
             lead_up,
             period: outage.unwrap_or(lead_up),
-            is_single: harm.is_none_or(|harm| !harm.is_outage()),
+            is_single_violation: harm.is_none_or(|harm| !harm.is_outage()),
             causes: (onset.is_some() || matches!(self.verdict, Verdict::Causes(_)))
                 .then_some((&faults, &targets)),
             focus: &self.focus,
             is_ancestor: &|event| original.slice.holds(event),
-            is_itself: &is_itself,
+            is_same_failure: &is_itself,
         };
-        let baseline = self.results.get(&Rerun::Baseline).and_then(|(_, it)| it.detector.as_ref());
-        let narrator = Narrator::new(&self.scenario, self.custom.is_some());
+        let baseline =
+            self.results.get(&RerunPurpose::Baseline).and_then(|(_, it)| it.detector.as_ref());
+        let narrator = Narrator::new(&self.scenario, self.custom_protocol.is_some());
         let group = |node| narrator.service(node);
-        let steps =
-            select_relevant::steps(&watcher.log, baseline.map(|it| &it.log), &failure, &group);
+        let steps = select_relevant::explanation_steps(
+            &watcher.log,
+            baseline.map(|it| &it.log),
+            &failure,
+            &group,
+        );
         let dated = |step: &select_relevant::Step<'_>| {
             // Move the error's time up to the start of its fault, so that the timeline lists the
             // fault first. Otherwise a delayed message would appear at its send time, which can
             // precede the fault that delayed it.
             let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
-            let error = narrator.error(step);
+            let error = narrator.to_finding(step);
             (
                 Finding { at: error.at.max(onset.map_or(lead_up.0, |it| it.0)), ..error },
                 step.until(),

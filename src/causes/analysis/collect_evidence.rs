@@ -45,7 +45,7 @@ impl Measurements {
             measurements.observe(record, &later[..own]);
             later = &later[own..];
         }
-        measurements.harm.close(session.clock(), &session.verdicts());
+        measurements.harm.finalize(session.clock(), &session.verdicts());
         measurements
     }
 
@@ -63,7 +63,7 @@ pub(super) struct OriginalRun {
     pub measurements: Measurements,
     /// The run's inputs, with each fault's target (such as "the leader") replaced by the nodes that
     /// it actually affected.
-    pub journal: Vec<TimedInput>,
+    pub pinned_inputs: Vec<TimedInput>,
     pub slice: Slice,
     /// When each fault was first applied, and the record of its first effect.
     pub onsets: BTreeMap<FaultId, (Instant, EventId)>,
@@ -71,7 +71,7 @@ pub(super) struct OriginalRun {
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     pub containments: Vec<ContainmentEvent>,
     /// Number of times each mechanism contained an error, up to shortly after the finding.
-    pub contained: BTreeMap<&'static str, u32>,
+    pub containment_counts: BTreeMap<&'static str, u32>,
 }
 
 impl OriginalRun {
@@ -84,7 +84,7 @@ impl OriginalRun {
         let index = Index::read(memory, memory.reach().1, &scenario.network);
         let mut slice = Slice::cut(memory, &index, finding);
         for proposal in &mut slice.proposals {
-            proposal.path = shorten_causal_path::notable(memory, &proposal.path);
+            proposal.path = shorten_causal_path::shorten_path(memory, &proposal.path);
         }
         let applied = memory.pulled();
         let (mut onsets, mut targets) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
@@ -108,9 +108,17 @@ impl OriginalRun {
             (&suspects, inputs),
             scenario.nodes,
         ));
-        let journal = pin_fault_targets::pin(inputs, &applied);
-        let contained = contained(memory, finding.at + GRACE);
-        OriginalRun { measurements, journal, slice, onsets, targets, containments, contained }
+        let pinned_inputs = pin_fault_targets::pin(inputs, &applied);
+        let containment_counts = count_containments(memory, finding.at + GRACE);
+        OriginalRun {
+            measurements,
+            pinned_inputs,
+            slice,
+            onsets,
+            targets,
+            containments,
+            containment_counts,
+        }
     }
 
     /// Lists the faults that were applied at or before `cutoff`.
@@ -119,7 +127,7 @@ impl OriginalRun {
     }
 }
 
-fn contained(memory: &dyn Memory, until: Instant) -> BTreeMap<&'static str, u32> {
+fn count_containments(memory: &dyn Memory, until: Instant) -> BTreeMap<&'static str, u32> {
     let mut counts = BTreeMap::new();
     let known = (memory.reach().0.0..).map_while(|id| memory.record(EventId(id)));
     for record in known.take_while(|record| record.at <= until) {

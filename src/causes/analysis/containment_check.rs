@@ -1,9 +1,9 @@
 //! Selects the fault-tolerance mechanisms that contained the effects of the causing faults, and
 //! checks with reruns whether they prevented failures.
 
-use super::blame_faults::NOISE;
+use super::blame_faults::NOISE_TOLERANCE;
 use super::collect_evidence::OriginalRun;
-use super::{CauseAnalysis, Rerun};
+use super::{CauseAnalysis, RerunPurpose};
 use crate::causes::chain::Containment;
 use crate::causes::containment::{self, ContainmentEvent};
 use crate::mechanisms;
@@ -17,16 +17,16 @@ fn is_built_in(mechanism: &str) -> bool {
 /// some kind of harm, or any amount of a new kind other than slow responses. If `is_outage`, only
 /// slow, partial and failed requests are compared.
 fn is_worse(rerun: &HarmLog, original: &HarmLog, is_outage: bool) -> bool {
-    rerun.kinds().into_iter().filter(|harm| !is_outage || harm.is_counted()).any(|harm| {
-        let [there, here] = [rerun, original].map(|log| log.size(harm, HarmLog::WHOLE_RUN));
-        here == 0 && harm != Harm::Slow || there > here + NOISE.max(here / 10)
+    rerun.kinds().into_iter().filter(|harm| !is_outage || harm.is_per_request()).any(|harm| {
+        let [there, here] = [rerun, original].map(|log| log.amount(harm, HarmLog::WHOLE_RUN));
+        here == 0 && harm != Harm::Slow || there > here + NOISE_TOLERANCE.max(here / 10)
     })
 }
 
 impl CauseAnalysis {
     /// Returns how often `mechanism` contained an error in the rerun without the causing faults.
-    fn routine_count(&self, mechanism: &str) -> u32 {
-        let baseline = self.results.get(&Rerun::Baseline);
+    fn baseline_count(&self, mechanism: &str) -> u32 {
+        let baseline = self.results.get(&RerunPurpose::Baseline);
         baseline.and_then(|(answer, _)| answer.ruled.get(mechanism)).copied().unwrap_or(0)
     }
 
@@ -38,10 +38,10 @@ impl CauseAnalysis {
         let here = self
             .original
             .as_ref()
-            .and_then(|original| original.contained.get(by))
+            .and_then(|original| original.containment_counts.get(by))
             .copied()
             .unwrap_or(0);
-        is_built_in(by) && self.routine_count(by) * 2 > here
+        is_built_in(by) && self.baseline_count(by) * 2 > here
     }
 
     /// Returns the mechanisms that contained effects of the faults reported as causes.
@@ -53,7 +53,7 @@ impl CauseAnalysis {
         let is_creditable = |stopped: &ContainmentEvent| match harm {
             None => {
                 let by = stopped.containment.by;
-                by == self.finding.property || !is_built_in(by) || self.routine_count(by) == 0
+                by == self.finding.property || !is_built_in(by) || self.baseline_count(by) == 0
             }
             Some(Harm::Unsafe(_)) => false,
             Some(Harm::Slow) => {
@@ -88,18 +88,25 @@ impl CauseAnalysis {
     pub(super) fn containment(&self, original: &OriginalRun) -> Vec<Containment> {
         let until = (self.finding.at + containment::LOOK_AHEAD).min(self.end);
         let judged = self.credited_mechanisms(original).into_iter().filter_map(|stopped| {
-            let rerun =
-                stopped.confirming_rerun().and_then(|it| self.results.get(&Rerun::Containment(it)));
+            let rerun = stopped
+                .confirming_rerun()
+                .and_then(|it| self.results.get(&RerunPurpose::Containment(it)));
             let confirmed = rerun.map(|(_, rerun)| {
-                is_worse(&rerun.harm, &original.measurements.harm, self.target.harm.is_some())
+                is_worse(
+                    &rerun.harm,
+                    &original.measurements.harm,
+                    self.failure_window.harm.is_some(),
+                )
             });
             if stopped.is_presumed() && confirmed != Some(true) {
                 return None;
             }
-            let ContainmentEvent { containment, times, .. } = stopped;
-            let text = match times {
+            let ContainmentEvent { containment, occurrences, .. } = stopped;
+            let text = match occurrences {
                 1 => containment.text,
-                times => format!("{} ({times} times in all, up to t = {until})", containment.text),
+                occurrences => {
+                    format!("{} ({occurrences} times in all, up to t = {until})", containment.text)
+                }
             };
             Some(Containment { text, confirmed, ..containment })
         });

@@ -1,10 +1,10 @@
 //! Defines what counts as the same failure in a rerun: which kind of harm, such as failed requests,
 //! in which time window.
 
-use super::blame_faults::NOISE;
+use super::blame_faults::NOISE_TOLERANCE;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::lab::Session;
-use crate::oracles::client_harm::{Harm, HarmLog, extent};
+use crate::oracles::client_harm::{Harm, HarmLog, finding_period};
 use crate::oracles::{Finding, Signal, Subject};
 use crate::sim::Instant;
 
@@ -31,11 +31,12 @@ impl FailureWindow {
         end: Instant,
     ) -> FailureWindow {
         let before = |at: Instant| Instant(at.0.saturating_sub(GRACE.0));
-        let (harm, cutoff) = (FailureWindow::measure(finding, also), finding.at);
+        let (harm, cutoff) = (FailureWindow::choose_harm(finding, also), finding.at);
         match harm {
-            Some(counted) if counted.is_counted() => {
+            Some(counted) if counted.is_per_request() => {
                 let same = also.iter().filter(|other| Harm::of(other) == harm);
-                let extents = same.chain([finding]).map(|it| extent(it, session.signals(), end));
+                let extents =
+                    same.chain([finding]).map(|it| finding_period(it, session.signals(), end));
                 let join = |all: (Instant, Instant), one: (Instant, Instant)| {
                     (all.0.min(one.0), all.1.max(one.1))
                 };
@@ -67,20 +68,23 @@ impl FailureWindow {
     /// Chooses the kind of harm by which to compare reruns, normally that of `finding`. If only one
     /// or two requests failed while many were slow, returns `Harm::Slow`, because so few failures
     /// may be chance.
-    fn measure(finding: &Finding, also: &[Finding]) -> Option<Harm> {
+    fn choose_harm(finding: &Finding, also: &[Finding]) -> Option<Harm> {
         let count = |harm| also.iter().filter(|other| Harm::of(other) == Some(harm)).count() as u64;
-        let is_few = finding.subject != Subject::World && count(Harm::Failed) < NOISE;
+        let is_few = finding.subject != Subject::World && count(Harm::Failed) < NOISE_TOLERANCE;
         match Harm::of(finding) {
-            Some(Harm::Failed) if is_few && count(Harm::Slow) > 5 * NOISE => Some(Harm::Slow),
+            Some(Harm::Failed) if is_few && count(Harm::Slow) > 5 * NOISE_TOLERANCE => {
+                Some(Harm::Slow)
+            }
             harm => harm,
         }
     }
 
     /// Narrows the time window to the requests that were actually harmed in the `original` run. A
     /// finding about a success rate over an interval gives only rough bounds.
-    pub fn narrow(&mut self, original: &HarmLog, end: Instant) {
-        let harm = self.harm.filter(|harm| harm.is_counted());
-        if let Some((harm, ends)) = harm.and_then(|it| Some((it, original.ends(it, self.window)?)))
+    pub fn narrow_to_harmed(&mut self, original: &HarmLog, end: Instant) {
+        let harm = self.harm.filter(|harm| harm.is_per_request());
+        if let Some((harm, ends)) =
+            harm.and_then(|it| Some((it, original.completion_range(it, self.window)?)))
         {
             *self = FailureWindow::around(harm, ends, end);
         }

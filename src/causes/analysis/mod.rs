@@ -51,7 +51,7 @@ impl Progress {
 
 /// The purpose of a rerun, which also identifies its cached result.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Rerun {
+enum RerunPurpose {
     Blame(Omission),
     /// A rerun that omits the faults found to be causes, to learn which abnormal conditions occur
     /// even without them.
@@ -62,7 +62,7 @@ enum Rerun {
 /// The conclusion so far about which faults caused the finding.
 #[derive(Debug)]
 enum Verdict {
-    Open,
+    Undecided,
     /// Even a rerun with no fault omitted does not reproduce the finding, so causes cannot be
     /// tested.
     Untestable,
@@ -83,26 +83,26 @@ struct TraceReplay {
 #[derive(Debug)]
 pub struct CauseAnalysis {
     scenario: Scenario,
-    custom: Option<CustomProtocol>,
+    custom_protocol: Option<CustomProtocol>,
     seed: u64,
     inputs: Vec<TimedInput>,
     end: Instant,
     finding: Finding,
     failures: Vec<Finding>,
-    target: FailureWindow,
+    failure_window: FailureWindow,
     focus: Focus,
-    sought: FindingCriteria,
+    criteria: FindingCriteria,
     /// The faults that this analysis is meant to explain. If any of them is a cause, the
     /// explanation leaves out all causes that are not in this set.
     preferred_faults: BTreeSet<FaultId>,
     /// Whether this is a follow-up analysis of failures that an earlier analysis left unexplained.
     /// A follow-up ignores failed requests when it measures slow or partial responses, because the
     /// earlier analysis explained those requests.
-    is_remainder: bool,
-    trace_replay: Option<Box<TraceReplay>>,
+    is_follow_up: bool,
+    advance_replay: Option<Box<TraceReplay>>,
     original: Option<OriginalRun>,
-    results: BTreeMap<Rerun, (Answer, Measurements)>,
-    running: Option<Box<(Rerun, Retrial, Measurements)>>,
+    results: BTreeMap<RerunPurpose, (Answer, Measurements)>,
+    running: Option<Box<(RerunPurpose, Retrial, Measurements)>>,
     verdict: Verdict,
     complete: bool,
 }
@@ -126,7 +126,7 @@ impl CauseAnalysis {
     /// `CauseAnalysis::rest`.
     pub fn of_rest(session: &Session, rest: &Episode) -> CauseAnalysis {
         let mut analysis = CauseAnalysis::of_episode(session, &rest.finding, &rest.also);
-        analysis.is_remainder = true;
+        analysis.is_follow_up = true;
         analysis
     }
 
@@ -139,25 +139,25 @@ impl CauseAnalysis {
         failures.sort_by_key(|failure| failure.event);
         failures.dedup();
         let end = session.clock().max(finding.at);
-        let target = FailureWindow::new(session, finding, also, end);
+        let failure_window = FailureWindow::new(session, finding, also, end);
         let mut analysis = CauseAnalysis {
             scenario: session.scenario().clone(),
-            custom: session.custom_protocol().cloned(),
+            custom_protocol: session.custom_protocol().cloned(),
             seed: session.seed(),
             inputs: session.journal().to_vec(),
             end,
             finding: finding.clone(),
             failures,
-            sought: FindingCriteria::new(finding, session.signals()),
-            target,
+            criteria: FindingCriteria::new(finding, session.signals()),
+            failure_window,
             focus: Focus::of(&session.evidence(finding)),
             preferred_faults: BTreeSet::new(),
-            is_remainder: false,
-            trace_replay: None,
+            is_follow_up: false,
+            advance_replay: None,
             original: None,
             results: BTreeMap::new(),
             running: None,
-            verdict: Verdict::Open,
+            verdict: Verdict::Undecided,
             complete: false,
         };
         if session.memory_begins() == EventId(0) {
@@ -166,35 +166,35 @@ impl CauseAnalysis {
         } else {
             let run = IncrementalRun::new(analysis.replay(), end.min(finding.at + LOOK_AHEAD));
             let records = RegeneratedTrace::default();
-            analysis.trace_replay =
+            analysis.advance_replay =
                 Some(Box::new(TraceReplay { run, records, measurements: None }));
         }
         analysis
     }
 
     fn read_original(&mut self, memory: &dyn Memory, measurements: Measurements) {
-        self.target.narrow(&measurements.harm, self.end);
+        self.failure_window.narrow_to_harmed(&measurements.harm, self.end);
         let run = (&self.scenario, &self.inputs[..]);
         self.original = Some(OriginalRun::read(memory, run, &self.finding, measurements));
     }
 
     fn replay(&self) -> Trial {
-        let (custom, keep) = (self.custom.as_ref(), TraceLevel::Everything);
+        let (custom, keep) = (self.custom_protocol.as_ref(), TraceLevel::Everything);
         Trial::with_protocol(&self.scenario, custom, self.seed, self.inputs.clone(), keep)
     }
 
     fn new_measurements(&self, with_conditions: bool) -> Measurements {
         let focus = with_conditions.then(|| self.focus.clone());
-        Measurements::new(&self.scenario, self.custom.is_some(), focus)
+        Measurements::new(&self.scenario, self.custom_protocol.is_some(), focus)
     }
 
     /// Simulates about `events_max` more events and returns the progress.
     pub fn work(&mut self, events_max: u64) -> Progress {
         let mut left = events_max;
         while left > 0 && !self.complete {
-            let spent = match self.trace_replay.take() {
-                Some(recall) => self.trace_replay(recall, left),
-                None => self.rerun(left),
+            let spent = match self.advance_replay.take() {
+                Some(recall) => self.advance_replay(recall, left),
+                None => self.advance_rerun(left),
             };
             left = left.saturating_sub(spent.max(1));
         }
@@ -219,23 +219,25 @@ impl CauseAnalysis {
     /// Returns how closely an unchanged rerun reproduces the finding, or `None` if that rerun has
     /// not finished.
     pub fn shows_again(&self) -> Option<Shows> {
-        let unchanged = Rerun::Blame(Omission::Faults(BTreeSet::new()));
+        let unchanged = RerunPurpose::Blame(Omission::Faults(BTreeSet::new()));
         self.results.get(&unchanged).map(|(answer, _)| answer.shows)
     }
 
     /// Advances the replay that regenerates discarded trace records, and returns the number of
     /// events simulated. A first pass collects the records around the finding, and a second
     /// measures the run.
-    fn trace_replay(&mut self, mut recall: Box<TraceReplay>, events_max: u64) -> u64 {
+    fn advance_replay(&mut self, mut recall: Box<TraceReplay>, events_max: u64) -> u64 {
         let TraceReplay { run, records, measurements } = &mut *recall;
         let (spent, is_done) =
-            run.work(events_max, self.end, |record, signals| match measurements {
+            run.advance(events_max, self.end, |record, signals| match measurements {
                 Some(measurements) => measurements.observe(record, signals),
                 None => records.push(record),
             });
         match recall.measurements.take_if(|_| is_done) {
             Some(mut measurements) => {
-                measurements.harm.close(self.end, &recall.run.trial.oracles().verdicts(self.end));
+                measurements
+                    .harm
+                    .finalize(self.end, &recall.run.trial.oracles().verdicts(self.end));
                 self.read_original(&recall.records, measurements);
                 return spent;
             }
@@ -246,16 +248,16 @@ impl CauseAnalysis {
             }
             None => {}
         }
-        self.trace_replay = Some(recall);
+        self.advance_replay = Some(recall);
         spent
     }
 
     /// Advances the current rerun, starts the next one, or completes the analysis.
-    fn rerun(&mut self, events_max: u64) -> u64 {
+    fn advance_rerun(&mut self, events_max: u64) -> u64 {
         let running = self.running.take().or_else(|| {
             let rerun = self.next_rerun()?;
             let (retrial, measurements) =
-                (self.start(&rerun)?, self.new_measurements(rerun == Rerun::Baseline));
+                (self.start_rerun(&rerun)?, self.new_measurements(rerun == RerunPurpose::Baseline));
             Some(Box::new((rerun, retrial, measurements)))
         });
         let Some(mut running) = running else {
@@ -264,10 +266,10 @@ impl CauseAnalysis {
         };
         let (_, retrial, measurements) = &mut *running;
         let (spent, answer) =
-            retrial.watch(events_max, |it, signals| measurements.observe(it, signals));
+            retrial.work_with_observer(events_max, |it, signals| measurements.observe(it, signals));
         if let Some(answer) = answer {
             let (rerun, Retrial { run, .. }, mut measurements) = *running;
-            measurements.harm.close(run.until, &run.trial.oracles().verdicts(run.until));
+            measurements.harm.finalize(run.until, &run.trial.oracles().verdicts(run.until));
             self.results.insert(rerun, (answer, measurements));
         } else {
             self.running = Some(running);
@@ -275,73 +277,78 @@ impl CauseAnalysis {
         spent
     }
 
-    fn start(&self, rerun: &Rerun) -> Option<Retrial> {
+    fn start_rerun(&self, rerun: &RerunPurpose) -> Option<Retrial> {
         let original = self.original.as_ref()?;
         // Omit faults that began after the failure: they cannot have caused it, but could cause a
         // similar failure in the rerun.
-        let in_time = original.faults_until(self.target.cutoff);
+        let in_time = original.faults_until(self.failure_window.cutoff);
         let timely =
             |journal| pin_fault_targets::without(journal, |fault| !in_time.contains(&fault));
         let (journal, question) = match rerun {
-            Rerun::Blame(Omission::Faults(omitted)) => {
-                (timely(&original.journal), Question::Without(omitted.clone()))
+            RerunPurpose::Blame(Omission::Faults(omitted)) => {
+                (timely(&original.pinned_inputs), Question::Without(omitted.clone()))
             }
-            Rerun::Blame(Omission::Retargeted(omitted)) => {
+            RerunPurpose::Blame(Omission::Retargeted(omitted)) => {
                 (timely(&self.inputs), Question::AsWritten(*omitted))
             }
-            Rerun::Blame(Omission::Reseeded(omitted, _)) => {
-                (timely(&original.journal), Question::Without([*omitted].into()))
+            RerunPurpose::Blame(Omission::Reseeded(omitted, _)) => {
+                (timely(&original.pinned_inputs), Question::Without([*omitted].into()))
             }
-            Rerun::Baseline => {
+            RerunPurpose::Baseline => {
                 let causes = self.blamed_faults(original).into_iter().map(|named| named.fault);
-                (timely(&original.journal), Question::Without(causes.collect()))
+                (timely(&original.pinned_inputs), Question::Without(causes.collect()))
             }
-            Rerun::Containment(question) => (original.journal.clone(), question.clone()),
+            RerunPurpose::Containment(question) => {
+                (original.pinned_inputs.clone(), question.clone())
+            }
         };
         let begun = original.onsets.values().map(|(at, _)| *at).min().unwrap_or_default();
-        let run = (&self.scenario, self.custom.as_ref(), self.seed);
-        let sought =
-            self.sought.clone().until(self.target.until).with_messages(*rerun == Rerun::Baseline);
+        let run = (&self.scenario, self.custom_protocol.as_ref(), self.seed);
+        let sought = self
+            .criteria
+            .clone()
+            .until(self.failure_window.until)
+            .with_messages(*rerun == RerunPurpose::Baseline);
         let mut retrial =
             Retrial::with_protocol(run, &journal, (&sought, begun, self.end), &question);
-        if let Rerun::Blame(Omission::Reseeded(omitted, seed)) = rerun {
+        if let RerunPurpose::Blame(Omission::Reseeded(omitted, seed)) = rerun {
             retrial.run.reseed = original.onsets.get(omitted).map(|(at, _)| (*at, *seed));
         }
         Some(retrial)
     }
 
     /// Returns the next rerun needed, or `None` if there are no more.
-    fn next_rerun(&mut self) -> Option<Rerun> {
-        if matches!(self.verdict, Verdict::Open) {
-            self.verdict = match self.decide(self.original.as_ref()?) {
+    fn next_rerun(&mut self) -> Option<RerunPurpose> {
+        if matches!(self.verdict, Verdict::Undecided) {
+            self.verdict = match self.decide_causes(self.original.as_ref()?) {
                 Ok(causes) => causes.map_or(Verdict::Untestable, Verdict::Causes),
-                Err(omission) => return Some(Rerun::Blame(omission)),
+                Err(omission) => return Some(RerunPurpose::Blame(omission)),
             };
         }
         let original = self.original.as_ref()?;
-        let baseline = (!self.blamed_faults(original).is_empty()).then_some(Rerun::Baseline);
+        let baseline = (!self.blamed_faults(original).is_empty()).then_some(RerunPurpose::Baseline);
         let tests = self
             .credited_mechanisms(original)
             .into_iter()
             .filter_map(|stopped| stopped.confirming_rerun());
-        let mut wanted = baseline.into_iter().chain(tests.map(Rerun::Containment));
+        let mut wanted = baseline.into_iter().chain(tests.map(RerunPurpose::Containment));
         wanted.find(|rerun| !self.results.contains_key(rerun))
     }
 
-    fn decide(&self, original: &OriginalRun) -> Result<Option<Causes>, Omission> {
-        let result = |omission: &Omission| self.results.get(&Rerun::Blame(omission.clone()));
-        let all = original.faults_until(self.target.cutoff);
+    fn decide_causes(&self, original: &OriginalRun) -> Result<Option<Causes>, Omission> {
+        let result = |omission: &Omission| self.results.get(&RerunPurpose::Blame(omission.clone()));
+        let all = original.faults_until(self.failure_window.cutoff);
         let proposals = original.slice.proposals.iter().filter(|it| all.contains(&it.fault));
-        if let Some(harm) = self.target.harm {
+        if let Some(harm) = self.failure_window.harm {
             let size = |it: &Omission| {
-                let (log, window) = (&result(it)?.1.harm, self.target.window);
-                let is_lesser = self.is_remainder && harm.is_counted() && harm != Harm::Failed;
+                let (log, window) = (&result(it)?.1.harm, self.failure_window.window);
+                let is_lesser = self.is_follow_up && harm.is_per_request() && harm != Harm::Failed;
                 Some(
-                    log.size(harm, window)
-                        - if is_lesser { log.size(Harm::Failed, window) } else { 0 },
+                    log.amount(harm, window)
+                        - if is_lesser { log.amount(Harm::Failed, window) } else { 0 },
                 )
             };
-            return blame_faults::causes(
+            return blame_faults::find_causes(
                 &proposals.map(|it| it.fault).collect::<Vec<_>>(),
                 &all,
                 &size,

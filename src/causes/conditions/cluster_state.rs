@@ -50,7 +50,7 @@ pub(crate) struct Cluster {
     pub protocol: Characteristics,
     pub configurations: Configurations,
     /// The active fault primitives, by the record that applied each.
-    primitives: BTreeMap<EventId, (FaultId, Arc<FaultPrimitive>)>,
+    active_primitives: BTreeMap<EventId, (FaultId, Arc<FaultPrimitive>)>,
     stopped: BTreeMap<Address, ProcessState>,
     /// The most severe impairment of each impaired node.
     worst_impairments: BTreeMap<Address, Impairment>,
@@ -73,7 +73,7 @@ impl Cluster {
             nodes: (1..=scenario.nodes).map(Address::Node).collect(),
             protocol: scenario.characteristics(is_custom),
             configurations: Configurations::default(),
-            primitives: BTreeMap::new(),
+            active_primitives: BTreeMap::new(),
             stopped: BTreeMap::new(),
             worst_impairments: BTreeMap::new(),
             all_impairments: BTreeSet::new(),
@@ -91,11 +91,11 @@ impl Cluster {
         match (&record.what, record.who) {
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 self.last_fault = Some(record.at);
-                self.primitives.insert(record.id, (*fault, Arc::clone(primitive)));
+                self.active_primitives.insert(record.id, (*fault, Arc::clone(primitive)));
                 self.update_impairments();
             }
             (EventKind::Healed(healed), _) => {
-                self.primitives.retain(|_, (fault, _)| fault != healed);
+                self.active_primitives.retain(|_, (fault, _)| fault != healed);
                 self.update_impairments();
             }
             (EventKind::Life(state), Some(who)) => {
@@ -114,12 +114,12 @@ impl Cluster {
                 self.triggers.insert(who, Trigger::Message { from: *from, name: detail.kind.name });
             }
             (EventKind::Booted, Some(who)) => drop(self.triggers.remove(&who)),
-            (EventKind::Noted(note), Some(who)) => self.note(who, note),
+            (EventKind::Noted(note), Some(who)) => self.observe_event(who, note),
             _ => {}
         }
     }
 
-    fn note(&mut self, who: Address, note: &ProtocolEvent) {
+    fn observe_event(&mut self, who: Address, note: &ProtocolEvent) {
         match *note {
             ProtocolEvent::Role { role, epoch } => {
                 self.roles.insert(who, (role, epoch));
@@ -144,7 +144,7 @@ impl Cluster {
         });
         let mut all: Vec<(Address, Impairment)> = stopped.collect();
         let mut targets = BTreeSet::new();
-        for (_, primitive) in self.primitives.values() {
+        for (_, primitive) in self.active_primitives.values() {
             let held = primitive.held().unwrap_or_default();
             targets.extend(held.iter().filter(|who| who.is_node()));
             if let FaultPrimitive::Link { from, to, .. } = &**primitive
@@ -166,8 +166,10 @@ impl Cluster {
     /// with a majority.
     fn isolation(&self, node: Address) -> Option<Impairment> {
         let linked = self.nodes.iter().filter(|other| self.are_linked(node, **other)).count();
-        let sends = self.nodes.iter().any(|other| *other != node && !self.is_cut(node, *other));
-        let receives = self.nodes.iter().any(|other| *other != node && !self.is_cut(*other, node));
+        let sends =
+            self.nodes.iter().any(|other| *other != node && !self.is_link_down(node, *other));
+        let receives =
+            self.nodes.iter().any(|other| *other != node && !self.is_link_down(*other, node));
         (linked * 2 <= self.nodes.len()).then_some(match (sends, receives) {
             (true, false) => Impairment::CannotReceive,
             (false, true) => Impairment::CannotSend,
@@ -176,7 +178,7 @@ impl Cluster {
     }
 
     /// Returns whether a fault drops every message from `sender` to `receiver`.
-    pub fn is_cut(&self, sender: Address, receiver: Address) -> bool {
+    pub fn is_link_down(&self, sender: Address, receiver: Address) -> bool {
         let has = |group: &NodeSelector, who: Address| group.members().contains(&who);
         let cuts = |primitive: &FaultPrimitive| match primitive {
             FaultPrimitive::Link { from, to, fate } => {
@@ -191,11 +193,11 @@ impl Cluster {
             }
             _ => false,
         };
-        sender != receiver && self.primitives.values().any(|(_, primitive)| cuts(primitive))
+        sender != receiver && self.active_primitives.values().any(|(_, primitive)| cuts(primitive))
     }
 
     pub fn are_linked(&self, one: Address, other: Address) -> bool {
-        !self.is_cut(one, other) && !self.is_cut(other, one)
+        !self.is_link_down(one, other) && !self.is_link_down(other, one)
     }
 
     pub fn impairment(&self, node: Address) -> Option<Impairment> {
@@ -212,28 +214,29 @@ impl Cluster {
 
     /// Returns the fault primitive that trace record `record` applied, if it is still active.
     pub fn primitive(&self, record: EventId) -> Option<&FaultPrimitive> {
-        self.primitives.get(&record).map(|(_, primitive)| &**primitive)
+        self.active_primitives.get(&record).map(|(_, primitive)| &**primitive)
     }
 
     /// Returns the fault that causes the most severe impairment of `node`. Returns `None` if that
     /// impairment is a crash, a pause or a partition.
-    pub fn fault_at(&self, node: Address) -> Option<FaultId> {
+    pub fn worst_fault_at(&self, node: Address) -> Option<FaultId> {
         let impairment = self.impairment(node)?;
         let mut own =
-            self.primitives.values().filter(|(_, it)| impairment_of(it) == Some(impairment));
+            self.active_primitives.values().filter(|(_, it)| impairment_of(it) == Some(impairment));
         own.find(|(_, it)| it.held().is_some_and(|held| held.contains(&node))).map(|it| it.0)
     }
 
     /// Returns the fault that trace record `record` applied, if it is still active.
-    pub fn fault(&self, record: EventId) -> Option<FaultId> {
-        self.primitives.get(&record).map(|(fault, _)| *fault)
+    pub fn fault_applied_by(&self, record: EventId) -> Option<FaultId> {
+        self.active_primitives.get(&record).map(|(fault, _)| *fault)
     }
 
-    pub fn byzantine(&self) -> BTreeSet<Address> {
-        let lying = self.primitives.values().filter_map(|(_, primitive)| match &**primitive {
-            FaultPrimitive::Lie { node, .. } => Some(node.members()),
-            _ => None,
-        });
+    pub fn byzantine_nodes(&self) -> BTreeSet<Address> {
+        let lying =
+            self.active_primitives.values().filter_map(|(_, primitive)| match &**primitive {
+                FaultPrimitive::Lie { node, .. } => Some(node.members()),
+                _ => None,
+            });
         lying.flatten().copied().collect()
     }
 
@@ -247,7 +250,7 @@ impl Cluster {
     }
 
     /// Lists the running voters with which `node` can exchange messages, including itself.
-    pub fn reachable(&self, node: Address, voters: &[Address]) -> Vec<Address> {
+    pub fn reachable_voters(&self, node: Address, voters: &[Address]) -> Vec<Address> {
         let runs = |who: Address| !self.impairment(who).is_some_and(Impairment::is_stopped);
         let reached = |who: &Address| runs(node) && runs(*who) && self.are_linked(node, *who);
         voters.iter().copied().filter(reached).collect()
@@ -257,7 +260,7 @@ impl Cluster {
     /// no quorums.
     pub fn has_quorum(&self, node: Address) -> bool {
         let quorum = self.quorum(node);
-        quorum.is_none_or(|(voters, needed)| self.reachable(node, &voters).len() >= needed)
+        quorum.is_none_or(|(voters, needed)| self.reachable_voters(node, &voters).len() >= needed)
     }
 }
 

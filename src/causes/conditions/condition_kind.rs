@@ -13,7 +13,7 @@ use crate::sim::{
 /// A kind of abnormal cluster condition, with its details. In the variants' docs, "the node" is the
 /// `node` of the `Fact` that holds this value; any other node mentioned is its `peer`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kind {
+pub(crate) enum ConditionKind {
     /// An error that an oracle reported: the violated property, and the error's relevance to
     /// explanations.
     Reported(&'static str, Relevance),
@@ -22,28 +22,28 @@ pub(crate) enum Kind {
     /// can still communicate.
     QuorumLost {
         reachable: Vec<Address>,
-        of: usize,
+        total: usize,
         needed: usize,
         unavailable: Vec<(Impairment, Address)>,
     },
     /// A quorum can communicate, but only if it includes a slow or faulty node.
     ImpairedQuorum {
         impaired: Vec<(Impairment, Address)>,
-        of: usize,
+        total: usize,
         needed: usize,
     },
-    /// The node leads or coordinates requests, but can reach only `reached` voters, which is less
+    /// The node leads or coordinates requests, but can reach only `reachable` voters, which is less
     /// than a quorum.
     Minority {
         role: Option<Role>,
-        reached: usize,
-        of: usize,
+        reachable: usize,
+        total: usize,
         needed: usize,
     },
     /// More nodes are faulty than the protocol tolerates.
     TooManyFaulty {
         faulty: Vec<Address>,
-        of: usize,
+        total: usize,
         tolerated: usize,
     },
     /// Two leaders have used membership configurations whose majorities need not overlap.
@@ -74,7 +74,7 @@ pub(crate) enum Kind {
     },
     SteppedDown {
         role: Role,
-        on: Trigger,
+        trigger: Trigger,
     },
     LeaseExpired,
     /// The node still serves requests as leader, although another node has replaced it.
@@ -106,7 +106,7 @@ pub(crate) enum Kind {
     /// A message that belongs to one of the requests involved in the failure is dropped.
     RequestMessageLost {
         request: Request,
-        why: DropReason,
+        reason: DropReason,
     },
     /// The node's failure-detector pings to a peer time out.
     ProbeTimeouts {
@@ -119,7 +119,7 @@ pub(crate) enum Kind {
     Equivocation {
         role: Option<Role>,
         position: Vec<(&'static str, u64)>,
-        to: [Address; 2],
+        recipients: [Address; 2],
     },
     BitFlip(CorruptionSite),
 
@@ -137,11 +137,11 @@ pub(crate) enum Kind {
         impairment: Option<Impairment>,
         normal: Span,
     },
-    /// A call to the node times out after `outer`, while the node is still waiting for its own call
-    /// to a dependency, whose timeout is `inner`.
+    /// A call to the node times out after `caller_timeout`, while the node is still waiting for its own call
+    /// to a dependency, whose timeout is `callee_timeout`.
     StillWaiting {
-        outer: Span,
-        inner: Span,
+        caller_timeout: Span,
+        callee_timeout: Span,
     },
     /// The node finishes a request long after its caller has timed out.
     WastedWork,
@@ -152,7 +152,7 @@ pub(crate) enum Kind {
     /// Calls to the node fail for a reason other than a timeout. `is_origin` is false if the node
     /// only propagates a dependency's failure.
     CallsFail {
-        why: CallFailure,
+        reason: CallFailure,
         is_origin: bool,
     },
     /// Requests queue at the node because its workers are busy with their own work, not blocked on
@@ -164,7 +164,7 @@ pub(crate) enum Kind {
     /// The node skips an optional dependency, or uses a fallback in its place.
     DependencySkipped,
     /// A service instance is restarted, is added by the autoscaler, or is still starting up.
-    Instance(InstanceEvent),
+    InstanceChange(InstanceEvent),
     /// The request rate rises well above `normal`, the requests per second before the first fault.
     LoadRise {
         normal: u64,
@@ -209,7 +209,7 @@ pub(crate) enum Kind {
     },
     /// The node has no tombstone for a key that it deleted, and so accepts an old value of that key
     /// from a peer.
-    TombstoneGone {
+    TombstoneMissing {
         key: u64,
         deleted: Instant,
         lifetime: Option<Span>,
@@ -221,7 +221,7 @@ pub(crate) enum Kind {
     VotesNo,
     /// The node is the first to commit, or the first to abort, a transaction involved in the
     /// failure.
-    Outcome {
+    TransactionOutcome {
         transaction: Request,
         commit: bool,
     },
@@ -237,7 +237,7 @@ pub(crate) enum Kind {
 
 /// The class of failure (safety, liveness or both) that an abnormal condition can explain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Explains {
+pub(crate) enum ExplainedFailures {
     Safety,
     /// The condition can explain slow requests, failed requests and stalls.
     Liveness,
@@ -255,10 +255,10 @@ pub(crate) enum Importance {
     Minor,
 }
 
-pub(crate) type Relevance = (Explains, Importance);
+pub(crate) type Relevance = (ExplainedFailures, Importance);
 
 /// The relevance of a condition that is a key cause of slow or failed requests.
-const OUTAGE: Relevance = (Explains::Liveness, Importance::Key);
+const OUTAGE_RELEVANCE: Relevance = (ExplainedFailures::Liveness, Importance::Key);
 
 const fn failure_id(why: CallFailure) -> &'static str {
     match why {
@@ -272,100 +272,102 @@ const fn failure_id(why: CallFailure) -> &'static str {
 
 const fn describe_instance(event: InstanceEvent) -> (&'static str, Relevance) {
     match event {
-        InstanceEvent::Restarted(ProbeFailure::Starting) => ("crash loop", OUTAGE),
-        InstanceEvent::Restarted(_) => ("liveness restart", OUTAGE),
-        InstanceEvent::Starting => ("start-up", (Explains::Liveness, Importance::Supporting)),
-        _ => ("autoscaling", OUTAGE),
+        InstanceEvent::Restarted(ProbeFailure::Starting) => ("crash loop", OUTAGE_RELEVANCE),
+        InstanceEvent::Restarted(_) => ("liveness restart", OUTAGE_RELEVANCE),
+        InstanceEvent::Starting => {
+            ("start-up", (ExplainedFailures::Liveness, Importance::Supporting))
+        }
+        _ => ("autoscaling", OUTAGE_RELEVANCE),
     }
 }
 
-impl Kind {
+impl ConditionKind {
     /// Returns the condition's ID in JSON output (which must stay stable), the failures that it can
     /// explain, and its importance.
     #[rustfmt::skip]
-    pub const fn describe(&self) -> (&'static str, Relevance) {
-        use Explains::{Both, Liveness, Safety};
+    pub const fn id_and_relevance(&self) -> (&'static str, Relevance) {
+        use ExplainedFailures::{Both, Liveness, Safety};
         use Importance::{Key, Minor, Supporting};
         match self {
-            Kind::Reported(property, profile) => (property, *profile),
-            Kind::QuorumLost { of, needed, .. } if *of == *needed => ("missing node", OUTAGE),
-            Kind::QuorumLost { .. } => ("no quorum", OUTAGE),
-            Kind::ImpairedQuorum { .. } => ("impaired quorum", OUTAGE),
-            Kind::Minority { .. } => ("cut apart", (Both, Key)),
-            Kind::TooManyFaulty { .. } => ("too many faulty", (Both, Key)),
-            Kind::DisjointConfigurations { .. } => ("two lists of members", (Safety, Key)),
-            Kind::RemovedCandidate => ("old list of members", OUTAGE),
-            Kind::RoleImpaired { .. } => ("impaired role", (Both, Key)),
-            Kind::HeartbeatsArrive => ("still heard", OUTAGE),
-            Kind::AwaitingDetection => ("detection delay", OUTAGE),
-            Kind::LateCrash => ("crash", (Both, Key)),
-            Kind::Elected { .. } => ("elected", (Both, Supporting)),
-            Kind::SteppedDown { .. } => ("gave up the lead", (Liveness, Supporting)),
-            Kind::LeaseExpired => ("lease expired", (Both, Key)),
-            Kind::DeposedLeader { .. } => ("deposed leader", (Safety, Key)),
-            Kind::SplitVote { .. } => ("split vote", OUTAGE),
-            Kind::Preempted => ("duel", (Liveness, Supporting)),
-            Kind::RoundFailed { is_view: true, .. } => ("view timeout", OUTAGE),
-            Kind::RoundFailed { .. } => ("round timeout", OUTAGE),
-            Kind::Dropped(DropReason::Down) => ("away", (Safety, Supporting)),
-            Kind::Dropped(DropReason::Network) => ("background loss", (Both, Minor)),
-            Kind::Dropped(DropReason::Fault(_)) => ("dropped messages", (Both, Supporting)),
-            Kind::Dropped(_) => ("discarded messages", (Both, Supporting)),
-            Kind::Delayed { .. } => ("overdue message", (Both, Supporting)),
-            Kind::RequestMessageLost { .. } => ("missed write", (Both, Key)),
-            Kind::ProbeTimeouts { .. } => ("probe timeout", (Both, Key)),
-            Kind::Falsified(_) => ("false word", (Both, Key)),
-            Kind::Equivocation { .. } => ("disagreement", (Both, Key)),
-            Kind::BitFlip(_) => ("bit flip", (Both, Key)),
-            Kind::Timeouts { impairment: None, is_cut: false, .. }
-            | Kind::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
-            Kind::Timeouts { .. } => ("asked in vain", OUTAGE),
-            Kind::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
-            Kind::SlowResponses { .. } => ("slow answer", OUTAGE),
-            Kind::CallsFail { is_origin: false, .. } => ("error responses", (Liveness, Minor)),
-            Kind::CallsFail { why, .. } => (failure_id(*why), OUTAGE),
-            Kind::Queueing => ("queueing", OUTAGE),
-            Kind::AttractsTraffic => ("traffic black hole", OUTAGE),
-            Kind::DependencySkipped => ("missing dependency", OUTAGE),
-            Kind::Instance(event) => describe_instance(*event),
-            Kind::LoadRise { .. } => ("load rise", OUTAGE),
-            Kind::Retries => ("retries", OUTAGE),
-            Kind::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
-            Kind::WastedWork => ("wasted work", OUTAGE),
-            Kind::BreakerOpens => ("breaker open", (Liveness, Supporting)),
-            Kind::WorkersBlocked { .. } => ("workers wait", OUTAGE),
-            Kind::InRotation(_) => ("in rotation", OUTAGE),
-            Kind::OutOfRotation(_) => ("out of rotation", OUTAGE),
-            Kind::DiskFull => ("disk full", OUTAGE),
-            Kind::DiskLoss => ("forgotten writes", (Safety, Key)),
-            Kind::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Key)),
-            Kind::ClockSkew { .. } => ("wrong clock", (Both, Supporting)),
-            Kind::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
-            Kind::BadRead { .. } => ("old copy", (Safety, Key)),
-            Kind::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Key)),
-            Kind::AppliedTwice { .. } => ("applied twice", (Safety, Key)),
-            Kind::TombstoneGone { .. } => ("forgotten delete", (Safety, Key)),
-            Kind::VoteMissing => ("missing vote", OUTAGE),
-            Kind::VotesNo => ("votes no", (Liveness, Minor)),
-            Kind::Outcome { .. } => ("transaction outcome", (Both, Key)),
-            Kind::WithoutCoordinator { .. } => ("decided alone", (Safety, Key)),
-            Kind::OtherEvent(..) => ("protocol event", (Both, Supporting)),
+            ConditionKind::Reported(property, profile) => (property, *profile),
+            ConditionKind::QuorumLost { total, needed, .. } if *total == *needed => ("missing node", OUTAGE_RELEVANCE),
+            ConditionKind::QuorumLost { .. } => ("no quorum", OUTAGE_RELEVANCE),
+            ConditionKind::ImpairedQuorum { .. } => ("impaired quorum", OUTAGE_RELEVANCE),
+            ConditionKind::Minority { .. } => ("cut apart", (Both, Key)),
+            ConditionKind::TooManyFaulty { .. } => ("too many faulty", (Both, Key)),
+            ConditionKind::DisjointConfigurations { .. } => ("two lists of members", (Safety, Key)),
+            ConditionKind::RemovedCandidate => ("old list of members", OUTAGE_RELEVANCE),
+            ConditionKind::RoleImpaired { .. } => ("impaired role", (Both, Key)),
+            ConditionKind::HeartbeatsArrive => ("still heard", OUTAGE_RELEVANCE),
+            ConditionKind::AwaitingDetection => ("detection delay", OUTAGE_RELEVANCE),
+            ConditionKind::LateCrash => ("crash", (Both, Key)),
+            ConditionKind::Elected { .. } => ("elected", (Both, Supporting)),
+            ConditionKind::SteppedDown { .. } => ("gave up the lead", (Liveness, Supporting)),
+            ConditionKind::LeaseExpired => ("lease expired", (Both, Key)),
+            ConditionKind::DeposedLeader { .. } => ("deposed leader", (Safety, Key)),
+            ConditionKind::SplitVote { .. } => ("split vote", OUTAGE_RELEVANCE),
+            ConditionKind::Preempted => ("duel", (Liveness, Supporting)),
+            ConditionKind::RoundFailed { is_view: true, .. } => ("view timeout", OUTAGE_RELEVANCE),
+            ConditionKind::RoundFailed { .. } => ("round timeout", OUTAGE_RELEVANCE),
+            ConditionKind::Dropped(DropReason::Down) => ("away", (Safety, Supporting)),
+            ConditionKind::Dropped(DropReason::Network) => ("background loss", (Both, Minor)),
+            ConditionKind::Dropped(DropReason::Fault(_)) => ("dropped messages", (Both, Supporting)),
+            ConditionKind::Dropped(_) => ("discarded messages", (Both, Supporting)),
+            ConditionKind::Delayed { .. } => ("overdue message", (Both, Supporting)),
+            ConditionKind::RequestMessageLost { .. } => ("missed write", (Both, Key)),
+            ConditionKind::ProbeTimeouts { .. } => ("probe timeout", (Both, Key)),
+            ConditionKind::Falsified(_) => ("false word", (Both, Key)),
+            ConditionKind::Equivocation { .. } => ("disagreement", (Both, Key)),
+            ConditionKind::BitFlip(_) => ("bit flip", (Both, Key)),
+            ConditionKind::Timeouts { impairment: None, is_cut: false, .. }
+            | ConditionKind::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
+            ConditionKind::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
+            ConditionKind::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
+            ConditionKind::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),
+            ConditionKind::CallsFail { is_origin: false, .. } => ("error responses", (Liveness, Minor)),
+            ConditionKind::CallsFail { reason, .. } => (failure_id(*reason), OUTAGE_RELEVANCE),
+            ConditionKind::Queueing => ("queueing", OUTAGE_RELEVANCE),
+            ConditionKind::AttractsTraffic => ("traffic black hole", OUTAGE_RELEVANCE),
+            ConditionKind::DependencySkipped => ("missing dependency", OUTAGE_RELEVANCE),
+            ConditionKind::InstanceChange(event) => describe_instance(*event),
+            ConditionKind::LoadRise { .. } => ("load rise", OUTAGE_RELEVANCE),
+            ConditionKind::Retries => ("retries", OUTAGE_RELEVANCE),
+            ConditionKind::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
+            ConditionKind::WastedWork => ("wasted work", OUTAGE_RELEVANCE),
+            ConditionKind::BreakerOpens => ("breaker open", (Liveness, Supporting)),
+            ConditionKind::WorkersBlocked { .. } => ("workers wait", OUTAGE_RELEVANCE),
+            ConditionKind::InRotation(_) => ("in rotation", OUTAGE_RELEVANCE),
+            ConditionKind::OutOfRotation(_) => ("out of rotation", OUTAGE_RELEVANCE),
+            ConditionKind::DiskFull => ("disk full", OUTAGE_RELEVANCE),
+            ConditionKind::DiskLoss => ("forgotten writes", (Safety, Key)),
+            ConditionKind::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Key)),
+            ConditionKind::ClockSkew { .. } => ("wrong clock", (Both, Supporting)),
+            ConditionKind::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
+            ConditionKind::BadRead { .. } => ("old copy", (Safety, Key)),
+            ConditionKind::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Key)),
+            ConditionKind::AppliedTwice { .. } => ("applied twice", (Safety, Key)),
+            ConditionKind::TombstoneMissing { .. } => ("forgotten delete", (Safety, Key)),
+            ConditionKind::VoteMissing => ("missing vote", OUTAGE_RELEVANCE),
+            ConditionKind::VotesNo => ("votes no", (Liveness, Minor)),
+            ConditionKind::TransactionOutcome { .. } => ("transaction outcome", (Both, Key)),
+            ConditionKind::WithoutCoordinator { .. } => ("decided alone", (Safety, Key)),
+            ConditionKind::OtherEvent(..) => ("protocol event", (Both, Supporting)),
         }
     }
 
     pub const fn id(&self) -> &'static str {
-        self.describe().0
+        self.id_and_relevance().0
     }
 
     /// Returns the minimum number of occurrences for this kind of condition to appear in an
     /// explanation.
-    pub const fn count_min(&self) -> u64 {
+    pub const fn occurrences_min(&self) -> u64 {
         match self {
-            Kind::Queueing
-            | Kind::SlowResponses { .. }
-            | Kind::StillWaiting { .. }
-            | Kind::WastedWork => 3,
-            Kind::Dropped(DropReason::Down) => 5,
+            ConditionKind::Queueing
+            | ConditionKind::SlowResponses { .. }
+            | ConditionKind::StillWaiting { .. }
+            | ConditionKind::WastedWork => 3,
+            ConditionKind::Dropped(DropReason::Down) => 5,
             _ => 0,
         }
     }
@@ -379,28 +381,32 @@ impl Kind {
     ) -> bool {
         let is_other = |node: Option<Address>| node.is_some_and(|node| !targets.contains(&node));
         match self {
-            Kind::Dropped(why) | Kind::RequestMessageLost { why, .. } => match why {
-                DropReason::Fault(fault) => !faults.contains(fault),
-                DropReason::Down => is_other(peer),
-                DropReason::Checksum => is_other(node) && is_other(peer),
-                _ => false,
-            },
-            Kind::ImpairedQuorum { impaired, .. } => impaired.iter().any(|it| is_other(Some(it.1))),
-            Kind::TooManyFaulty { faulty, tolerated, .. } => {
+            ConditionKind::Dropped(reason) | ConditionKind::RequestMessageLost { reason, .. } => {
+                match reason {
+                    DropReason::Fault(fault) => !faults.contains(fault),
+                    DropReason::Down => is_other(peer),
+                    DropReason::Checksum => is_other(node) && is_other(peer),
+                    _ => false,
+                }
+            }
+            ConditionKind::ImpairedQuorum { impaired, .. } => {
+                impaired.iter().any(|it| is_other(Some(it.1)))
+            }
+            ConditionKind::TooManyFaulty { faulty, tolerated, .. } => {
                 faulty.iter().filter(|node| targets.contains(node)).count() <= *tolerated
             }
-            Kind::RoleImpaired { .. }
-            | Kind::HeartbeatsArrive
-            | Kind::AwaitingDetection
-            | Kind::InRotation(_)
-            | Kind::AttractsTraffic
-            | Kind::Timeouts { impairment: Some(_), is_cut: false, .. }
-            | Kind::Falsified(_)
-            | Kind::Equivocation { .. }
-            | Kind::BitFlip(_)
-            | Kind::DiskFull
-            | Kind::DiskLoss
-            | Kind::SlowResponses { impairment: Some(_), .. } => is_other(node),
+            ConditionKind::RoleImpaired { .. }
+            | ConditionKind::HeartbeatsArrive
+            | ConditionKind::AwaitingDetection
+            | ConditionKind::InRotation(_)
+            | ConditionKind::AttractsTraffic
+            | ConditionKind::Timeouts { impairment: Some(_), is_cut: false, .. }
+            | ConditionKind::Falsified(_)
+            | ConditionKind::Equivocation { .. }
+            | ConditionKind::BitFlip(_)
+            | ConditionKind::DiskFull
+            | ConditionKind::DiskLoss
+            | ConditionKind::SlowResponses { impairment: Some(_), .. } => is_other(node),
             _ => false,
         }
     }
@@ -410,13 +416,13 @@ impl Kind {
     pub const fn is_evidence(&self) -> bool {
         matches!(
             self,
-            Kind::RequestMessageLost { .. }
-                | Kind::BadRead { .. }
-                | Kind::TimestampsReversed { .. }
-                | Kind::AppliedTwice { .. }
-                | Kind::TombstoneGone { .. }
-                | Kind::Outcome { .. }
-                | Kind::WithoutCoordinator { .. }
+            ConditionKind::RequestMessageLost { .. }
+                | ConditionKind::BadRead { .. }
+                | ConditionKind::TimestampsReversed { .. }
+                | ConditionKind::AppliedTwice { .. }
+                | ConditionKind::TombstoneMissing { .. }
+                | ConditionKind::TransactionOutcome { .. }
+                | ConditionKind::WithoutCoordinator { .. }
         )
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::condition_kind::Kind;
+use super::condition_kind::ConditionKind;
 use crate::oracles::Finding;
 use crate::sim::{Address, EventId, FaultId, Instant, Record, Span};
 
@@ -15,7 +15,7 @@ const CONDITIONS_MAX: usize = 100_000;
 /// The kind of an abnormal condition and the nodes that it concerns, without its timing.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Fact {
-    pub kind: Kind,
+    pub kind: ConditionKind,
     pub node: Option<Address>,
     pub peer: Option<Address>,
     /// The name of the message type, protocol event or impairment concerned. Empty if there is
@@ -26,19 +26,19 @@ pub(crate) struct Fact {
 }
 
 impl Fact {
-    pub const fn of_cluster(kind: Kind) -> Fact {
+    pub const fn of_cluster(kind: ConditionKind) -> Fact {
         Fact { kind, node: None, peer: None, label: "", fault: None }
     }
 
-    pub const fn at(node: Address, kind: Kind) -> Fact {
+    pub const fn at_node(node: Address, kind: ConditionKind) -> Fact {
         Fact { kind, node: Some(node), peer: None, label: "", fault: None }
     }
 
-    pub const fn between(node: Address, peer: Address, kind: Kind) -> Fact {
+    pub const fn between(node: Address, peer: Address, kind: ConditionKind) -> Fact {
         Fact { kind, node: Some(node), peer: Some(peer), label: "", fault: None }
     }
 
-    pub fn by(self, fault: Option<FaultId>) -> Fact {
+    pub fn caused_by(self, fault: Option<FaultId>) -> Fact {
         Fact { fault, ..self }
     }
 
@@ -70,7 +70,7 @@ impl Condition {
     /// Returns the size of this condition between `begin` and `end`. For a lasting state, that is
     /// its duration in microseconds. For a recurring event, it is the number of occurrences times
     /// 1000.
-    pub fn weight(&self, (begin, end): (Instant, Instant)) -> u64 {
+    pub fn extent(&self, (begin, end): (Instant, Instant)) -> u64 {
         let until = self.until.unwrap_or(end);
         if self.since > end || until < begin {
             return 0;
@@ -136,13 +136,13 @@ impl ConditionLog {
     }
 
     /// Logs one occurrence of an event, merging it with recent occurrences of the same event.
-    pub fn note(&mut self, fact: Fact, record: &Record) {
-        self.measure(fact, record, record.at, 0);
+    pub fn log_occurrence(&mut self, fact: Fact, record: &Record) {
+        self.log_measurement(fact, record, record.at, 0);
     }
 
     /// Logs one occurrence of an event that began at `since`. `size` is a measurement, such as a
     /// delay, of which the log keeps the maximum.
-    pub fn measure(&mut self, fact: Fact, record: &Record, since: Instant, size: u64) {
+    pub fn log_measurement(&mut self, fact: Fact, record: &Record, since: Instant, size: u64) {
         let is_recent = |index: &usize| {
             self.conditions[*index].until.is_some_and(|last| since.since(last) <= MERGE_GAP_MAX)
         };

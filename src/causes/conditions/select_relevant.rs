@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Focus;
-use super::condition_kind::{Explains, Importance, Kind};
+use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
 use super::condition_log::{Condition, ConditionLog};
 use crate::sim::{Address, EventId, FaultId, Instant};
 
@@ -25,23 +25,23 @@ const fn steps_max(importance: Importance) -> usize {
 const STEPS_PER_KIND_MAX: usize = 2;
 /// An abnormal condition is blamed on the faults only if it is more than this many times as long,
 /// or as frequent, as in the rerun without them.
-const EXCESS_MIN: u64 = 2;
+const EXCESS_FACTOR: u64 = 2;
 /// If two explanation steps are of the same kind, the lower-ranked one is dropped when the other
 /// lasted longer, or occurred more often, by more than this factor.
-const DOMINANCE: u64 = 4;
+const DOMINANCE_FACTOR: u64 = 4;
 
 /// The failure to explain.
 pub(crate) struct Failure<'a> {
     /// Whether this is a safety or a liveness failure. `Both` for an internal error, which any
     /// condition can explain.
-    pub class: Explains,
+    pub class: ExplainedFailures,
     /// The time from the first fault to the end of the failure.
     pub lead_up: (Instant, Instant),
     /// The period during which requests failed or were slow. For other kinds of failure, the same
     /// as `lead_up`.
     pub period: (Instant, Instant),
     /// Whether the failure is one violation, as opposed to a number of failed requests.
-    pub is_single: bool,
+    pub is_single_violation: bool,
     /// The faults that caused the failure and the nodes that they affected, if known.
     pub causes: Option<(&'a BTreeSet<FaultId>, &'a BTreeSet<Address>)>,
     pub focus: &'a Focus,
@@ -49,7 +49,7 @@ pub(crate) struct Failure<'a> {
     pub is_ancestor: &'a dyn Fn(EventId) -> bool,
     /// Returns whether a logged condition is the failure itself, and so must not be listed as its
     /// cause.
-    pub is_itself: &'a dyn Fn(&Condition) -> bool,
+    pub is_same_failure: &'a dyn Fn(&Condition) -> bool,
 }
 
 /// One step in the explanation of a failure: abnormal conditions of the same kind, at one or more
@@ -65,7 +65,7 @@ pub(crate) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    pub fn main(&self) -> &'a Condition {
+    pub fn primary_condition(&self) -> &'a Condition {
         self.conditions[0]
     }
 
@@ -73,7 +73,7 @@ impl<'a> Step<'a> {
     /// a recurring event, such as a dropped message, all of the step's conditions count. For a
     /// lasting state, only those with the same `Fact` as the most relevant condition count.
     pub fn occurrences(&self) -> impl Iterator<Item = &'a Condition> {
-        let main = self.main();
+        let main = self.primary_condition();
         self.conditions.iter().copied().filter(move |it| main.count > 0 || it.fact == main.fact)
     }
 
@@ -103,7 +103,7 @@ impl<'a> Step<'a> {
     }
 
     fn importance(&self) -> Importance {
-        let (_, (_, importance)) = self.main().fact.kind.describe();
+        let (_, (_, importance)) = self.primary_condition().fact.kind.id_and_relevance();
         importance
     }
 }
@@ -111,7 +111,7 @@ impl<'a> Step<'a> {
 /// Returns the steps that explain how the faults led to a failure, in time order. `baseline` is the
 /// condition log of the rerun without the faults, if there has been one. `group` maps a node to its
 /// service, if any.
-pub(crate) fn steps<'a>(
+pub(crate) fn explanation_steps<'a>(
     log: &'a ConditionLog,
     baseline: Option<&ConditionLog>,
     failure: &Failure<'_>,
@@ -120,37 +120,37 @@ pub(crate) fn steps<'a>(
     let (here, there) =
         (totals(log, failure.lead_up), baseline.map(|log| totals(log, failure.lead_up)));
     let is_caused = |condition: &Condition| {
-        let key = key(condition);
+        let key = match_key(condition);
         let without = there.as_ref().and_then(|there| there.get(&key)).copied().unwrap_or(0);
-        condition.fact.kind.is_evidence() || here[&key] > without * EXCESS_MIN
+        condition.fact.kind.is_evidence() || here[&key] > without * EXCESS_FACTOR
     };
     let mut groups: BTreeMap<_, Vec<&Condition>> = BTreeMap::new();
     for condition in
         log.conditions.iter().filter(|it| failure.can_be_explained_by(it) && is_caused(it))
     {
         let fact = &condition.fact;
-        let label = matches!(fact.kind, Kind::Reported(..)).then_some(fact.label);
+        let label = matches!(fact.kind, ConditionKind::Reported(..)).then_some(fact.label);
         let units = (fact.node.and_then(group), fact.peer.and_then(group));
         groups.entry((&fact.kind, label, units)).or_default().push(condition);
     }
     let mut steps: Vec<Step> = groups.into_values().map(|all| failure.step(all)).collect();
-    steps.retain(|step| step.count() >= step.main().fact.kind.count_min());
+    steps.retain(|step| step.count() >= step.primary_condition().fact.kind.occurrences_min());
     steps.sort_by_key(|step| failure.rank(step));
-    let mut chosen = choose(steps, failure.is_single);
+    let mut chosen = choose_steps(steps, failure.is_single_violation);
     chosen.sort_by_key(|step| (step.first().since, step.first().event));
     chosen
 }
 
 /// Chooses which of the `ranked` steps appear in the explanation, preferring different kinds of
 /// condition to several of one kind.
-fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
+fn choose_steps(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
     let mut seen: BTreeMap<(&str, &str), (usize, u64)> = BTreeMap::new();
     let mut candidates = Vec::new();
     for step in ranked {
-        let fact = &step.main().fact;
-        let label = if matches!(fact.kind, Kind::Reported(..)) { fact.label } else { "" };
+        let fact = &step.primary_condition().fact;
+        let label = if matches!(fact.kind, ConditionKind::Reported(..)) { fact.label } else { "" };
         let (count, best) = seen.entry((fact.kind.id(), label)).or_insert((0, step.weight));
-        let is_dwarfed = step.weight * DOMINANCE < *best && !fact.kind.is_evidence();
+        let is_dwarfed = step.weight * DOMINANCE_FACTOR < *best && !fact.kind.is_evidence();
         let is_tangential =
             is_single && !step.is_related && (*count > 0 || step.importance() > Importance::Key);
         if *count < STEPS_PER_KIND_MAX && !is_dwarfed && !is_tangential {
@@ -178,7 +178,7 @@ fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
 
 /// Returns the key by which a condition is matched between two runs. It omits details, such as
 /// epochs, that differ between runs.
-fn key(condition: &Condition) -> (&'static str, Option<Address>, &'static str) {
+fn match_key(condition: &Condition) -> (&'static str, Option<Address>, &'static str) {
     let fact = &condition.fact;
     (fact.kind.id(), fact.node, fact.label)
 }
@@ -189,7 +189,7 @@ fn totals(
 ) -> BTreeMap<(&'static str, Option<Address>, &'static str), u64> {
     let mut totals = BTreeMap::new();
     for condition in &log.conditions {
-        *totals.entry(key(condition)).or_default() += condition.weight(period);
+        *totals.entry(match_key(condition)).or_default() += condition.extent(period);
     }
     totals
 }
@@ -199,11 +199,12 @@ impl Failure<'_> {
     /// (safety or liveness).
     fn can_be_explained_by(&self, condition: &Condition) -> bool {
         let kind = &condition.fact.kind;
-        let (_, (explains, _)) = kind.describe();
-        let fits = explains == self.class || [explains, self.class].contains(&Explains::Both);
+        let (_, (explains, _)) = kind.id_and_relevance();
+        let fits =
+            explains == self.class || [explains, self.class].contains(&ExplainedFailures::Both);
         // Skip conditions about a single request when explaining many failed requests. Also skip
         // states that ended at the instant they began.
-        let is_one_of_many = kind.is_evidence() && !self.is_single;
+        let is_one_of_many = kind.is_evidence() && !self.is_single_violation;
         let is_empty = condition.count == 0 && condition.until == Some(condition.since);
         let place = (condition.fact.node, condition.fact.peer);
         // Skip conditions that predate the first causing fault or that stem from another fault.
@@ -215,8 +216,8 @@ impl Failure<'_> {
         fits && !is_unrelated
             && !is_one_of_many
             && !is_empty
-            && condition.weight(self.lead_up) > 0
-            && !(self.is_itself)(condition)
+            && condition.extent(self.lead_up) > 0
+            && !(self.is_same_failure)(condition)
     }
 
     fn is_related(&self, condition: &Condition) -> bool {
@@ -230,11 +231,11 @@ impl Failure<'_> {
 
     fn step<'a>(&self, mut conditions: Vec<&'a Condition>) -> Step<'a> {
         conditions.sort_by_key(|condition| {
-            let is_ancestor = self.is_single && (self.is_ancestor)(condition.event);
-            let is_close = self.is_single && self.is_related(condition);
-            Reverse((is_close, is_ancestor, condition.weight(self.period)))
+            let is_ancestor = self.is_single_violation && (self.is_ancestor)(condition.event);
+            let is_close = self.is_single_violation && self.is_related(condition);
+            Reverse((is_close, is_ancestor, condition.extent(self.period)))
         });
-        let weights = conditions.iter().map(|condition| condition.weight(self.period));
+        let weights = conditions.iter().map(|condition| condition.extent(self.period));
         Step { is_related: self.is_related(conditions[0]), weight: weights.sum(), conditions }
     }
 
@@ -243,13 +244,16 @@ impl Failure<'_> {
     /// when explaining an outage.
     fn rank(&self, step: &Step<'_>) -> impl Ord + use<> {
         let since = step.first().since.0;
-        let time = if self.is_single { u64::MAX - since } else { since };
-        let is_state = step.main().count == 0;
-        let is_far = self.is_single && !step.is_related;
+        let time = if self.is_single_violation { u64::MAX - since } else { since };
+        let is_state = step.primary_condition().count == 0;
+        let is_far = self.is_single_violation && !step.is_related;
         // When explaining an outage, rank steps about dropped or delayed messages lower. They
         // mostly repeat what the description of the network fault already says.
-        let restates_fault = !self.is_single
-            && matches!(step.main().fact.kind, Kind::Dropped(_) | Kind::Delayed { .. });
+        let restates_fault = !self.is_single_violation
+            && matches!(
+                step.primary_condition().fact.kind,
+                ConditionKind::Dropped(_) | ConditionKind::Delayed { .. }
+            );
         (
             step.importance(),
             is_far || restates_fault,

@@ -31,7 +31,7 @@ pub(super) const LOOK_AHEAD: Span = Span::secs(5);
 pub(super) const QUORUM: &str = "quorum";
 /// Assumed duration of one consensus round. A message dropped at most this long before a commit is
 /// treated as part of the round that led to the commit.
-const ROUND: Span = Span::millis(100);
+const ROUND_DURATION: Span = Span::millis(100);
 /// Name of the client's per-attempt timeout.
 pub(super) const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
 /// Maximum number of faults tracked: one per bit of `FaultSet`.
@@ -46,14 +46,14 @@ pub(super) struct ContainmentEvent {
     /// event is then listed only because it involves a node that had an error at the time.
     pub faults: Vec<FaultId>,
     /// Number of times that the mechanism contained such an error.
-    pub times: u32,
+    pub occurrences: u32,
     /// The fault that switched the mechanism on, if it was enabled by a fault during the run.
     pub enabled_by: Option<FaultId>,
 }
 
 /// Mechanisms that leave no trace event, and so are credited only if a rerun without them has more
 /// failures.
-const PRESUMED: [&str; 4] = ["backoff", "jitter", "anti-affinity", "staggered versions"];
+const PRESUMED_MECHANISMS: [&str; 4] = ["backoff", "jitter", "anti-affinity", "staggered versions"];
 
 impl ContainmentEvent {
     /// Creates a containment event with a single occurrence.
@@ -64,7 +64,7 @@ impl ContainmentEvent {
         faults: Vec<FaultId>,
     ) -> ContainmentEvent {
         let containment = Containment { by, at, text, confirmed: None };
-        ContainmentEvent { containment, faults, times: 1, enabled_by: None }
+        ContainmentEvent { containment, faults, occurrences: 1, enabled_by: None }
     }
 
     /// Returns the rerun that tests whether this mechanism prevented a failure, if there is one.
@@ -83,7 +83,7 @@ impl ContainmentEvent {
     /// Returns whether the mechanism leaves no trace event, and so is credited only if a rerun
     /// without it has more failures.
     pub fn is_presumed(&self) -> bool {
-        PRESUMED.contains(&self.containment.by)
+        PRESUMED_MECHANISMS.contains(&self.containment.by)
     }
 }
 
@@ -100,11 +100,11 @@ pub(super) fn merge_by_mechanism<'a>(
         };
         match all.iter_mut().find(same) {
             Some(held) => {
-                let times = held.times + stopped.times;
+                let times = held.occurrences + stopped.occurrences;
                 if stopped.containment.at < held.containment.at {
                     *held = stopped.clone();
                 }
-                held.times = times;
+                held.occurrences = times;
             }
             None => all.push(stopped.clone()),
         }
@@ -115,7 +115,7 @@ pub(super) fn merge_by_mechanism<'a>(
 /// Bit set of the faults that a record causally depends on.
 type FaultSet = u64;
 
-struct Search<'a> {
+struct ContainmentSearch<'a> {
     memory: &'a dyn Memory,
     index: &'a Index,
     suspects: &'a [FaultId],
@@ -124,7 +124,7 @@ struct Search<'a> {
     error_periods: BTreeMap<Address, (Instant, Instant)>,
     fault_set: BTreeMap<EventId, FaultSet>,
     /// The first entry committed in each log slot.
-    decided: BTreeMap<u64, Slot>,
+    on_decided: BTreeMap<u64, Slot>,
     /// Time at which each node appended the entry in each log slot.
     appended: BTreeMap<(Address, u64), Instant>,
     /// Dropped requests by sender: the record, its time, the recipient and the faults responsible.
@@ -134,12 +134,12 @@ struct Search<'a> {
     /// For each request, the faults that made an attempt fail.
     failed_attempts: BTreeMap<(Address, u32), FaultSet>,
     /// For each node, the faults that made a monitor report it as unhealthy.
-    marked_unhealthy: BTreeMap<Address, FaultSet>,
+    on_marked_unhealthy: BTreeMap<Address, FaultSet>,
     /// For each client, the faults that opened its circuit breaker.
-    tripped: BTreeMap<Address, FaultSet>,
+    opened_breakers: BTreeMap<Address, FaultSet>,
     /// For each node, the faults that stopped it or dropped messages to it since it last stored
     /// replicated state.
-    missed: BTreeMap<Address, FaultSet>,
+    missed_updates: BTreeMap<Address, FaultSet>,
     /// For each node, the faults that skewed its clock.
     skewed: BTreeMap<Address, FaultSet>,
     /// For each client, the faults that made it time out.
@@ -176,20 +176,20 @@ pub(super) fn find(
         }
     }
     let suspects = &suspects[..suspects.len().min(FAULTS_MAX)];
-    let mut search = Search {
+    let mut search = ContainmentSearch {
         memory,
         index,
         suspects,
         error_periods,
         fault_set: BTreeMap::new(),
-        decided: BTreeMap::new(),
+        on_decided: BTreeMap::new(),
         appended: BTreeMap::new(),
         dropped_requests: BTreeMap::new(),
         last_delivery: BTreeMap::new(),
         failed_attempts: BTreeMap::new(),
-        marked_unhealthy: BTreeMap::new(),
-        tripped: BTreeMap::new(),
-        missed: BTreeMap::new(),
+        on_marked_unhealthy: BTreeMap::new(),
+        opened_breakers: BTreeMap::new(),
+        missed_updates: BTreeMap::new(),
         skewed: BTreeMap::new(),
         timed_out: BTreeMap::new(),
         reported: BTreeMap::new(),
@@ -207,7 +207,7 @@ pub(super) fn find(
     search.found.into_values().collect()
 }
 
-impl Search<'_> {
+impl ContainmentSearch<'_> {
     fn read(&mut self, record: &Record) {
         let fault_set = self.causing_faults(record);
         if fault_set != 0 {
@@ -226,7 +226,7 @@ impl Search<'_> {
         }
         if fault_set != 0 && matches!(record.what, EventKind::Withheld { .. } | EventKind::Life(_))
         {
-            *self.missed.entry(who).or_default() |= fault_set;
+            *self.missed_updates.entry(who).or_default() |= fault_set;
         }
         match &record.what {
             EventKind::Withheld { from, detail, .. }
@@ -245,7 +245,7 @@ impl Search<'_> {
             }
             EventKind::Noted(ProtocolEvent::Overloaded { .. }) => self.overloaded = true,
             EventKind::Noted(ProtocolEvent::Stored { .. }) => {
-                self.missed.remove(&who);
+                self.missed_updates.remove(&who);
             }
             EventKind::Noted(ProtocolEvent::Appended { slot, .. }) => {
                 self.appended.insert((who, *slot), record.at);
@@ -253,14 +253,14 @@ impl Search<'_> {
             // Check whether a quorum masked a fault in reaching this decision. Skip a decision that
             // conflicts with the first one for its slot, since that is a safety violation.
             EventKind::Noted(ProtocolEvent::Decided { slot, entry })
-                if self.decided.entry(*slot).or_insert(*entry).holds_same(entry) =>
+                if self.on_decided.entry(*slot).or_insert(*entry).holds_same(entry) =>
             {
-                self.decided(record, who, *slot);
+                self.on_decided(record, who, *slot);
             }
             EventKind::Noted(ProtocolEvent::Contained { by, from }) => {
                 self.on_contained(record, by, *from, fault_set);
             }
-            EventKind::Client(note) => self.client(record, note, fault_set),
+            EventKind::Client(note) => self.on_client_event(record, note, fault_set),
             _ => {}
         }
     }
@@ -305,7 +305,7 @@ impl Search<'_> {
         fault_set: FaultSet,
     ) {
         let Some(who) = record.who else { return };
-        if self.won_anyway(record, from) {
+        if self.won_despite_denial(record, from) {
             return;
         }
         let fault_set = fault_set | self.hidden_causes(by, who, from);
@@ -340,7 +340,7 @@ impl Search<'_> {
 
     /// Returns whether `record` shows a vote being denied to a candidate that won the election
     /// anyway, in which case nothing was contained.
-    fn won_anyway(&self, record: &Record, candidate: Address) -> bool {
+    fn won_despite_denial(&self, record: &Record, candidate: Address) -> bool {
         let heard = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let Some(EventKind::Delivered { detail, .. }) = heard.map(|heard| &heard.what) else {
             return false;
@@ -388,8 +388,8 @@ impl Search<'_> {
     /// partition, and timestamps from a skewed clock.
     fn hidden_causes(&self, by: &str, who: Address, from: Address) -> FaultSet {
         let known = match by {
-            "catch-up" | "reconciliation" => self.missed.get(&who),
-            "death certificate" => self.missed.get(&from),
+            "catch-up" | "reconciliation" => self.missed_updates.get(&who),
+            "death certificate" => self.missed_updates.get(&from),
             "version query" => self.skewed.get(&from),
             "sloppy quorum" => {
                 let dropped_requests = self.dropped_requests.get(&who).into_iter().flatten();
@@ -408,13 +408,13 @@ impl Search<'_> {
             let enabled_by = self.enabling_fault(by, at);
             let first = ContainmentEvent {
                 enabled_by,
-                times: 0,
+                occurrences: 0,
                 ..ContainmentEvent::once(by, at, text, Vec::new())
             };
             self.found.insert((by, fault_set), first);
         }
         let Some(entry) = self.found.get_mut(&(by, fault_set)) else { return };
-        entry.times += 1;
+        entry.occurrences += 1;
         for fault in faults {
             if !entry.faults.contains(&fault) {
                 entry.faults.push(fault);
@@ -424,22 +424,22 @@ impl Search<'_> {
 
     /// Credits the quorum for a decision reached although a fault kept a peer from receiving the
     /// proposal.
-    fn decided(&mut self, record: &Record, who: Address, slot: u64) {
+    fn on_decided(&mut self, record: &Record, who: Address, slot: u64) {
         let appended = self.appended.get(&(who, slot)).copied();
-        // Find when replication of the entry began: when `who` appended it, or else one `ROUND`
+        // Find when replication of the entry began: when `who` appended it, or else one `ROUND_DURATION`
         // ago. Use that fallback only if a peer's message triggered the decision, since otherwise
         // no votes were counted.
         let told = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let is_from_peer = told.is_some_and(
             |told| matches!(told.what, EventKind::Delivered { from, .. } if from.is_node()),
         );
-        let lately = is_from_peer.then(|| Instant(record.at.0.saturating_sub(ROUND.0)));
+        let lately = is_from_peer.then(|| Instant(record.at.0.saturating_sub(ROUND_DURATION.0)));
         let Some(since) = appended.or(lately) else { return };
         let Some(dropped_requests) = self.dropped_requests.get(&who) else { return };
         // Select the dropped messages whose recipient may still lack the entry. Skip a drop older
-        // than `ROUND` if `who` has reached that peer since, because the peer may then have been
+        // than `ROUND_DURATION` if `who` has reached that peer since, because the peer may then have been
         // part of the quorum.
-        let round = Instant(record.at.0.saturating_sub(ROUND.0));
+        let round = Instant(record.at.0.saturating_sub(ROUND_DURATION.0));
         let lacks = |(_, at, peer, _): &&(EventId, Instant, Address, FaultSet)| {
             *at >= round || self.last_delivery.get(&(who, *peer)).is_none_or(|heard| heard < at)
         };
@@ -469,7 +469,7 @@ impl Search<'_> {
     }
 
     /// Handles a monitor marking a node as unhealthy, based on its own probes or on client reports.
-    fn marked_unhealthy(
+    fn on_marked_unhealthy(
         &mut self,
         record: &Record,
         node: Address,
@@ -482,7 +482,7 @@ impl Search<'_> {
         if fault_set == 0 {
             return;
         }
-        *self.marked_unhealthy.entry(node).or_default() |= fault_set;
+        *self.on_marked_unhealthy.entry(node).or_default() |= fault_set;
         if let Some(by) = monitoring::of_probe(probe) {
             let text = format!("{monitor} reported {node} as unhealthy ({})", title(by));
             self.credit(by, record.id, fault_set, text);
@@ -491,16 +491,16 @@ impl Search<'_> {
 
     /// Handles client-side containment: a successful retry, or an attempt that was blocked or
     /// rerouted.
-    fn client(&mut self, record: &Record, note: &ClientReport, fault_set: FaultSet) {
+    fn on_client_event(&mut self, record: &Record, note: &ClientReport, fault_set: FaultSet) {
         if let ClientReport::Judged { node, healthy: false, by } = note {
-            self.marked_unhealthy(record, *node, by, fault_set);
+            self.on_marked_unhealthy(record, *node, by, fault_set);
         }
         let Some(key) = called(note) else { return };
         match note {
             ClientReport::Avoided { call, node, by } => {
                 let known = match *by {
-                    "ejection" => self.marked_unhealthy.get(node),
-                    _ => self.tripped.get(&call.client),
+                    "ejection" => self.on_marked_unhealthy.get(node),
+                    _ => self.opened_breakers.get(&call.client),
                 };
                 if let Some(fault_set) = known.copied() {
                     let text = format!("{} routed request {call} away from {node}", title(by));
@@ -508,10 +508,10 @@ impl Search<'_> {
                 }
             }
             ClientReport::Circuit { call, state: Circuit::Open, .. } if fault_set != 0 => {
-                self.tripped.insert(call.client, fault_set);
+                self.opened_breakers.insert(call.client, fault_set);
             }
             ClientReport::Spared { call, by } => {
-                let tripped = self.tripped.get(&call.client).copied().unwrap_or(0);
+                let tripped = self.opened_breakers.get(&call.client).copied().unwrap_or(0);
                 let fault_set =
                     if *by == "circuit breaker" { fault_set | tripped } else { fault_set };
                 if fault_set != 0 {

@@ -55,7 +55,10 @@ impl RunVariant {
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
         let faults = session.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {
-            RunVariant::Without(fault.id, fault_descriptions::with_status(session, fault, *stage))
+            RunVariant::Without(
+                fault.id,
+                fault_descriptions::describe_with_status(session, fault, *stage),
+            )
         });
         let scenario = session.scenario();
         let mut changes = Change::all(scenario, &session.scene().switches);

@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 
 use super::remedy_candidates::SafetyEffect;
-use crate::causes::analysis::blame_faults::NOISE;
+use crate::causes::analysis::blame_faults::NOISE_TOLERANCE;
 use crate::lab::Change;
 use crate::oracles::client_harm::{Harm, HarmLog};
 
 /// Minimum number of seeds with which a configuration change must reduce the harm to count as a
 /// fix.
-pub(super) const AGREEING_MIN: u64 = 3;
+pub(super) const AGREEING_SEEDS_MIN: u64 = 3;
 
 /// How well a fix works, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,8 +50,8 @@ pub(crate) struct Fix {
 
 /// Returns the amount of `harm` in a whole run: a number of requests, or 1 for a violation that
 /// occurs. All safety violations count as one kind, because trading one for another fixes nothing.
-pub(super) fn size(run: &HarmLog, harm: Harm) -> u64 {
-    if harm.is_unsafe() { u64::from(run.is_unsafe()) } else { run.size(harm, HarmLog::WHOLE_RUN) }
+pub(super) fn harm_amount(run: &HarmLog, harm: Harm) -> u64 {
+    if harm.is_unsafe() { u64::from(run.is_unsafe()) } else { run.amount(harm, HarmLog::WHOLE_RUN) }
 }
 
 /// Returns whether `after` is at least a third lower than a nonzero `before`.
@@ -68,18 +68,23 @@ pub(super) struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    fn sizes(&self, harm: Harm) -> impl Iterator<Item = (u64, u64)> {
-        self.before.iter().zip(self.after).map(move |(a, b)| (size(a, harm), size(b, harm)))
+    fn harm_amounts(&self, harm: Harm) -> impl Iterator<Item = (u64, u64)> {
+        self.before
+            .iter()
+            .zip(self.after)
+            .map(move |(a, b)| (harm_amount(a, harm), harm_amount(b, harm)))
     }
 
     /// Counts the seeds with which more than 80% of `harm` remains despite the change.
-    pub fn dissenting(&self, harm: Harm) -> u64 {
+    pub fn dissenting_seeds(&self, harm: Harm) -> u64 {
         let dissents = |(before, after): &(u64, u64)| *after > 0 && after * 5 > before * 4;
-        self.sizes(harm).filter(dissents).count() as u64
+        self.harm_amounts(harm).filter(dissents).count() as u64
     }
 
     fn effect(&self, harm: Harm) -> Effect {
-        let of = |run: &HarmLog| if harm.is_counted() { run.count(harm) } else { size(run, harm) };
+        let of = |run: &HarmLog| {
+            if harm.is_per_request() { run.count(harm) } else { harm_amount(run, harm) }
+        };
         let [before, after] = [self.before, self.after].map(|runs| runs.iter().map(of).sum());
         Effect { harm, before, after }
     }
@@ -88,31 +93,36 @@ impl Comparison<'_> {
     /// direction.
     fn clear_effect(&self, harm: Harm) -> Option<Effect> {
         let effect @ Effect { before, after, .. } = self.effect(harm);
-        let of = |run: &HarmLog| if harm.is_counted() { run.count(harm) } else { size(run, harm) };
+        let of = |run: &HarmLog| {
+            if harm.is_per_request() { run.count(harm) } else { harm_amount(run, harm) }
+        };
         let moves = self.before.iter().zip(self.after).map(|(a, b)| of(b).cmp(&of(a)));
         let agreeing = moves.filter(|direction| *direction == after.cmp(&before)).count() as u64;
-        let least = if harm.is_counted() { NOISE * self.before.len() as u64 } else { 0 };
+        let least =
+            if harm.is_per_request() { NOISE_TOLERANCE * self.before.len() as u64 } else { 0 };
         let is_clear = is_reduced(before.max(after), before.min(after))
             && before.abs_diff(after) > least
-            && agreeing >= AGREEING_MIN;
+            && agreeing >= AGREEING_SEEDS_MIN;
         is_clear.then_some(effect)
     }
 
     /// Returns `change` as a `Fix` if the reruns confirm that it reduces `harm` without increasing
     /// a more serious kind of harm.
-    pub fn fix(&self, change: &Change, class: SafetyEffect, harm: Harm) -> Option<Fix> {
-        let (before, after) = self.sizes(harm).fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
-        let agreeing = self.sizes(harm).filter(|(before, after)| after < before).count() as u64;
+    pub fn confirmed_fix(&self, change: &Change, class: SafetyEffect, harm: Harm) -> Option<Fix> {
+        let (before, after) =
+            self.harm_amounts(harm).fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+        let agreeing =
+            self.harm_amounts(harm).filter(|(before, after)| after < before).count() as u64;
         // If the change leaves more requests pending at the end of the run, count those as harmed.
         // The change has only postponed their failure.
         let unfinished = |runs: &[HarmLog]| runs.iter().map(|run| run.unfinished).sum::<u64>();
         let postponed = unfinished(self.after).saturating_sub(unfinished(self.before));
-        let after = after + if harm.is_counted() { postponed } else { 0 };
+        let after = after + if harm.is_per_request() { postponed } else { 0 };
         let is_confirmed = self.before.len() == self.after.len()
             && is_reduced(before, after)
-            && (!harm.is_counted() || before * 2 >= self.before.len() as u64 * 3)
-            && agreeing >= AGREEING_MIN
-            && self.dissenting(harm) * 4 <= agreeing;
+            && (!harm.is_per_request() || before * 2 >= self.before.len() as u64 * 3)
+            && agreeing >= AGREEING_SEEDS_MIN
+            && self.dissenting_seeds(harm) * 4 <= agreeing;
         let is_risky = matches!(class, SafetyEffect::Risk(_));
         if !is_confirmed || class == SafetyEffect::RemovesSafetyRule || harm.is_unsafe() && is_risky
         {
@@ -125,8 +135,8 @@ impl Comparison<'_> {
         // may still fail. After fixing failed requests, many may be slow instead.
         let is_stall = matches!(harm, Harm::Stalled(_));
         let rest = self.effect(if is_stall { Harm::Failed } else { Harm::Slow });
-        let remains =
-            rest.after * 50 > rest.before && (is_stall || rest.after > before.max(NOISE * 10));
+        let remains = rest.after * 50 > rest.before
+            && (is_stall || rest.after > before.max(NOISE_TOLERANCE * 10));
         if remains && !harm.is_unsafe() && effects.iter().all(|effect| effect.harm != rest.harm) {
             effects.push(Effect { before: rest.after, ..rest });
         }
@@ -137,7 +147,7 @@ impl Comparison<'_> {
         let limit =
             if harm.is_unsafe() && class == SafetyEffect::Tuning { Harm::Partial } else { harm };
         let is_worse = |effect: &Effect| effect.harm < limit && effect.after > effect.before;
-        let fails_more = is_stall && rest.after * 10 > rest.before * 11 + NOISE * 100;
+        let fails_more = is_stall && rest.after * 10 > rest.before * 11 + NOISE_TOLERANCE * 100;
         if effects[0].after >= effects[0].before || effects.iter().any(is_worse) || fails_more {
             return None;
         }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use super::pin_fault_targets;
-use crate::causes::analysis::blame_faults::NOISE;
-use crate::causes::render::list;
+use crate::causes::analysis::blame_faults::NOISE_TOLERANCE;
+use crate::causes::render::join_with_and;
 use crate::causes::trace::index::Index;
 use crate::faults;
 use crate::faults::FaultSpec;
@@ -18,7 +18,7 @@ use crate::sim::{
 };
 
 /// Maximum number of nodes listed by name. The rest are counted.
-const NAMED_MAX: usize = 4;
+const LISTED_NODES_MAX: usize = 4;
 
 /// Describes the effects of each fault that is not in `named`, the set of faults already blamed for
 /// a finding.
@@ -38,7 +38,7 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
                 let names = session.targets_of(fault.id).unwrap_or_default();
                 format!(
                     "{label}: not activated, because no client sent a request to {}",
-                    list(names, "or")
+                    join_with_and(names, "or")
                 )
             }
             _ if session.activation_of(fault.id).is_none() => format!("{label}: not activated"),
@@ -77,7 +77,7 @@ pub fn spared(session: &Session, pinned: &[TimedInput], fault: FaultId) -> usize
     let here = harmed(pinned.to_vec());
     let fewer =
         here.saturating_sub(harmed(pin_fault_targets::without(pinned, |other| other == fault)));
-    if fewer > (2 * NOISE).max(here / 5) { fewer as usize } else { 0 }
+    if fewer > (2 * NOISE_TOLERANCE).max(here / 5) { fewer as usize } else { 0 }
 }
 
 /// Returns whether a fault is a gray failure, visible only to clients of the affected node.
@@ -142,12 +142,12 @@ fn describe_affected(touched: &AffectedMessages) -> String {
     let all: u32 = touched.values().map(|(count, _)| count).sum();
     let mut names: Vec<String> = touched
         .iter()
-        .take(NAMED_MAX)
+        .take(LISTED_NODES_MAX)
         .map(|(who, (_, down))| format!("{who}{}", if *down { " (crashed)" } else { "" }))
         .collect();
-    if touched.len() > NAMED_MAX {
-        names.push(format!("{} more", touched.len() - NAMED_MAX));
+    if touched.len() > LISTED_NODES_MAX {
+        names.push(format!("{} more", touched.len() - LISTED_NODES_MAX));
     }
     let messages = if all == 1 { "message" } else { "messages" };
-    format!("{all} {messages} to {}", list(&names, "and"))
+    format!("{all} {messages} to {}", join_with_and(&names, "and"))
 }

@@ -8,7 +8,7 @@
 use super::rerun::{FindingCriteria, GRACE, Question, Retrial, Shows};
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
-use crate::causes::trace::shorten_causal_path::weight;
+use crate::causes::trace::shorten_causal_path::informativeness;
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_failure_probability::*;
 use crate::lab::Session;
@@ -47,7 +47,7 @@ pub struct ProbabilitySample {
 #[derive(Debug)]
 struct Sample {
     run: Retrial,
-    odds: ProbabilitySample,
+    probability: ProbabilitySample,
 }
 
 /// An incremental estimate of a failure's probability over time.
@@ -79,7 +79,7 @@ impl FailureProbability {
         let samples = (0..INITIAL_SAMPLES).map(|k| {
             let at = begin + Span(step * k);
             run.play(at);
-            Sample { run: run.clone(), odds: ProbabilitySample { at, of: 0, failed: 0 } }
+            Sample { run: run.clone(), probability: ProbabilitySample { at, of: 0, failed: 0 } }
         });
         FailureProbability { samples: samples.collect(), running: None, refinements: 0 }
     }
@@ -88,14 +88,14 @@ impl FailureProbability {
     pub fn work(&mut self, events_max: u64) -> Progress {
         let mut left = events_max;
         while left > 0 {
-            let Some((index, mut rerun)) = self.running.take().or_else(|| self.next()) else {
+            let Some((index, mut rerun)) = self.running.take().or_else(|| self.next_rerun()) else {
                 break;
             };
             let (spent, answer) = rerun.work(left);
             left = left.saturating_sub(spent.max(1));
             match answer {
                 Some(answer) => {
-                    let odds = &mut self.samples[index].odds;
+                    let odds = &mut self.samples[index].probability;
                     odds.of += 1;
                     odds.failed += u32::from(answer.shows > Shows::Nothing);
                 }
@@ -112,50 +112,54 @@ impl FailureProbability {
 
     /// Returns the progress, counted in reruns.
     pub fn progress(&self) -> Progress {
-        let done = self.samples.iter().map(|sample| sample.odds.of).sum();
+        let done = self.samples.iter().map(|sample| sample.probability.of).sum();
         let more = if self.is_done() { 0 } else { BISECTIONS_MAX - self.refinements };
         Progress { done, of: (self.samples.len() as u32 + more) * FUTURES }
     }
 
     fn is_done(&self) -> bool {
-        let played = self.samples.iter().all(|sample| sample.odds.of == FUTURES);
-        played && (self.refinements == BISECTIONS_MAX || self.rise().is_none())
+        let played = self.samples.iter().all(|sample| sample.probability.of == FUTURES);
+        played && (self.refinements == BISECTIONS_MAX || self.rise_to_bisect().is_none())
     }
 
     /// Returns the next rerun to simulate, with the index of its sample. Once all samples are
     /// complete, adds one in the middle of the interval where the failure probability rises most.
-    fn next(&mut self) -> Option<(usize, Box<Retrial>)> {
-        let open = |samples: &[Sample]| samples.iter().position(|m| m.odds.of < FUTURES);
+    fn next_rerun(&mut self) -> Option<(usize, Box<Retrial>)> {
+        let open = |samples: &[Sample]| samples.iter().position(|m| m.probability.of < FUTURES);
         let index = open(&self.samples).or_else(|| {
-            let index = self.rise().filter(|_| self.refinements < BISECTIONS_MAX)?;
-            let [before, after] = [index - 1, index].map(|k| self.samples[k].odds.at);
+            let index = self.rise_to_bisect().filter(|_| self.refinements < BISECTIONS_MAX)?;
+            let [before, after] = [index - 1, index].map(|k| self.samples[k].probability.at);
             self.refinements += 1;
             let at = before + Span(after.since(before).0 / 2);
             let mut run = self.samples[index - 1].run.clone();
             run.play(at);
-            self.samples
-                .insert(index, Sample { run, odds: ProbabilitySample { at, of: 0, failed: 0 } });
+            self.samples.insert(
+                index,
+                Sample { run, probability: ProbabilitySample { at, of: 0, failed: 0 } },
+            );
             Some(index)
         })?;
         let sample = &self.samples[index];
-        let salt = u64::from(sample.odds.of) + 1;
+        let salt = u64::from(sample.probability.of) + 1;
         Some((index, Box::new(sample.run.other_future(salt))))
     }
 
     /// Returns the index of the sample that ends the largest rise in failure probability, if the
     /// rise is at least one third and the interval is long enough to bisect.
-    fn rise(&self) -> Option<usize> {
+    fn rise_to_bisect(&self) -> Option<usize> {
         let (index, rise) = self.largest_rise()?;
-        let apart = self.samples[index].odds.at.since(self.samples[index - 1].odds.at);
+        let apart =
+            self.samples[index].probability.at.since(self.samples[index - 1].probability.at);
         (rise * 3 >= FUTURES && apart > INTERVAL_MIN).then_some(index)
     }
 
     fn largest_rise(&self) -> Option<(usize, u32)> {
         // The rise at sample `k` is the lowest failure count from `k` onwards, minus the count at
         // `k - 1`. Using the lowest count keeps a temporary peak from looking like a lasting rise.
-        let stays = |k: usize| self.samples[k..].iter().map(|sample| sample.odds.failed).min();
+        let stays =
+            |k: usize| self.samples[k..].iter().map(|sample| sample.probability.failed).min();
         let rise = |k: usize| {
-            let before = self.samples[k - 1].odds.failed;
+            let before = self.samples[k - 1].probability.failed;
             stays(k).unwrap_or(0).saturating_sub(before)
         };
         let rises = (1..self.samples.len()).map(|k| (k, rise(k)));
@@ -164,14 +168,14 @@ impl FailureProbability {
 
     /// Returns the failure probability at each sample time, in time order.
     pub fn odds(&self) -> Vec<ProbabilitySample> {
-        self.samples.iter().map(|sample| sample.odds).collect()
+        self.samples.iter().map(|sample| sample.probability).collect()
     }
 
     /// Returns the turning point: the sample time that ends the largest rise in failure
     /// probability. `None` if no rise reaches one third.
     pub fn moment(&self) -> Option<Instant> {
         let (index, rise) = self.largest_rise()?;
-        (rise * 3 >= FUTURES).then(|| self.samples[index].odds.at)
+        (rise * 3 >= FUTURES).then(|| self.samples[index].probability.at)
     }
 
     /// Renders the probabilities as a sparkline with one bar per sample.
@@ -192,7 +196,7 @@ impl FailureProbability {
             let between = chain.path.iter().filter_map(|id| session.record(*id));
             let between = between.filter(|record| (before.at..=after.at).contains(&record.at));
             let terms = &session.scenario().protocol.entry().words;
-            let event = between.max_by_key(|record| weight(record));
+            let event = between.max_by_key(|record| informativeness(record));
             let event = event.map(|record| sentence(record, terms, Tense::Past));
             let event = event.map_or_else(String::new, |event| format!(", when {event}"));
             return format!(

@@ -7,7 +7,7 @@ use crate::oracles::Signal;
 use crate::sim::{Instant, Record, Span};
 
 /// Virtual time simulated between checks of the event budget.
-const SLICE: Span = Span::millis(20);
+const TIME_SLICE: Span = Span::millis(20);
 
 #[derive(Clone, Debug)]
 pub(crate) struct IncrementalRun {
@@ -25,7 +25,7 @@ impl IncrementalRun {
 
     /// Simulates about `events_max` more events, or up to `stop` if that comes first. Returns the
     /// number simulated, and whether the run has reached `stop` or its end.
-    pub fn work(
+    pub fn advance(
         &mut self,
         events_max: u64,
         stop: Instant,
@@ -33,9 +33,9 @@ impl IncrementalRun {
     ) -> (u64, bool) {
         let (before, stop) = (self.trial.world().events(), stop.min(self.until));
         loop {
-            // Advance by `SLICE`, or straight to the next event if that is later.
+            // Advance by `TIME_SLICE`, or straight to the next event if that is later.
             let next = self.trial.world().next_at().unwrap_or(stop);
-            let target = (self.trial.world().now() + SLICE).max(next).min(stop);
+            let target = (self.trial.world().now() + TIME_SLICE).max(next).min(stop);
             let reseed = self.reseed.take_if(|(at, _)| *at <= target);
             let target = reseed.map_or(target, |(at, _)| at);
             self.trial.run(target, |record, signals| {

@@ -3,7 +3,7 @@
 
 use crate::lab::scenario::build_simulation::hampers_disks;
 use crate::lab::scenario::suggested_overrides;
-use crate::lab::session::scenario_variant::has_overlap;
+use crate::lab::session::scenario_variant::quorums_intersect;
 use crate::lab::{Change, Scenario, Session};
 use crate::mechanisms::{self, SafetyRole};
 use crate::sim::TraceLevel;
@@ -36,7 +36,9 @@ pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
             (SafetyRole::None, _) => SafetyEffect::Tuning,
         },
         Change::Majorities => SafetyEffect::Guarantee,
-        Change::Setting(_) if change.subject().ends_with(".cache.stale") => SafetyEffect::Guarantee,
+        Change::Setting(_) if change.setting_name().ends_with(".cache.stale") => {
+            SafetyEffect::Guarantee
+        }
         Change::Nodes(_) | Change::Spread => SafetyEffect::Redundancy,
         Change::Setting(_) | Change::Algorithm(_) => SafetyEffect::Tuning,
     }
@@ -44,7 +46,7 @@ pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
 
 /// Lists the configuration changes to try as remedies, most promising first. `written` is the
 /// scenario of `session`.
-pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
+pub(super) fn candidate_changes(session: &Session, written: &Scenario) -> Vec<Change> {
     let mut switches = session.trial(Vec::new(), TraceLevel::Nothing).world().scene().switches;
     // The simulator lists some feature toggles only after a relevant fault has been injected.
     // `switches` comes from a run with no faults, so add those toggles here.
@@ -80,7 +82,7 @@ pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
     }
     // Drop changes after which quorums no longer overlap, as when nodes are added but the quorum
     // size is fixed.
-    let is_sound = |changed: Scenario| has_overlap(&changed) || !has_overlap(written);
+    let is_sound = |changed: Scenario| quorums_intersect(&changed) || !quorums_intersect(written);
     changes.retain(|it| it.affects(session) && it.apply(written).is_some_and(is_sound));
     changes
 }

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::confirm_remedy::{AGREEING_MIN, Comparison, Fix, Grade, is_reduced, size};
+use super::confirm_remedy::{AGREEING_SEEDS_MIN, Comparison, Fix, Grade, harm_amount, is_reduced};
 use super::incremental_run::IncrementalRun;
 use super::remedy_candidates::{self, SafetyEffect, safety_effect};
 use super::rerun::GRACE;
@@ -88,17 +88,17 @@ pub struct Remedy {
 /// An incremental set of reruns that test possible remedies.
 #[derive(Debug)]
 pub struct Remedies {
-    written: Scenario,
-    custom: Option<CustomProtocol>,
+    original_scenario: Scenario,
+    custom_protocol: Option<CustomProtocol>,
     seed: u64,
     end: Instant,
     /// The number of events in the original run.
-    events: u64,
+    event_count: u64,
     /// The nodes that each fault affected in the original run.
     targets: BTreeMap<FaultId, Vec<Address>>,
     /// Each candidate change, with the client-visible harm in its reruns, one log per seed. The
     /// first entry is the unchanged baseline.
-    tried: Vec<(Option<Change>, Vec<HarmLog>)>,
+    candidates: Vec<(Option<Change>, Vec<HarmLog>)>,
     /// Indexes in `tried` of the changes whose effect is not fully known, because a rerun hit the
     /// event limit.
     truncated: BTreeSet<usize>,
@@ -111,12 +111,13 @@ impl Remedies {
     pub fn new(session: &Session) -> Remedies {
         let violation = session.active_findings().into_iter().find(|it| it.violates_guarantee());
         let settled = violation.map(|it| (it.at + GRACE).min(Instant(session.scenario().until.0)));
-        let (written, events) = (as_written(session), session.position().moves.max(1));
-        let changes = remedy_candidates::changes(session, &written).into_iter();
-        let changes = changes.take((PHASE_EVENT_BUDGET / events).max(CANDIDATES_MIN) as usize);
+        let (original_scenario, event_count) =
+            (as_written(session), session.position().moves.max(1));
+        let changes = remedy_candidates::candidate_changes(session, &original_scenario).into_iter();
+        let changes = changes.take((PHASE_EVENT_BUDGET / event_count).max(CANDIDATES_MIN) as usize);
         let tried = std::iter::once(None).chain(changes.map(Some));
         Remedies {
-            custom: session.custom_protocol().cloned(),
+            custom_protocol: session.custom_protocol().cloned(),
             seed: session.seed(),
             end: session.clock().max(settled.unwrap_or_default()),
             targets: session
@@ -124,11 +125,11 @@ impl Remedies {
                 .iter()
                 .filter_map(|(it, _)| Some((it.id, session.targets_of(it.id)?.to_vec())))
                 .collect(),
-            events,
-            tried: tried.map(|change| (change, Vec::new())).collect(),
+            event_count,
+            candidates: tried.map(|change| (change, Vec::new())).collect(),
             truncated: BTreeSet::new(),
             running: None,
-            written,
+            original_scenario,
         }
     }
 
@@ -136,18 +137,20 @@ impl Remedies {
     pub fn work(&mut self, events_max: u64) -> Progress {
         let mut left = events_max;
         while left > 0
-            && let Some(mut running) = self.running.take().or_else(|| self.start())
+            && let Some(mut running) = self.running.take().or_else(|| self.start_rerun())
         {
             let (_, run, harm) = &mut *running;
-            let most = left.min(self.events);
+            let most = left.min(self.event_count);
             let (spent, is_done) =
-                run.work(most, self.end, |it, signals| harm.observe(it, signals));
+                run.advance(most, self.end, |it, signals| harm.observe(it, signals));
             left = left.saturating_sub(spent.max(1));
-            if is_done || run.trial.world().events() > self.events * EVENTS_FACTOR + EVENTS_MARGIN {
+            if is_done
+                || run.trial.world().events() > self.event_count * EVENTS_FACTOR + EVENTS_MARGIN
+            {
                 let (index, run, mut harm) = *running;
                 let now = if is_done { self.end } else { run.trial.world().now() };
-                harm.close(now, &run.trial.oracles().verdicts(now));
-                self.tried[index].1.push(harm);
+                harm.finalize(now, &run.trial.oracles().verdicts(now));
+                self.candidates[index].1.push(harm);
                 self.truncated.extend((!is_done).then_some(index));
             } else {
                 self.running = Some(running);
@@ -158,54 +161,60 @@ impl Remedies {
 
     /// Returns the progress, counted in reruns.
     pub fn progress(&self) -> Progress {
-        let done = self.tried.iter().map(|(_, runs)| runs.len() as u32).sum();
-        let missing = self.missing().into_iter().map(|(_, runs)| runs as u32);
+        let done = self.candidates.iter().map(|(_, runs)| runs.len() as u32).sum();
+        let missing = self.pending_reruns().into_iter().map(|(_, runs)| runs as u32);
         Progress { done, of: done + missing.sum::<u32>() }
     }
 
     /// Lists the candidate changes that need more reruns, as (index in `tried`, number of reruns
     /// still needed).
-    fn missing(&self) -> Vec<(usize, usize)> {
-        let untried = (0..self.tried.len()).filter(|index| self.tried[*index].1.is_empty());
+    fn pending_reruns(&self) -> Vec<(usize, usize)> {
+        let untried =
+            (0..self.candidates.len()).filter(|index| self.candidates[*index].1.is_empty());
         let untried: Vec<_> = untried.map(|index| (index, 1)).collect();
         if !untried.is_empty() {
             return untried;
         }
-        let (shortlist, seeds) = (self.shortlist(), self.seeds());
+        let (shortlist, seeds) = (self.shortlist(), self.seed_count());
         let baseline = (!shortlist.is_empty()).then_some(0);
         let wanted = baseline.into_iter().chain(shortlist);
-        let missing = wanted.map(|index| (index, seeds.saturating_sub(self.tried[index].1.len())));
+        let missing =
+            wanted.map(|index| (index, seeds.saturating_sub(self.candidates[index].1.len())));
         missing.filter(|(_, runs)| *runs > 0).collect()
     }
 
     /// Returns the number of seeds with which each promising change is rerun to confirm it.
-    fn seeds(&self) -> usize {
-        let baseline = &self.tried[0].1;
+    fn seed_count(&self) -> usize {
+        let baseline = &self.candidates[0].1;
         let unsafe_seeds = baseline.iter().take(SEEDS[1] as usize).filter(|it| it.is_unsafe());
         let wanted = match unsafe_seeds.count() as u64 {
             _ if !baseline[0].is_unsafe() => SEEDS[0],
-            ..AGREEING_MIN if baseline.len() as u64 >= SEEDS[1] => SEEDS[2],
+            ..AGREEING_SEEDS_MIN if baseline.len() as u64 >= SEEDS[1] => SEEDS[2],
             _ => SEEDS[1],
         };
-        wanted.min((PHASE_EVENT_BUDGET / self.events / 3).max(AGREEING_MIN)) as usize
+        wanted.min((PHASE_EVENT_BUDGET / self.event_count / 3).max(AGREEING_SEEDS_MIN)) as usize
     }
 
     /// Returns the indexes of the candidate changes worth confirming: those that reduced the harm
     /// most with the original seed. Excludes changes that have already failed to help with too many
     /// other seeds.
     fn shortlist(&self) -> BTreeSet<usize> {
-        let original = &self.tried[0].1[0];
-        let most = (PHASE_EVENT_BUDGET / self.events / SEEDS[0]).clamp(2, SHORTLIST_MAX) as usize;
+        let original = &self.candidates[0].1[0];
+        let most =
+            (PHASE_EVENT_BUDGET / self.event_count / SEEDS[0]).clamp(2, SHORTLIST_MAX) as usize;
         let mut shortlist = BTreeSet::new();
         for harm in original.kinds() {
-            let helping = self.tried.iter().enumerate().filter_map(|(index, (change, runs))| {
-                let (nature, left) = (safety_effect(change.as_ref()?), size(&runs[0], harm));
-                let is_refuted = self.comparison(index).dissenting(harm) * 4 > self.seeds() as u64;
-                let helps = is_reduced(size(original, harm), left)
-                    && nature != SafetyEffect::RemovesSafetyRule;
-                let rank = (harm.is_unsafe().then_some(nature), left, runs[0].kinds().len());
-                helps.then_some((rank, index, is_refuted))
-            });
+            let helping =
+                self.candidates.iter().enumerate().filter_map(|(index, (change, runs))| {
+                    let (nature, left) =
+                        (safety_effect(change.as_ref()?), harm_amount(&runs[0], harm));
+                    let is_refuted = self.comparison(index).dissenting_seeds(harm) * 4
+                        > self.seed_count() as u64;
+                    let helps = is_reduced(harm_amount(original, harm), left)
+                        && nature != SafetyEffect::RemovesSafetyRule;
+                    let rank = (harm.is_unsafe().then_some(nature), left, runs[0].kinds().len());
+                    helps.then_some((rank, index, is_refuted))
+                });
             let best = helping.collect::<BTreeSet<_>>().into_iter().take(most);
             shortlist
                 .extend(best.filter(|it| !it.2 && !self.truncated.contains(&it.1)).map(|it| it.1));
@@ -214,46 +223,53 @@ impl Remedies {
     }
 
     fn comparison(&self, index: usize) -> Comparison<'_> {
-        Comparison { before: &self.tried[0].1, after: &self.tried[index].1 }
+        Comparison { before: &self.candidates[0].1, after: &self.candidates[index].1 }
     }
 
-    fn start(&self) -> Option<Box<(usize, IncrementalRun, HarmLog)>> {
-        let (index, _) = *self.missing().first()?;
-        let (change, runs) = &self.tried[index];
-        let changed = change.as_ref().and_then(|change| change.apply(&self.written));
-        let changed = changed.as_ref().unwrap_or(&self.written);
+    fn start_rerun(&self) -> Option<Box<(usize, IncrementalRun, HarmLog)>> {
+        let (index, _) = *self.pending_reruns().first()?;
+        let (change, runs) = &self.candidates[index];
+        let changed = change.as_ref().and_then(|change| change.apply(&self.original_scenario));
+        let changed = changed.as_ref().unwrap_or(&self.original_scenario);
         let (seed, keep) = (self.seed.wrapping_add(runs.len() as u64), TraceLevel::Milestones);
-        let trial =
-            Trial::with_protocol(changed, self.custom.as_ref(), seed, journal(changed), keep);
+        let trial = Trial::with_protocol(
+            changed,
+            self.custom_protocol.as_ref(),
+            seed,
+            journal(changed),
+            keep,
+        );
         Some(Box::new((index, IncrementalRun::new(trial, self.end), changed.harm_log())))
     }
 
     /// Opens a new session at time zero with the change applied.
     pub fn open(&self, change: &Change) -> Option<Session> {
-        change.start(&self.written, self.custom.as_ref(), self.seed)
+        change.start(&self.original_scenario, self.custom_protocol.as_ref(), self.seed)
     }
 
     /// Returns how much of the failure that `chain` explains occurs in `run`, for example as a
     /// number of failed requests. `run` must be a rerun with the original seed.
-    fn size_of(chain: &Chain, harm: Harm, run: &HarmLog) -> u64 {
+    fn failure_size(chain: &Chain, harm: Harm, run: &HarmLog) -> u64 {
         let (first, last) = (chain.failures.first(), chain.failures.last());
         match first.zip(last) {
-            Some((first, last)) if harm.is_counted() && first.subject != Subject::World => {
-                run.size(harm, (Instant(first.at.0.saturating_sub(GRACE.0)), last.at + GRACE))
+            Some((first, last)) if harm.is_per_request() && first.subject != Subject::World => {
+                run.amount(harm, (Instant(first.at.0.saturating_sub(GRACE.0)), last.at + GRACE))
             }
-            _ => size(run, harm),
+            _ => harm_amount(run, harm),
         }
     }
 
     /// Returns the candidate change at `index` as a `Fix`, if reruns confirm that it helps with the
     /// failure that `chain` explains.
-    fn fix(&self, chain: &Chain, index: usize) -> Option<Fix> {
-        let ((change, runs), harm) = (&self.tried[index], Harm::of(&chain.finding)?);
-        let [before, after] = [self.tried[0].1.first()?, runs.first()?];
-        let [before, after] = [before, after].map(|run| Remedies::size_of(chain, harm, run));
+    fn confirmed_fix(&self, chain: &Chain, index: usize) -> Option<Fix> {
+        let ((change, runs), harm) = (&self.candidates[index], Harm::of(&chain.finding)?);
+        let [before, after] = [self.candidates[0].1.first()?, runs.first()?];
+        let [before, after] = [before, after].map(|run| Remedies::failure_size(chain, harm, run));
         let change = change.as_ref().filter(|_| is_reduced(before, after))?;
-        let (down, byzantine_max) =
-            (self.written.bound().down, change.apply(&self.written)?.bound().liars);
+        let (down, byzantine_max) = (
+            self.original_scenario.bound().down,
+            change.apply(&self.original_scenario)?.bound().liars,
+        );
         let hit = chain.faults.iter().filter_map(|named| self.targets.get(&named.fault)).flatten();
         let hit = hit.collect::<BTreeSet<_>>().len();
         let nature = match change {
@@ -268,13 +284,13 @@ impl Remedies {
             }
             _ => safety_effect(change),
         };
-        self.comparison(index).fix(change, nature, harm)
+        self.comparison(index).confirmed_fix(change, nature, harm)
     }
 
     /// Returns the best confirmed fixes for the failure that `chain` explains, best first.
     pub(crate) fn fixes(&self, chain: &Chain) -> Vec<Fix> {
         let mut fixes: Vec<Fix> =
-            (1..self.tried.len()).filter_map(|it| self.fix(chain, it)).collect();
+            (1..self.candidates.len()).filter_map(|it| self.confirmed_fix(chain, it)).collect();
         // On a tie, rank a specific fix above added redundancy, which helps against almost
         // anything.
         fixes.sort_by_key(|fix| {
@@ -288,7 +304,9 @@ impl Remedies {
         // Keep only the best fix for each setting, even if other fixes use a different value or
         // apply the setting to a different service.
         let mut seen = BTreeSet::new();
-        fixes.retain(|fix| seen.insert(fix.change.subject().rsplit('.').next().map(str::to_owned)));
+        fixes.retain(|fix| {
+            seen.insert(fix.change.setting_name().rsplit('.').next().map(str::to_owned))
+        });
         fixes.truncate(FIXES_MAX);
         fixes
     }
@@ -298,8 +316,9 @@ impl Remedies {
     pub(crate) fn unconfirmed(&self, chain: &Chain) -> Vec<&Change> {
         let violations = |runs: &[HarmLog]| runs.iter().filter(|it| it.is_unsafe()).count() as u64;
         let is_rare = Harm::of(&chain.finding).is_some_and(Harm::is_unsafe)
-            && (1..AGREEING_MIN).contains(&violations(&self.tried[0].1));
-        let safe = self.tried.iter().filter(|(_, runs)| runs.len() > 1 && violations(runs) == 0);
+            && (1..AGREEING_SEEDS_MIN).contains(&violations(&self.candidates[0].1));
+        let safe =
+            self.candidates.iter().filter(|(_, runs)| runs.len() > 1 && violations(runs) == 0);
         let changes = safe.filter_map(|(change, _)| change.as_ref());
         changes
             .filter(|change| is_rare && safety_effect(change) == SafetyEffect::Guarantee)
@@ -309,32 +328,42 @@ impl Remedies {
     /// Returns the effect of each candidate change on the failure that `chain` explains, best
     /// first. Empty if an unchanged rerun does not reproduce the failure.
     pub fn of(&self, chain: &Chain) -> Vec<Remedy> {
-        let (Some(original), Some(harm)) = (self.tried[0].1.first(), Harm::of(&chain.finding))
+        let (Some(original), Some(harm)) = (self.candidates[0].1.first(), Harm::of(&chain.finding))
         else {
             return Vec::new();
         };
-        let (of, best) = (Remedies::size_of(chain, harm, original), self.fixes(chain));
-        let judged = self.tried.iter().enumerate().filter(|_| of > 0).filter_map(|(index, it)| {
-            let (change, run) = (it.0.clone()?, it.1.first()?);
-            let left = Remedies::size_of(chain, harm, run);
-            let broken = run.kinds().into_iter().filter(|_| !original.is_unsafe());
-            let breaks =
-                broken.filter_map(|it| if let Harm::Unsafe(it) = it { Some(it) } else { None });
-            let (breaks, grade) =
-                (breaks.collect::<Vec<_>>(), self.fix(chain, index).map(|it| it.grade));
-            let outcome = match grade {
-                _ if !breaks.is_empty() => Outcome::Worse,
-                Some(Grade::Complete) => Outcome::Prevented,
-                Some(_) => Outcome::Less,
-                None if left > of * 2 + 4 => Outcome::Worse,
-                None => Outcome::Same,
-            };
-            let serious = run.kinds().into_iter().filter(|it| *it != Harm::Slow);
-            let serious: u64 = serious.map(|it| run.count(it)).sum();
-            let price = (serious * u64::from(GIVEN_UP) + run.count(Harm::Slow)) as u32;
-            let is_apt = grade.is_some_and(|grade| grade != Grade::Unsafe);
-            Some(Remedy { change, outcome, left: (left as u32, of as u32), price, breaks, is_apt })
-        });
+        let (of, best) = (Remedies::failure_size(chain, harm, original), self.fixes(chain));
+        let judged =
+            self.candidates.iter().enumerate().filter(|_| of > 0).filter_map(|(index, it)| {
+                let (change, run) = (it.0.clone()?, it.1.first()?);
+                let left = Remedies::failure_size(chain, harm, run);
+                let broken = run.kinds().into_iter().filter(|_| !original.is_unsafe());
+                let breaks =
+                    broken.filter_map(|it| if let Harm::Unsafe(it) = it { Some(it) } else { None });
+                let (breaks, grade) = (
+                    breaks.collect::<Vec<_>>(),
+                    self.confirmed_fix(chain, index).map(|it| it.grade),
+                );
+                let outcome = match grade {
+                    _ if !breaks.is_empty() => Outcome::Worse,
+                    Some(Grade::Complete) => Outcome::Prevented,
+                    Some(_) => Outcome::Less,
+                    None if left > of * 2 + 4 => Outcome::Worse,
+                    None => Outcome::Same,
+                };
+                let serious = run.kinds().into_iter().filter(|it| *it != Harm::Slow);
+                let serious: u64 = serious.map(|it| run.count(it)).sum();
+                let price = (serious * u64::from(GIVEN_UP) + run.count(Harm::Slow)) as u32;
+                let is_apt = grade.is_some_and(|grade| grade != Grade::Unsafe);
+                Some(Remedy {
+                    change,
+                    outcome,
+                    left: (left as u32, of as u32),
+                    price,
+                    breaks,
+                    is_apt,
+                })
+            });
         let mut remedies: Vec<Remedy> = judged.collect();
         let rank = |change: &Change| best.iter().position(|fix| fix.change == *change);
         remedies.sort_by_key(|it| (it.outcome, rank(&it.change).unwrap_or(FIXES_MAX), it.price));
@@ -344,19 +373,22 @@ impl Remedies {
     /// Describes the latent weaknesses behind the failure that `chain` explains: what the scenario
     /// lacks that would have prevented it.
     pub fn dormant(&self, chain: &Chain, remedies: &[Remedy]) -> Vec<String> {
-        let latent = Remedies::latent(chain, remedies).into_iter();
-        latent.map(|change| change.lack(&self.written)).collect()
+        let latent = Remedies::best_preventive_change(chain, remedies).into_iter();
+        latent.map(|change| change.lack(&self.original_scenario)).collect()
     }
 
     /// Returns the best change that prevents the failure that `chain` explains. The lack of this
     /// change is reported as a latent weakness of the system.
-    pub(crate) fn latent<'a>(chain: &Chain, remedies: &'a [Remedy]) -> Option<&'a Change> {
+    pub(crate) fn best_preventive_change<'a>(
+        chain: &Chain,
+        remedies: &'a [Remedy],
+    ) -> Option<&'a Change> {
         let best = remedies.first().filter(|it| it.outcome == Outcome::Prevented && it.is_apt);
         best.map(|remedy| &remedy.change).filter(|_| !chain.faults.is_empty())
     }
 
     /// Returns the scenario that the changes apply to.
     pub(crate) const fn scenario(&self) -> &Scenario {
-        &self.written
+        &self.original_scenario
     }
 }

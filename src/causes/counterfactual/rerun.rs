@@ -151,7 +151,7 @@ impl FindingCriteria {
 
     /// Returns how closely a rerun's finding about the subject `other` matches the original
     /// finding. Epoch and log slot numbers are ignored, because they differ between runs.
-    fn shows(&self, other: Subject) -> Shows {
+    fn match_quality(&self, other: Subject) -> Shows {
         let same = match (self.subject, other) {
             (Subject::Epoch(_), Subject::Epoch(_)) | (Subject::Slot(_), Subject::Slot(_)) => true,
             (one, other) => one == other,
@@ -188,11 +188,11 @@ impl RequestTimes {
 #[derive(Clone, Debug)]
 pub struct Retrial {
     pub(crate) run: IncrementalRun,
-    sought: FindingCriteria,
+    criteria: FindingCriteria,
     /// Time at which the first fault was applied in the original run.
-    begun: Instant,
+    first_fault_at: Instant,
     active: BTreeSet<Subject>,
-    calls: RequestTimes,
+    request_times: RequestTimes,
     answer: Answer,
 }
 
@@ -215,18 +215,18 @@ impl Retrial {
     pub(crate) fn with_protocol(
         (scenario, custom, seed): (&Scenario, Option<&CustomProtocol>, u64),
         journal: &[TimedInput],
-        (sought, begun, end): (&FindingCriteria, Instant, Instant),
+        (criteria, first_fault_at, end): (&FindingCriteria, Instant, Instant),
         question: &Question,
     ) -> Retrial {
         let (journal, until) = match question {
             Question::Without(gone) => {
-                (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), sought.until)
+                (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), criteria.until)
             }
             Question::Rest(gone) => {
                 (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), end)
             }
             Question::AsWritten(gone) => {
-                (pin_fault_targets::without(journal, |fault| fault == *gone), sought.until)
+                (pin_fault_targets::without(journal, |fault| fault == *gone), criteria.until)
             }
             Question::SwitchedOff(switch) => {
                 let input = Input::Set { switch, on: false };
@@ -246,13 +246,13 @@ impl Retrial {
         };
         Retrial {
             run: IncrementalRun::new(
-                Trial::with_protocol(scenario, custom, seed, journal, sought.trace_level()),
+                Trial::with_protocol(scenario, custom, seed, journal, criteria.trace_level()),
                 until,
             ),
-            sought: sought.clone(),
-            begun,
+            criteria: criteria.clone(),
+            first_fault_at,
             active: BTreeSet::new(),
-            calls: RequestTimes { started: BTreeMap::new(), slo: scenario.bounds.on_time },
+            request_times: RequestTimes { started: BTreeMap::new(), slo: scenario.bounds.on_time },
             answer: Answer::default(),
         }
     }
@@ -260,11 +260,11 @@ impl Retrial {
     /// Simulates about `events_max` more events. Returns the number simulated, and the result if
     /// the rerun has finished.
     pub fn work(&mut self, events_max: u64) -> (u64, Option<Answer>) {
-        self.watch(events_max, |_, _| {})
+        self.work_with_observer(events_max, |_, _| {})
     }
 
     /// Like [`Retrial::work`], but also passes each record and its signals to `watch`.
-    pub(crate) fn watch(
+    pub(crate) fn work_with_observer(
         &mut self,
         events_max: u64,
         watch: impl FnMut(&Record, &[Signal]),
@@ -284,29 +284,31 @@ impl Retrial {
         stop: Instant,
         mut watch: impl FnMut(&Record, &[Signal]),
     ) -> (u64, bool) {
-        let Retrial { run, sought, begun, active, calls, answer } = self;
-        run.work(events_max, stop, |record, signals| {
+        let Retrial { run, criteria, first_fault_at, active, request_times, answer } = self;
+        run.advance(events_max, stop, |record, signals| {
             watch(record, signals);
-            match_containment(sought, record, answer);
+            match_containment(criteria, record, answer);
             match record.what {
                 EventKind::Noted(ProtocolEvent::Contained { by, .. }) => {
                     *answer.ruled.entry(by).or_default() += 1;
                 }
                 EventKind::Client(ClientReport::Called { call, .. }) => {
-                    calls.started.insert((call.client, call.serial), record.at);
+                    request_times.started.insert((call.client, call.serial), record.at);
                 }
                 _ => {}
             }
-            if record.at >= *begun {
+            if record.at >= *first_fault_at {
                 collect_errors(signals, answer);
             }
             for signal in signals {
                 if let Some(finding) = signal.raised() {
-                    count_failure(finding, calls, answer);
+                    count_failure(finding, request_times, answer);
                 }
-                let made = signal.raised().and_then(|finding| calls.started_at(finding.subject));
-                if made.zip(sought.requested_at).is_none_or(|(made, asked)| made + GRACE >= asked) {
-                    match_signal(sought, signal, active, answer);
+                let made =
+                    signal.raised().and_then(|finding| request_times.started_at(finding.subject));
+                if made.zip(criteria.requested_at).is_none_or(|(made, asked)| made + GRACE >= asked)
+                {
+                    match_signal(criteria, signal, active, answer);
                 }
             }
         })
@@ -328,10 +330,10 @@ impl Retrial {
     fn conclude(&mut self) -> Answer {
         let mut answer = std::mem::take(&mut self.answer);
         let open = self.run.trial.oracles().truth().history().open();
-        let late = open.map(|call| (call.call, call.called_at + self.calls.slo));
+        let late = open.map(|call| (call.call, call.called_at + self.request_times.slo));
         let late = late.filter(|(_, since)| *since < self.run.until);
         answer.failed_at.extend(late.map(|((client, n), since)| (Subject::Call(client, n), since)));
-        if self.active.contains(&self.sought.subject) {
+        if self.active.contains(&self.criteria.subject) {
             answer.shows = Shows::Exactly;
         }
         answer
@@ -360,7 +362,7 @@ fn match_containment(sought: &FindingCriteria, record: &Record, answer: &mut Ans
         && by == sought.property
         && (sought.since..=sought.until).contains(&record.at)
     {
-        answer.shows = answer.shows.max(sought.shows(Subject::Node(who)));
+        answer.shows = answer.shows.max(sought.match_quality(Subject::Node(who)));
     }
 }
 
@@ -387,7 +389,7 @@ fn match_signal(
             if finding.property != sought.property || finding.at > sought.until {
                 return;
             }
-            let found = sought.shows(finding.subject);
+            let found = sought.match_quality(finding.subject);
             if finding.at <= sought.at && found == Shows::Exactly {
                 active.insert(finding.subject);
             }

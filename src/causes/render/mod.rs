@@ -13,8 +13,8 @@ use super::explain_pending_request;
 use crate::lab::Session;
 use crate::mechanisms;
 use crate::oracles::client_harm::Harm;
-use crate::oracles::finding::counted;
-pub(super) use crate::sim::display_names::list;
+use crate::oracles::finding::format_count;
+pub(super) use crate::sim::display_names::join_with_and;
 use crate::sim::{FaultId, Instant, Rate};
 
 /// Maximum number of lines in the text of a fault → error → failure chain.
@@ -40,8 +40,12 @@ impl Chain {
     pub fn tell(&self, session: &Session) -> Vec<String> {
         let errors = self.steps().into_iter();
         let errors = errors.map(|Step { at, name, text }| format!("Error at {at}, {name}: {text}"));
-        let lines = std::iter::once(self.opening()).chain(self.fault_line(session)).chain(errors);
-        lines.chain(self.contained()).chain([self.confirmation(session)]).collect()
+        let lines =
+            std::iter::once(self.opening_sentence()).chain(self.fault_line(session)).chain(errors);
+        lines
+            .chain(self.containment_sentence())
+            .chain([self.confirmation_sentence(session)])
+            .collect()
     }
 
     /// Returns the errors between the faults and the finding, oldest first.
@@ -62,16 +66,16 @@ impl Chain {
         (!faults.is_empty()).then(|| format!("{label} {}", faults.join("; ")))
     }
 
-    pub(crate) fn opening(&self) -> String {
+    pub(crate) fn opening_sentence(&self) -> String {
         match self.failures.iter().filter(|failure| !failure.same(&self.finding)).count() {
             0 => self.finding.text.clone(),
-            more => format!("{}, plus {}", self.finding.text, counted(more, "more failure")),
+            more => format!("{}, plus {}", self.finding.text, format_count(more, "more failure")),
         }
     }
 
     /// Returns the display names of the mechanisms that limited the failure: those that cannot be
     /// disabled, and those without which a rerun was worse.
-    pub(crate) fn limited_by(&self) -> BTreeSet<&'static str> {
+    pub(crate) fn limiting_mechanisms(&self) -> BTreeSet<&'static str> {
         let harm = Harm::of(&self.finding);
         let is_notable =
             |by| harm.is_none_or(|it| it == Harm::Slow) || !BASIC_MECHANISMS.contains(&by);
@@ -84,10 +88,11 @@ impl Chain {
 
     /// Returns a sentence on which mechanism contained the error or limited the failure, if any
     /// did.
-    pub(crate) fn contained(&self) -> Option<String> {
+    pub(crate) fn containment_sentence(&self) -> Option<String> {
         if Harm::of(&self.finding).is_some() {
-            let by = Vec::from_iter(self.limited_by());
-            return (!by.is_empty()).then(|| format!("Partly contained by {}.", list(&by, "and")));
+            let by = Vec::from_iter(self.limiting_mechanisms());
+            return (!by.is_empty())
+                .then(|| format!("Partly contained by {}.", join_with_and(&by, "and")));
         }
         // Choose one mechanism to describe: preferably the one that the finding reports, and
         // otherwise one that a rerun confirmed.
@@ -101,7 +106,7 @@ impl Chain {
     }
 
     /// Returns a sentence on whether reruns confirmed the faults as causes.
-    pub(crate) fn confirmation(&self, session: &Session) -> String {
+    pub(crate) fn confirmation_sentence(&self, session: &Session) -> String {
         let with = |wanted: Confirmed| -> Vec<FaultId> {
             self.faults.iter().filter(|it| it.confirmed == wanted).map(|it| it.fault).collect()
         };
@@ -119,23 +124,24 @@ impl Chain {
                 ),
             };
         }
-        let is_counted = Harm::of(&self.finding).is_some_and(Harm::is_counted);
+        let is_counted = Harm::of(&self.finding).is_some_and(Harm::is_per_request);
         let gone =
             if is_counted { "most or all of this goes away" } else { "this does not happen" };
         let needed = match &needed[..] {
             [] => None,
             [one] => Some(format!("Without {one}, {gone}")),
             [one, two] => Some(format!("This needs both {one} and {two}: without either, {gone}")),
-            all => {
-                Some(format!("This needs {}: without any one of them, {gone}", list(all, "and")))
-            }
+            all => Some(format!(
+                "This needs {}: without any one of them, {gone}",
+                join_with_and(all, "and")
+            )),
         };
         let partial = match &partial[..] {
             [] => None,
             [one] => Some(format!("{one} contributes, but some of this remains without it")),
             all => Some(format!(
                 "{} contribute, but leaving out only one of them does not prevent it",
-                list(all, "and")
+                join_with_and(all, "and")
             )),
         };
         match needed.into_iter().chain(partial).collect::<Vec<_>>().join(". ") {

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use smallvec::SmallVec;
 
 use super::index::{Index, Memory, lever_of};
-use super::lasting_fault_effects::{self, misdated, writes_lost_at_boot};
+use super::lasting_fault_effects::{self, skewed_timestamp_record, writes_lost_at_boot};
 use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::{
     Address, CausalParent, DiskFault, DropReason, EventId, EventKind, FaultId, FaultPrimitive,
@@ -57,7 +57,7 @@ pub struct Proposal {
 struct Reached {
     /// The next record on the causal path towards the finding. `None` for a starting point of the
     /// search.
-    towards: Option<EventId>,
+    next_on_path: Option<EventId>,
     indirect_steps: u8,
 }
 
@@ -71,7 +71,7 @@ pub struct Slice {
 
 /// The causes of a trace record, each with a flag that is true if the cause is indirect (such as a
 /// delay).
-type Steps = SmallVec<[(EventId, bool); 8]>;
+type CauseEdges = SmallVec<[(EventId, bool); 8]>;
 
 impl Slice {
     /// Computes the slice of a finding, as far back as records are available.
@@ -92,10 +92,10 @@ impl Slice {
                 }
                 let Some(record) = memory.record(id) else { continue };
                 if let Some(fault) = index.levers.get(&id) {
-                    slice.propose(*fault, id, level);
+                    slice.add_candidate(*fault, id, level);
                     continue;
                 }
-                for (cause, circumstance) in steps_back(memory, index, record) {
+                for (cause, circumstance) in causes_of(memory, index, record) {
                     let next = level + u8::from(circumstance);
                     if next <= INDIRECT_STEPS_MAX && slice.reach(cause, Some(id), next) {
                         levels[usize::from(next)].push_back(cause);
@@ -107,15 +107,15 @@ impl Slice {
         slice
     }
 
-    fn reach(&mut self, id: EventId, towards: Option<EventId>, indirect_steps: u8) -> bool {
+    fn reach(&mut self, id: EventId, next_on_path: Option<EventId>, indirect_steps: u8) -> bool {
         let better = self.reached.get(&id).is_none_or(|old| old.indirect_steps > indirect_steps);
         if better {
-            self.reached.insert(id, Reached { towards, indirect_steps });
+            self.reached.insert(id, Reached { next_on_path, indirect_steps });
         }
         better
     }
 
-    fn propose(&mut self, fault: FaultId, applied: EventId, level: u8) {
+    fn add_candidate(&mut self, fault: FaultId, applied: EventId, level: u8) {
         if self.proposals.iter().any(|proposal| proposal.fault == fault) {
             return;
         }
@@ -131,7 +131,7 @@ impl Slice {
     fn path_from(&self, id: EventId) -> Vec<EventId> {
         let mut path = vec![id];
         let mut at = id;
-        while let Some(next) = self.reached.get(&at).and_then(|reached| reached.towards) {
+        while let Some(next) = self.reached.get(&at).and_then(|reached| reached.next_on_path) {
             path.push(next);
             at = next;
         }
@@ -153,8 +153,8 @@ impl Slice {
 
 /// Returns the trace records from which the backward search starts: the finding's evidence, and the
 /// messages that the nodes concerned missed.
-fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
-    let mut roots = Steps::new();
+fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> CauseEdges {
+    let mut roots = CauseEdges::new();
     roots.push((finding.event, false));
     roots.extend(finding.evidence.iter().map(|id| (*id, false)));
     let first = finding.evidence.first().and_then(|id| memory.record(*id)).map(|r| r.at);
@@ -183,7 +183,7 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
         }
         Subject::Pair(a, b) => {
             evidence_nodes.extend([a, b]);
-            roots.extend(overdue(memory, index, (a, b), finding.event).map(|id| (id, true)));
+            roots.extend(delay_causes(memory, index, (a, b), finding.event).map(|id| (id, true)));
         }
         Subject::Epoch(_) | Subject::Slot(_) | Subject::Key(_) => {}
     }
@@ -200,7 +200,7 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
     }
     // A timestamp from a skewed clock can let an older write win, so add the record that assigned
     // such a timestamp as a direct cause.
-    roots.extend(misdated(memory, index, finding).map(|id| (id, false)));
+    roots.extend(skewed_timestamp_record(memory, index, finding).map(|id| (id, false)));
     roots
 }
 
@@ -211,7 +211,7 @@ fn add_missed_message_roots(
     index: &Index,
     node: Address,
     (since, end): (Instant, EventId),
-    roots: &mut Steps,
+    roots: &mut CauseEdges,
 ) {
     let withheld = Index::recent(&index.withheld, node, memory, (since, end));
     roots.extend(withheld.take(DROPPED_ROOTS_MAX).map(|id| (id, false)));
@@ -233,7 +233,7 @@ fn add_missed_message_roots(
 
 /// Returns the causes that delayed the next message from `target` to `who`, if that message was
 /// already in flight at record `end`.
-fn overdue(
+fn delay_causes(
     memory: &dyn Memory,
     index: &Index,
     (who, target): (Address, Address),
@@ -252,8 +252,8 @@ fn finding_at(memory: &dyn Memory, event: EventId) -> Instant {
 }
 
 /// Returns the causes of a record.
-fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
-    let mut steps = Steps::new();
+fn causes_of(memory: &dyn Memory, index: &Index, record: &Record) -> CauseEdges {
+    let mut steps = CauseEdges::new();
     match &record.what {
         EventKind::Fired { timer } => steps_of_timer(memory, index, (record, timer), &mut steps),
         EventKind::Delivered { .. } => {
@@ -329,7 +329,7 @@ fn steps_of_timer(
     memory: &dyn Memory,
     index: &Index,
     (record, timer): (&Record, &str),
-    steps: &mut Steps,
+    steps: &mut CauseEdges,
 ) {
     // Add the event that started the timer as an indirect cause. For a retry timer it is a direct
     // cause, because that event is the failed attempt.

@@ -47,7 +47,7 @@ pub struct RegeneratedTrace {
 }
 
 /// Maximum number of regenerated records kept, about 50 MiB. The oldest are dropped first.
-const RECALLED_MAX: usize = 460_000;
+const REGENERATED_MAX: usize = 460_000;
 
 impl RegeneratedTrace {
     /// Appends a record, dropping the oldest one if the store is full.
@@ -55,7 +55,7 @@ impl RegeneratedTrace {
         if matches!(record.what, EventKind::Pulled { .. }) {
             self.applied.push(record.clone());
         }
-        if self.records.len() >= RECALLED_MAX {
+        if self.records.len() >= REGENERATED_MAX {
             self.records.pop_front();
         }
         self.records.push_back(record.clone());

@@ -32,7 +32,11 @@ pub(crate) fn writes_lost_at_boot(memory: &dyn Memory, boot: &Record) -> Option<
 
 /// Returns the trace record at which a node with a skewed clock timestamped a value involved in the
 /// finding. If there are several, returns the one with the highest version.
-pub(crate) fn misdated(memory: &dyn Memory, index: &Index, finding: &Finding) -> Option<EventId> {
+pub(crate) fn skewed_timestamp_record(
+    memory: &dyn Memory,
+    index: &Index,
+    finding: &Finding,
+) -> Option<EventId> {
     if index.misdated.is_empty() || !finding.violates_guarantee() {
         return None;
     }

@@ -9,7 +9,7 @@ use crate::oracles::Finding;
 use crate::sim::{EventId, EventKind, ProtocolEvent, Record};
 
 /// Maximum number of trace records in a causal path shown to the user.
-pub const LINKS_MAX: usize = 6;
+pub const PATH_LENGTH_MAX: usize = 6;
 
 /// Returns the causal path from the finding to one of the faults in `named`, preferring direct
 /// causes and then shorter paths. If `named` is empty, the path holds only the finding's own
@@ -30,7 +30,7 @@ pub(crate) fn best_path(
         let mut path = candidate.path.clone();
         if path.first() != Some(&finding.event) {
             path.insert(0, finding.event);
-            if path.len() > LINKS_MAX {
+            if path.len() > PATH_LENGTH_MAX {
                 path.remove(1);
             }
         }
@@ -41,12 +41,12 @@ pub(crate) fn best_path(
 }
 
 /// Shortens a causal path to its two ends and the most informative trace records between them.
-pub(crate) fn notable(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
+pub(crate) fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
     let [first, between @ .., last] = path else { return path.to_vec() };
     let known = between.iter().filter_map(|id| memory.record(*id));
-    let weighed = known.map(|record| (record.id, weight(record)));
+    let weighed = known.map(|record| (record.id, informativeness(record)));
     let mut links: Vec<(EventId, u8)> = weighed.filter(|(_, weight)| *weight > 0).collect();
-    while links.len() > LINKS_MAX - 2 {
+    while links.len() > PATH_LENGTH_MAX - 2 {
         let lightest = links.iter().enumerate().min_by_key(|(place, (_, w))| (*w, *place));
         let Some((place, _)) = lightest else { break };
         links.remove(place);
@@ -57,7 +57,7 @@ pub(crate) fn notable(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
 
 /// Returns how informative a trace record is in a causal path shown to the user. 0 means that it is
 /// not worth showing.
-pub(crate) fn weight(record: &Record) -> u8 {
+pub(crate) fn informativeness(record: &Record) -> u8 {
     match &record.what {
         EventKind::Withheld { .. } | EventKind::Life(_) | EventKind::Forgot { .. } => 5,
         EventKind::Noted(

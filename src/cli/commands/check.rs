@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crate::cli::files;
-use crate::cli::output::progress_line::progress;
-use crate::cli::output::text_layout::fit;
+use crate::cli::output::progress_line::set_task;
+use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, resolve_run_argument};
 use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
@@ -60,7 +60,7 @@ fn file_at(path: &Path, seed: u64) -> Result<u8> {
 
 /// Checks one file, prints the result and returns its exit code.
 fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
-    progress(&format!("Checking {name}"));
+    set_task(&format!("Checking {name}"));
     let found = decode(name, bytes).map_err(|report| vec![report]);
     let found = found.and_then(|text| {
         if is_incident(&text) {
@@ -91,7 +91,7 @@ fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
         for problem in warnings(&described.scenario, &text) {
             print_error(&problem.warning(name, &text));
         }
-        Ok(unmet(&described, &Spellings::read(&text), seed))
+        Ok(unmet_expectations(&described, &Spellings::read(&text), seed))
     });
     match found {
         Ok(unmet) if unmet.is_empty() => {
@@ -99,7 +99,7 @@ fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
             Ok(0)
         }
         Ok(unmet) => {
-            print(fit(&format!("{name}: not met: {}", unmet.join(", ")), 2))?;
+            print(wrap_long_lines(&format!("{name}: not met: {}", unmet.join(", ")), 2))?;
             Ok(NOT_AS_EXPECTED)
         }
         Err(reports) => {
@@ -113,7 +113,7 @@ fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
 
 /// Runs a scenario and each of its `what_if` variants, and returns the expectations and SLOs that
 /// were not met.
-fn unmet(
+fn unmet_expectations(
     ScenarioFile { scenario, what_if }: &ScenarioFile,
     spellings: &Spellings,
     seed: u64,
@@ -121,11 +121,11 @@ fn unmet(
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let until = Instant(scenario.until.0);
     let levels = Recorder::measure(scenario, &mut trial);
-    let slo = levels.map_or_else(Vec::new, |levels| levels.judge(&scenario.slo));
-    let missed = slo.iter().filter(|one| !one.is_met()).map(service_levels::judgement);
+    let slo = levels.map_or_else(Vec::new, |levels| levels.check_objectives(&scenario.slo));
+    let missed = slo.iter().filter(|one| !one.is_met()).map(service_levels::describe_objective);
     let verdicts = trial.oracles().verdicts(until);
     let unmet = scenario.expect.iter().enumerate().filter(|(_, one)| !one.is_met(&verdicts));
-    let unmet = unmet.map(|(index, one)| spellings.expect(index, one));
+    let unmet = unmet.map(|(index, one)| spellings.quote_expectation(index, one));
     let unmet_what_ifs = what_if.iter().filter(|what_if| !what_if.is_met(seed));
-    unmet.chain(missed).chain(unmet_what_ifs.map(|one| spellings.what_if(one))).collect()
+    unmet.chain(missed).chain(unmet_what_ifs.map(|one| spellings.quote_what_if(one))).collect()
 }

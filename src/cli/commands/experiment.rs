@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::cli::output::text_layout::{WIDTH, count, hanging, paragraph, thousands};
+use crate::cli::output::text_layout::{WIDTH, count, format_thousands, paragraph, wrap_hanging};
 use crate::cli::{Result, print, print_json_line, resolve_run_argument};
 use crate::experiments;
 use crate::experiments::harness::parameter::parameter_title;
@@ -35,12 +35,12 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let incident =
         if resolve_run_argument::is_file(&args.name) && experiments::find(&args.name).is_err() {
-            resolve_run_argument::with_incident(&args.name)?.1
+            resolve_run_argument::resolve_with_incident(&args.name)?.1
         } else {
             incidents::find(&args.name)
         };
     if let Some(incident) = incident {
-        return of_incident(incident, args);
+        return run_incident(incident, args);
     }
     let experiment = experiments::find(&args.name)?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -53,7 +53,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn of_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
+fn run_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let measure = |_: &_, trials: &_| incident_what_ifs::measure(incident, trials);
     let outcome = incident_what_ifs::EXPERIMENT.run_with(
@@ -75,13 +75,13 @@ fn of_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
 
 fn as_text(title: &str, outcome: &Outcome) -> String {
     let Outcome { experiment, parameters, seed, trials, rows, published } = outcome;
-    let mut text = hanging(&format!("{experiment}: "), title);
+    let mut text = wrap_hanging(&format!("{experiment}: "), title);
     let parameters = parameters.to_string();
     let comma = if parameters.is_empty() { "" } else { ", " };
     text += &paragraph(&format!("{parameters}{comma}{}, seed {seed}", count(*trials, "trial")));
     text += &tables(rows);
     if let Some(published) = published {
-        text = format!("{text}\n{}", hanging("published: ", published.source));
+        text = format!("{text}\n{}", wrap_hanging("published: ", published.source));
         text += &tables(&published.rows);
     }
     text
@@ -108,10 +108,10 @@ fn standard_term(name: &str) -> Option<&'static str> {
 /// Formats a table cell, with thousands separators if it is a number: `1,234.6`.
 fn with_separators(cell: &Cell) -> String {
     match *cell {
-        Cell::Whole(number) => thousands(number),
+        Cell::Whole(number) => format_thousands(number),
         Cell::Number(number) if number >= 10.0 && number.is_finite() => {
             let tenths = libm::round(number * 10.0) as u64;
-            format!("{}.{}", thousands(tenths / 10), tenths % 10)
+            format!("{}.{}", format_thousands(tenths / 10), tenths % 10)
         }
         _ => cell.to_string(),
     }

@@ -16,7 +16,7 @@ const WIDTH: usize = 100;
 /// Maximum number of terms suggested for an unknown one.
 const SUGGESTIONS_MAX: usize = 6;
 /// The header and introduction of the Markdown glossary.
-const PAGE_HEAD: &str = "\
+const MARKDOWN_HEADER: &str = "\
 <!-- Generated from assets/glossary.ron by `faultlab glossary --markdown`. -->
 
 # Glossary
@@ -43,7 +43,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let query = args.term.join(" ");
     let term = match query.trim() {
         "" => None,
-        query => Some(glossary::find(query).ok_or_else(|| unknown(query))?),
+        query => Some(glossary::find(query).ok_or_else(|| unknown_term_error(query))?),
     };
     match term {
         _ if args.json => {
@@ -66,7 +66,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
 }
 
 /// Builds the error for an unknown term. It suggests partial matches, or the nearest spelling.
-fn unknown(query: &str) -> CliError {
+fn unknown_term_error(query: &str) -> CliError {
     let partial = glossary::terms().filter(|term| term.matches(query)).take(SUGGESTIONS_MAX);
     let partial: Vec<&str> = partial.map(|term| term.name.as_str()).collect();
     let help = if partial.is_empty() {
@@ -81,7 +81,7 @@ fn unknown(query: &str) -> CliError {
 }
 
 /// Returns the command that opens the term's lesson or scenario.
-fn command(term: &Term) -> String {
+fn open_command(term: &Term) -> String {
     match &term.see {
         See::Lesson(name) => format!("faultlab learn {name}"),
         See::Scenario(name) => format!("faultlab lab {name}"),
@@ -91,7 +91,7 @@ fn command(term: &Term) -> String {
 fn as_text(term: &Term) -> String {
     let aliases = (!term.aliases.is_empty()).then(|| format!("Also: {}", term.aliases.join(", ")));
     let paragraphs =
-        [Some(term.definition.clone()), aliases, Some(format!("See: {}", command(term)))];
+        [Some(term.definition.clone()), aliases, Some(format!("See: {}", open_command(term)))];
     let mut text = format!("{}\n", term.name);
     for line in paragraphs.iter().flatten().flat_map(|paragraph| wrapped(paragraph, WIDTH - 2)) {
         let _ = writeln!(text, "  {line}");
@@ -114,7 +114,7 @@ fn as_json(term: &Term) -> Value {
 }
 
 fn markdown() -> String {
-    let mut page = PAGE_HEAD.to_owned();
+    let mut page = MARKDOWN_HEADER.to_owned();
     for section in glossary::sections() {
         let _ = writeln!(page, "\n## {}", section.title);
         for term in &section.terms {
@@ -123,7 +123,7 @@ fn markdown() -> String {
                 let _ = write!(page, " (also: {})", term.aliases.join(", "));
             }
             let definition = wrapped(&term.definition, WIDTH).join("\n");
-            let _ = writeln!(page, "\\\n{definition}\\\n`{}`", command(term));
+            let _ = writeln!(page, "\\\n{definition}\\\n`{}`", open_command(term));
         }
     }
     page

@@ -9,10 +9,10 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::present;
 use crate::cli::files;
-use crate::cli::homework_import::{self, Entry};
+use crate::cli::homework_import::{self, Submission};
 use crate::cli::output::control_characters::single_line;
-use crate::cli::output::progress_line::progress;
-use crate::cli::output::text_layout::{WIDTH, hanging, list};
+use crate::cli::output::progress_line::set_task;
+use crate::cli::output::text_layout::{WIDTH, join_with_and, wrap_hanging};
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, print, print_error};
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::scenario::Scenario;
@@ -20,7 +20,7 @@ use crate::lab::{Replay, RunCommand};
 use crate::oracles::display_names;
 use crate::sim::Instant;
 use crate::talks::format::Homework;
-use crate::talks::homework_grading::{Marked, essentials, mark};
+use crate::talks::homework_grading::{Marked, mark, normalize_scenario};
 
 /// The arguments of `grade`.
 #[derive(Debug, clap::Args)]
@@ -37,26 +37,26 @@ pub struct Args {
 }
 
 /// The column names of the CSV output.
-const HEAD: [&str; 5] = ["name", "solved", "faults", "how", "what broke, or what it lacks"];
+const CSV_COLUMNS: [&str; 5] = ["name", "solved", "faults", "how", "what broke, or what it lacks"];
 /// Maximum width of the name column. A longer name gets a line of its own.
 const NAME_WIDTH_MAX: usize = 32;
 
 /// The outcome of grading a submission, as shown in the `solved` column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Solved {
+enum GradeOutcome {
     Yes,
     No,
     Missing,
     Unreadable,
 }
 
-impl Solved {
+impl GradeOutcome {
     const fn as_str(self) -> &'static str {
         match self {
-            Solved::Yes => "yes",
-            Solved::No => "no",
-            Solved::Missing => "missing",
-            Solved::Unreadable => "unreadable",
+            GradeOutcome::Yes => "yes",
+            GradeOutcome::No => "no",
+            GradeOutcome::Missing => "missing",
+            GradeOutcome::Unreadable => "unreadable",
         }
     }
 }
@@ -64,15 +64,15 @@ impl Solved {
 /// The grading result for one student's submission.
 #[derive(Debug)]
 struct Row<'a> {
-    entry: &'a Entry,
-    solved: Solved,
+    entry: &'a Submission,
+    solved: GradeOutcome,
     marked: Option<Marked>,
     sentences: Vec<String>,
 }
 
 /// Key for detecting duplicate submissions: the seed, the user commands and the scenario. The time
 /// at which the replay token was saved is ignored.
-type Identity = (u64, Vec<(Instant, RunCommand)>, Scenario);
+type DuplicateKey = (u64, Vec<(Instant, RunCommand)>, Scenario);
 
 /// Grades each submission. Exits with 1 if any is wrong, missing or unreadable.
 pub fn run(args: &Args) -> Result<ExitCode> {
@@ -95,22 +95,22 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     }
     let rows = grade_all(&submissions.entries, homework);
     print(if args.csv { csv(&rows)? } else { table(&rows) })?;
-    let is_solved = rows.iter().all(|row| row.solved == Solved::Yes);
+    let is_solved = rows.iter().all(|row| row.solved == GradeOutcome::Yes);
     Ok(ExitCode::from(if is_solved { 0 } else { NOT_AS_EXPECTED }))
 }
 
-fn grade_all<'a>(entries: &'a [Entry], homework: Option<&Homework>) -> Vec<Row<'a>> {
+fn grade_all<'a>(entries: &'a [Submission], homework: Option<&Homework>) -> Vec<Row<'a>> {
     let mut rows_by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    let mut runs: Vec<(Identity, &Entry)> = Vec::new();
+    let mut runs: Vec<(DuplicateKey, &Submission)> = Vec::new();
     let mut rows: Vec<Row<'a>> = Vec::new();
     for (index, entry) in entries.iter().enumerate() {
-        progress(&format!("grading submission {} of {}", index + 1, entries.len()));
+        set_task(&format!("grading submission {} of {}", index + 1, entries.len()));
         let replay = entry.token.as_deref().map(Replay::from_token);
         let mut row = grade(entry, replay.as_ref(), homework);
         if let Some(Ok(replay)) = replay
             && let Ok(scenario) = replay.scenario.scenario()
         {
-            let identity = (replay.seed, replay.acts, essentials(scenario));
+            let identity = (replay.seed, replay.acts, normalize_scenario(scenario));
             match runs.iter().find(|(known, _)| *known == identity) {
                 Some((_, first)) if first.name == entry.name => {}
                 Some((_, first)) => {
@@ -124,7 +124,7 @@ fn grade_all<'a>(entries: &'a [Entry], homework: Option<&Homework>) -> Vec<Row<'
         }
         rows.push(row);
     }
-    progress("");
+    set_task("");
     for indices in rows_by_name.values().filter(|indices| indices.len() > 1) {
         for (number, index) in (1..).zip(indices) {
             let all = indices.len();
@@ -135,13 +135,13 @@ fn grade_all<'a>(entries: &'a [Entry], homework: Option<&Homework>) -> Vec<Row<'
 }
 
 fn grade<'a>(
-    entry: &'a Entry,
+    entry: &'a Submission,
     replay: Option<&std::result::Result<Replay, ReplayError>>,
     homework: Option<&Homework>,
 ) -> Row<'a> {
     let marked = replay.map(|replay| mark(replay.as_ref().map_err(Clone::clone)?, homework));
     let (solved, sentence) = match &marked {
-        None => (Solved::Missing, "No replay token was submitted.".to_owned()),
+        None => (GradeOutcome::Missing, "No replay token was submitted.".to_owned()),
         Some(Err(error)) => {
             let why = match error {
                 ReplayError::Token(token::BadToken::NoToken(_)) => {
@@ -151,17 +151,20 @@ fn grade<'a>(
                 other => other.to_string(),
             };
             let line = entry.line;
-            (Solved::Unreadable, format!("The submission on line {line} cannot be read: {why}."))
+            (
+                GradeOutcome::Unreadable,
+                format!("The submission on line {line} cannot be read: {why}."),
+            )
         }
-        Some(Ok(Marked { lacks: Some(reason), .. })) => (Solved::No, reason.clone()),
+        Some(Ok(Marked { lacks: Some(reason), .. })) => (GradeOutcome::No, reason.clone()),
         Some(Ok(Marked { broke, .. })) if broke.is_empty() => {
-            (Solved::Yes, "The run solves the exercise.".to_owned())
+            (GradeOutcome::Yes, "The run solves the exercise.".to_owned())
         }
         Some(Ok(Marked { broke, .. })) => {
             let names: Vec<&str> =
                 broke.iter().map(|id| display_names::for_property(id).guarantee).collect();
-            let violated = list(&names, "and");
-            (Solved::Yes, format!("The run solves the exercise. It violates {violated}."))
+            let violated = join_with_and(&names, "and");
+            (GradeOutcome::Yes, format!("The run solves the exercise. It violates {violated}."))
         }
     };
     Row {
@@ -173,24 +176,24 @@ fn grade<'a>(
 }
 
 impl Row<'_> {
-    /// Returns the cells in the order of `HEAD`.
+    /// Returns the cells in the order of `CSV_COLUMNS`.
     fn cells(&self) -> [String; 5] {
         let marked = self.marked.as_ref();
         let faults = marked.map(|marked| marked.faults.to_string()).unwrap_or_default();
         let how = marked.map(|marked| marked.how.join("; ")).unwrap_or_default();
         [&self.entry.name, self.solved.as_str(), &faults, &how, &self.sentences.join(" ")]
-            .map(printable)
+            .map(strip_control_chars)
     }
 }
 
 /// Replaces the characters that would control a terminal or reverse the direction of its text.
-fn printable(text: &str) -> String {
+fn strip_control_chars(text: &str) -> String {
     let is_bidi = |c: &char| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     single_line(text).chars().filter(|c| !is_bidi(c)).collect()
 }
 
 /// Inserts a space into each word that is wider than `width`, so that it can wrap.
-fn breakable(text: &str, width: usize) -> String {
+fn break_long_words(text: &str, width: usize) -> String {
     let (mut out, mut column) = (String::new(), 0);
     for c in text.chars() {
         let own = c.width().unwrap_or(0);
@@ -214,14 +217,18 @@ fn table(rows: &[Row<'_>]) -> String {
     let (name_width, solved_width) = (widest(0), widest(1));
     let line = |[name, solved, faults, how, result]: &[String; 5]| {
         let (above, name) = if name.width() > name_width {
-            (hanging("", &breakable(name, WIDTH)), "")
+            (wrap_hanging("", &break_long_words(name, WIDTH)), "")
         } else {
             (String::new(), name.as_str())
         };
         let padding = " ".repeat(name_width - name.width());
         let prefix = format!("{name}{padding}  {solved:solved_width$}  {faults:6}  ");
         let how = if how.is_empty() { String::new() } else { format!(" Injected: {how}.") };
-        above + &hanging(&prefix, &breakable(&format!("{result}{how}"), WIDTH - prefix.width()))
+        above
+            + &wrap_hanging(
+                &prefix,
+                &break_long_words(&format!("{result}{how}"), WIDTH - prefix.width()),
+            )
     };
     rows.iter().map(line).collect()
 }
@@ -236,7 +243,8 @@ fn csv(rows: &[Row<'_>]) -> Result<String> {
         .quote_style(csv::QuoteStyle::Always)
         .terminator(csv::Terminator::CRLF)
         .from_writer(&mut bytes);
-    for cells in std::iter::once(HEAD.map(str::to_owned)).chain(rows.iter().map(Row::cells)) {
+    for cells in std::iter::once(CSV_COLUMNS.map(str::to_owned)).chain(rows.iter().map(Row::cells))
+    {
         writer.write_record(cells.map(escape)).map_err(io::Error::from)?;
     }
     writer.flush()?;

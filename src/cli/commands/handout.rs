@@ -61,7 +61,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     };
     let handout =
         Handout { talk: &talk, screens: &screens, diagram, is_html: args.html, links_screens };
-    let (questions, answers) = (handout.questions(), handout.answers());
+    let (questions, answers) = (handout.question_sheet(), handout.answer_sheet());
     let sheets = match (args.questions, args.answers) {
         (true, _) => vec![("questions", questions)],
         (_, true) => vec![("answers", answers)],

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use serde_json::json;
 
-use crate::cli::output::text_layout::{capitalised, definitions, fit, paragraph};
+use crate::cli::output::text_layout::{capitalised, definitions, paragraph, wrap_long_lines};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
@@ -63,7 +63,7 @@ fn claims(proved: &[Proved]) -> String {
             let doubt = if one.holds { "" } else { "NOT CONFIRMED: " };
             let (by, of, evidence) = (one.by.title(), one.of.title(), capitalised(&one.evidence));
             let _ = writeln!(text, "  {doubt}{by} {} {of}", claim.words());
-            text += &fit(&format!("    {}\n    {evidence}.", one.says), 0);
+            text += &wrap_long_lines(&format!("    {}\n    {evidence}.", one.says), 0);
         }
     }
     text

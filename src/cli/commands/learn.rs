@@ -76,8 +76,8 @@ pub fn start(args: &Args, own: &mut Vec<PathBuf>) -> Result<Start> {
     // Parse the lesson now, so that any error is printed in full before the UI takes over the
     // terminal.
     let shown = file.display().to_string();
-    read_lesson(&shown, &decode(&shown, &bytes(&file)?)?)?;
-    Ok(Start::Lesson(name(&file)))
+    read_lesson(&shown, &decode(&shown, &read_lesson_bytes(&file)?)?)?;
+    Ok(Start::Lesson(absolute_name(&file)))
 }
 
 /// Reads user-written lessons from the given files and directories.
@@ -90,8 +90,8 @@ pub fn read_own(paths: &[PathBuf]) -> Vec<OwnLesson> {
         // pipe a second time would block forever.
         let files = listed.unwrap_or_else(|_| vec![place.clone()]);
         for file in files.into_iter().filter(|file| file.is_file()) {
-            let name = name(&file);
-            let bytes = bytes(&file).map_err(|error| error.to_string());
+            let name = absolute_name(&file);
+            let bytes = read_lesson_bytes(&file).map_err(|error| error.to_string());
             let text =
                 bytes.and_then(|bytes| decode(&name, &bytes).map_err(|report| in_a_line(&report)));
             // A lesson directory may also contain scenario files. Skip those instead of reporting
@@ -105,11 +105,11 @@ pub fn read_own(paths: &[PathBuf]) -> Vec<OwnLesson> {
     lessons
 }
 
-fn bytes(file: &Path) -> std::result::Result<Vec<u8>, FileError> {
+fn read_lesson_bytes(file: &Path) -> std::result::Result<Vec<u8>, FileError> {
     files::read_bytes(file, FILE_BYTES_MAX as u64)
 }
 
 /// Returns a lesson file's absolute path, which serves as its unique name.
-fn name(file: &Path) -> String {
+fn absolute_name(file: &Path) -> String {
     absolute(file).unwrap_or_else(|_| file.to_owned()).display().to_string()
 }

@@ -28,16 +28,16 @@ pub struct Args {
 
 /// Prints one URL per argument.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let page = web_build_url::find(args.page.as_deref())?;
+    let page = web_build_url::resolve_url(args.page.as_deref())?;
     for what in &args.what {
-        print(format_args!("{page}#{}\n", fragment(what, args)?))?;
+        print(format_args!("{page}#{}\n", url_fragment(what, args)?))?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
 /// Returns the URL fragment: the name of a built-in lesson or scenario if that is sufficient, or
 /// else a replay token.
-fn fragment(what: &str, args: &Args) -> Result<String> {
+fn url_fragment(what: &str, args: &Args) -> Result<String> {
     let refuse = |message: String| Err(CliError::from(message));
     if LESSONS.iter().any(|(name, _)| *name == what) {
         if args.at.is_some() || args.seed.is_some() {
@@ -47,7 +47,7 @@ fn fragment(what: &str, args: &Args) -> Result<String> {
         }
         return Ok(what.to_owned());
     }
-    if resolve_run_argument::text(what).is_some_and(|text| is_lesson(&text)) {
+    if resolve_run_argument::scenario_text(what).is_some_and(|text| is_lesson(&text)) {
         return refuse(format!(
             "{what} is a lesson file, and only built-in lessons have a link; send the file instead"
         ));

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::output::text_layout::{definitions, hanging};
+use crate::cli::output::text_layout::{definitions, wrap_hanging};
 use crate::cli::{Result, print, print_json_line};
 use crate::experiments;
 use crate::experiments::harness::parameter::parameter_title;
@@ -135,7 +135,7 @@ fn list(what: &str, lines: Vec<ListItem>, args: Args) -> Result<ExitCode> {
             let name = if nested { format!("{name}: ") } else { format!("{name:width$}  ") };
             print(format_args!(
                 "{gap}{}{}",
-                hanging(&name, description),
+                wrap_hanging(&name, description),
                 definitions(2, children)
             ))?;
         }

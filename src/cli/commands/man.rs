@@ -22,8 +22,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let mut page = Vec::new();
     match &args.command {
         None => {
-            Man::new(program.after_long_help(help_epilogue::AFTER)).render(&mut page)?;
-            help_epilogue::in_roff().to_writer(&mut page)?;
+            Man::new(program.after_long_help(help_epilogue::AFTER_HELP)).render(&mut page)?;
+            help_epilogue::man_page_sections().to_writer(&mut page)?;
         }
         Some(name) => {
             let found = program.find_subcommand(name).cloned();

@@ -6,8 +6,8 @@ use std::process::ExitCode;
 
 use serde_json::json;
 
-use crate::cli::output::progress_line::progress;
-use crate::cli::output::text_layout::{count, fit};
+use crate::cli::output::progress_line::set_task;
+use crate::cli::output::text_layout::{count, wrap_long_lines};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::matrix::format_results::{CellResult, in_words};
@@ -68,15 +68,15 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let threads = args.threads.map_or(threads, usize::from);
     let trials = Trials { count: args.seeds, seed: args.seed, threads };
     let lines = compute(&wanted, &trials, |k| {
-        progress(&format!("Scenario {} of {}", k + 1, wanted.len()));
+        set_task(&format!("Scenario {} of {}", k + 1, wanted.len()));
     });
-    progress("");
+    set_task("");
     let wrong = lines.iter().filter(|line| !line.is_right()).count();
     if args.json {
         print_json_line(&json!({ "seed": args.seed, "seeds": args.seeds, "cells": lines }))?;
     } else {
         let listed = lines.iter().filter(|line| args.verbose || !line.is_right());
-        let details = fit(&in_words(&listed.cloned().collect::<Vec<_>>()), 4);
+        let details = wrap_long_lines(&in_words(&listed.cloned().collect::<Vec<_>>()), 4);
         print(format_args!(
             "{}{details}\n{}\n",
             grid(&lines),
@@ -99,7 +99,7 @@ fn grid(lines: &[CellResult]) -> String {
     for protocol in protocols {
         let marks = FAULTS.map(|class| {
             let own = lines.iter().filter(|l| l.protocol == protocol && l.class == class.name);
-            mark(&own.collect::<Vec<_>>())
+            outcome_symbol(&own.collect::<Vec<_>>())
         });
         let _ = writeln!(text, "{protocol:width$}  {}", marks.join("   "));
     }
@@ -107,7 +107,7 @@ fn grid(lines: &[CellResult]) -> String {
             · not tested  ! unexpected result\n"
 }
 
-fn mark(lines: &[&CellResult]) -> &'static str {
+fn outcome_symbol(lines: &[&CellResult]) -> &'static str {
     let any = |demand| lines.iter().any(|line| line.demand == demand);
     match (any(ExpectedOutcome::Survive), any(ExpectedOutcome::Break)) {
         _ if lines.iter().any(|line| !line.is_right()) => "!",

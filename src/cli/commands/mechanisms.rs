@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::output::text_layout::{definitions, hanging};
+use crate::cli::output::text_layout::{definitions, wrap_hanging};
 use crate::cli::{CliError, Result, print, print_json_line};
 use crate::lab::parse::diagnostics::same_name;
 use crate::lab::parse::name_lookup;
@@ -134,7 +134,8 @@ fn list(switches: &Switches) -> String {
                 few @ ([] | [_] | [_, _]) => few.join(", "),
                 many => format!("{} protocols", many.len()),
             };
-            text += &hanging(&format!("  {title:width$}  {switch:switch_width$}  "), &protocols);
+            text +=
+                &wrap_hanging(&format!("  {title:width$}  {switch:switch_width$}  "), &protocols);
         }
     }
     text + "\n`faultlab mechanisms NAME` describes one; `run --set SWITCH=false` disables it.\n"

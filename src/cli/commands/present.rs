@@ -6,7 +6,7 @@ use std::time::UNIX_EPOCH;
 
 use crate::cli::files;
 use crate::cli::files::ReadResult as Read;
-use crate::cli::output::text_layout::{count, fit, hanging, paragraph};
+use crate::cli::output::text_layout::{count, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::is_file;
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
@@ -22,12 +22,12 @@ use crate::tui::talk::presenter::Presenter;
 use crate::{lessons, talks};
 
 /// The file in the data directory that stores how far the current talk has advanced.
-const FILE: &str = "talk.ron";
+const STATE_FILE: &str = "talk.ron";
 /// Maximum size in bytes of a command that the speaker notes window sends to the talk.
 const COMMAND_BYTES_MAX: u64 = 200;
 /// An interrupted talk is resumed if it is reopened within this many seconds of its last step.
 /// After that, it is assumed to be a new lecture.
-const RESUMED_WITHIN: u64 = 2 * 3_600;
+const RESUME_WINDOW_SECS: u64 = 2 * 3_600;
 
 /// The arguments of `present`.
 #[derive(Debug, clap::Args)]
@@ -63,7 +63,7 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
             .transpose()?
             .map(|lesson| from_replay_or_lesson::of_lesson(&lesson));
         let talk = talks::find(name).transpose()?.or(lesson);
-        let talk = talk.or_else(|| incidents::find(name).map(talks::from_incident::talk));
+        let talk = talk.or_else(|| incidents::find(name).map(talks::from_incident::build_talk));
         let talk = talk.expect("the name is in one of the lists");
         return require_steps(name.to_owned(), talk);
     }
@@ -77,7 +77,7 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     let talk = if is_lesson(&text) {
         from_replay_or_lesson::of_lesson(&read_lesson(wanted, &text)?)
     } else if is_incident(&text) {
-        crate::talks::from_incident::talk(incidents::read(wanted, &text)?)
+        crate::talks::from_incident::build_talk(incidents::read(wanted, &text)?)
     } else {
         read_talk(wanted, &text)?
     };
@@ -109,7 +109,7 @@ fn list() -> Result<ExitCode> {
     for (name, text) in TALKS {
         let talk = read_talk(name, text)?;
         let title = format!("{} ({} minutes)", talk.title, minutes(talk.takes()));
-        print(hanging(&format!("{name:<14} "), &title))?;
+        print(wrap_hanging(&format!("{name:<14} "), &title))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -120,23 +120,23 @@ fn start(wanted: &str) -> Result<Start> {
     // Discard any command left over from an earlier talk.
     let _ = asked();
     let mut show = Presenter::new(name, talk);
-    let is_recent = |kept: &SavedTalk| now().saturating_sub(kept.reached) < RESUMED_WITHIN;
+    let is_recent = |kept: &SavedTalk| now().saturating_sub(kept.reached) < RESUME_WINDOW_SECS;
     let was_interrupted =
         |kept: &SavedTalk| kept.talk == show.name && !kept.is_over && is_recent(kept);
     match kept().filter(was_interrupted) {
         Some(kept) => show.resume(&kept),
-        None => path().iter().for_each(|path| files::remove(path)),
+        None => state_path().iter().for_each(|path| files::remove(path)),
     }
     Ok(Start::Talk(Box::new(show)))
 }
 
-fn path() -> Option<PathBuf> {
-    files::data_folder().map(|folder| folder.join(FILE))
+fn state_path() -> Option<PathBuf> {
+    files::data_folder().map(|folder| folder.join(STATE_FILE))
 }
 
 /// Reads the saved position of the last talk, if any.
 pub fn kept() -> Option<SavedTalk> {
-    let path = path()?;
+    let path = state_path()?;
     match files::read_kept(&path, |text| read_ron(&path.display().to_string(), text)) {
         Read::Read(kept) => Some(kept),
         Read::Nothing | Read::Damaged(_) => None,
@@ -147,7 +147,7 @@ pub fn kept() -> Option<SavedTalk> {
 pub fn keep(kept: &SavedTalk) -> std::result::Result<(), String> {
     // Without a data directory, skip saving. The talk still works, but `faultlab notes` cannot
     // follow it.
-    let Some(path) = path() else { return Ok(()) };
+    let Some(path) = state_path() else { return Ok(()) };
     let before = self::kept().filter(|before| before.talk == kept.talk && !before.is_over);
     let now = now();
     let began = before.map_or(now, |before| before.began);
@@ -203,7 +203,7 @@ fn check(wanted: &str) -> Result<ExitCode> {
         let (at, asks) = (minutes(begins), beat.asks.as_ref().map(|asks| &asks.question));
         print(format_args!("{at:>6}  {verdict:<12}  {}\n", beat.name))?;
         for text in asks.into_iter().chain([&beat.says]) {
-            print(hanging(&" ".repeat(8), text))?;
+            print(wrap_hanging(&" ".repeat(8), text))?;
         }
         begins = begins + beat.takes;
     }
@@ -212,7 +212,7 @@ fn check(wanted: &str) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     for problem in problems {
-        print(format_args!("\n{}", fit(&format!("{name}: {problem}"), 2)))?;
+        print(format_args!("\n{}", wrap_long_lines(&format!("{name}: {problem}"), 2)))?;
     }
     Ok(ExitCode::from(NOT_AS_EXPECTED))
 }

@@ -6,7 +6,9 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::output::text_layout::{capitalised, definitions, fit, hanging, paragraph};
+use crate::cli::output::text_layout::{
+    capitalised, definitions, paragraph, wrap_hanging, wrap_long_lines,
+};
 use crate::cli::{Result, print, print_json_line};
 use crate::experiments::matrix::cells;
 use crate::lab::parse::name_lookup;
@@ -69,14 +71,14 @@ struct ProtocolDescription {
     entry: &'static Entry,
     settings: ProtocolSpec,
     /// The protocol's entries in `faultlab matrix`: ID, failure class, scenario name and title.
-    cells: Vec<(String, String, String, String)>,
+    matrix_cells: Vec<(String, String, String, String)>,
 }
 
 impl ProtocolDescription {
     fn of(entry: &'static Entry) -> Result<ProtocolDescription> {
         let cells = cells()?.into_iter().filter(|cell| cell.protocol == entry.name);
         let cells = cells.map(|cell| (cell.id, cell.class, cell.name, cell.scenario.title));
-        Ok(ProtocolDescription { entry, settings: (entry.make)(), cells: cells.collect() })
+        Ok(ProtocolDescription { entry, settings: (entry.make)(), matrix_cells: cells.collect() })
     }
 
     fn settings(&self) -> String {
@@ -96,7 +98,7 @@ impl ProtocolDescription {
         });
         let lies = LIE_KINDS.iter().zip(entry.lies);
         let lies = lies.map(|(name, says)| json!({ "says": name, "means": says }));
-        let cells = self.cells.iter().map(|(id, class, scenario, title)| {
+        let cells = self.matrix_cells.iter().map(|(id, class, scenario, title)| {
             json!({ "id": id, "class": class, "scenario": scenario, "title": title })
         });
         let mut page = summary_json(entry);
@@ -114,7 +116,7 @@ impl ProtocolDescription {
 
     fn to_text(&self) -> String {
         let entry = self.entry;
-        let mut text = hanging(&format!("{}: ", entry.display_name()), entry.title);
+        let mut text = wrap_hanging(&format!("{}: ", entry.display_name()), entry.title);
         let _ = writeln!(text, "\n{}", paragraph(entry.how_it_works()));
         let nodes = format!("{} to {}", entry.nodes.start(), entry.nodes.end());
         let names: Vec<&str> =
@@ -139,12 +141,13 @@ impl ProtocolDescription {
         let lies: Vec<_> = LIE_KINDS.into_iter().zip(entry.lies).collect();
         let _ =
             write!(text, "\nByzantine behaviours, for `Lie(says: …)`\n{}", definitions(2, &lies));
-        if !self.cells.is_empty() {
-            let rows: Vec<_> = self.cells.iter().map(|(_, _, name, title)| (name, title)).collect();
+        if !self.matrix_cells.is_empty() {
+            let rows: Vec<_> =
+                self.matrix_cells.iter().map(|(_, _, name, title)| (name, title)).collect();
             let command = format!("faultlab matrix --protocol {}", entry.name);
             let _ = write!(text, "\nScenarios (`{command}` runs them)\n{}", definitions(2, &rows));
         }
-        let _ = write!(text, "\nDefault settings\n{}", fit(&self.settings(), 4));
+        let _ = write!(text, "\nDefault settings\n{}", wrap_long_lines(&self.settings(), 4));
         let further = self.settings.further();
         if !further.is_empty() {
             let _ =

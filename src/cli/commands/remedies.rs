@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::output::text_layout::{count, hanging, paragraph, thousands};
+use crate::cli::output::text_layout::{count, format_thousands, paragraph, wrap_hanging};
 use crate::cli::{Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::remedies::{
@@ -13,10 +13,10 @@ use crate::experiments::remedies::{
 };
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::parse::name_lookup;
-use crate::mechanisms::switch_title;
+use crate::mechanisms::setting_title;
 
 /// Width in characters of the table columns that count failed and slow requests.
-const COLUMN: usize = 17;
+const COLUMN_WIDTH: usize = 17;
 
 /// The arguments of `remedies`.
 #[derive(Debug, clap::Args)]
@@ -40,8 +40,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let protocol = name_lookup::protocol(&args.protocol)?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let runs = Runs::new(protocol, Trials { count: args.seeds, seed: args.seed, threads })?;
-    let played = runs.play_all();
-    let results = Results { lines: runs.lines(&played), runs, played };
+    let played = runs.run_all();
+    let results = Results { mechanism_rows: runs.lines(&played), runs, played };
     if args.json {
         let (seed, seeds) = (args.seed, args.seeds);
         print_json_line(&json!({
@@ -58,7 +58,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 struct Results {
     runs: Runs,
     played: Vec<Played>,
-    lines: Vec<MechanismRow>,
+    mechanism_rows: Vec<MechanismRow>,
 }
 
 impl Results {
@@ -67,8 +67,8 @@ impl Results {
     }
 
     fn json(&self) -> Value {
-        let mut lines = json!(self.lines);
-        for mechanism in 0..self.lines.len() {
+        let mut lines = json!(self.mechanism_rows);
+        for mechanism in 0..self.mechanism_rows.len() {
             for class in 0..FAULTS.len() {
                 lines[mechanism]["cells"][class]["comparison"] =
                     json!(self.compare(mechanism, class));
@@ -78,14 +78,18 @@ impl Results {
     }
 
     fn text(&self) -> String {
-        if self.lines.is_empty() {
+        if self.mechanism_rows.is_empty() {
             return paragraph(
                 "This protocol has no mechanism switches. `faultlab run` lists the settings that \
                  would have helped in a given scenario.",
             );
         }
-        let width =
-            self.lines.iter().map(|line| switch_title(line.switch).len()).max().unwrap_or(0);
+        let width = self
+            .mechanism_rows
+            .iter()
+            .map(|line| setting_title(line.switch).len())
+            .max()
+            .unwrap_or(0);
         let mut text = paragraph(
             "Counts are totals over all seeds, without → with the mechanism. They are shown only \
              if several seeds agree; ? means that too few did, and · means no difference. A run is \
@@ -95,13 +99,13 @@ impl Results {
         let _ = writeln!(text, "\n{CATALOGUE_CAPTION}\n");
         text += &row("", width, Metric::ALL.map(|metric| metric.title().to_owned()));
         for class in 0..FAULTS.len() {
-            text += &self.class(class, width);
+            text += &self.class_rows(class, width);
         }
         let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");
-        for (index, line) in self.lines.iter().enumerate() {
+        for (index, line) in self.mechanism_rows.iter().enumerate() {
             let MechanismRow { events_percent, time_percent, .. } = line;
-            let mechanism = switch_title(line.switch);
-            let cost = if self.runs.has_cost(&self.played, index) {
+            let mechanism = setting_title(line.switch);
+            let cost = if self.runs.is_overhead_known(&self.played, index) {
                 format!("{events_percent:>+5}%  {time_percent:>+11}%")
             } else {
                 "not tested (applies only to the overload runs)".to_owned()
@@ -112,7 +116,7 @@ impl Results {
     }
 
     /// Formats the table rows for one failure class, listing the mechanisms that made a difference.
-    fn class(&self, class: usize, width: usize) -> String {
+    fn class_rows(&self, class: usize, width: usize) -> String {
         let variants = self.runs.variants(&self.played, class);
         let variants: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
         let title = FAULTS[class].title();
@@ -121,14 +125,15 @@ impl Results {
         }
         let mut text = match variants[..] {
             [only] if only == title => format!("{title}\n"),
-            _ => hanging(&format!("{title} "), &format!("({})", variants.join("; "))),
+            _ => wrap_hanging(&format!("{title} "), &format!("({})", variants.join("; "))),
         };
-        let compared: Vec<Comparison> =
-            (0..self.lines.len()).map(|mechanism| self.compare(mechanism, class)).collect();
-        for (line, comparison) in self.lines.iter().zip(&compared) {
-            if comparison.finding().is_some() {
+        let compared: Vec<Comparison> = (0..self.mechanism_rows.len())
+            .map(|mechanism| self.compare(mechanism, class))
+            .collect();
+        for (line, comparison) in self.mechanism_rows.iter().zip(&compared) {
+            if comparison.main_difference().is_some() {
                 text += &row(
-                    &switch_title(line.switch),
+                    &setting_title(line.switch),
                     width,
                     comparison.differences.each_ref().map(cell),
                 );
@@ -136,7 +141,7 @@ impl Results {
         }
         if compared.iter().all(Comparison::is_harmless) {
             text.push_str("  no failures, with or without any mechanism\n");
-        } else if compared.iter().all(|comparison| comparison.finding().is_none()) {
+        } else if compared.iter().all(|comparison| comparison.main_difference().is_none()) {
             text.push_str("  no mechanism made a consistent difference\n");
         }
         text
@@ -145,13 +150,19 @@ impl Results {
 
 fn row(name: &str, width: usize, cells: [String; 4]) -> String {
     let [unsafe_runs, stalled, failed, slow] = cells;
-    format!("  {name:width$}  {unsafe_runs:>11}  {stalled:>12} {failed:>COLUMN$} {slow:>COLUMN$}\n")
+    format!(
+        "  {name:width$}  {unsafe_runs:>11}  {stalled:>12} {failed:>COLUMN_WIDTH$} {slow:>COLUMN_WIDTH$}\n"
+    )
 }
 
 fn cell(difference: &Difference) -> String {
     match difference.trend {
         Trend::Better | Trend::Worse => {
-            format!("{} → {}", thousands(difference.without), thousands(difference.with))
+            format!(
+                "{} → {}",
+                format_thousands(difference.without),
+                format_thousands(difference.with)
+            )
         }
         Trend::Inconclusive => "?".to_owned(),
         Trend::Same => "·".to_owned(),

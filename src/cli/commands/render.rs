@@ -32,7 +32,7 @@ pub struct Args {
     #[arg(long, value_name = "TIME", value_parser = resolve_run_argument::Until::parse)]
     at: resolve_run_argument::Until,
     /// The terminal size in columns and rows
-    #[arg(long, default_value = "120x36", value_parser = size)]
+    #[arg(long, default_value = "120x36", value_parser = parse_size)]
     size: (u16, u16),
     /// The random seed [default: 1]; not allowed with a replay token
     #[arg(long)]
@@ -61,10 +61,10 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         let names = names.join(", ");
         CliError::from(format!("--theme: found `{}`, expected one of {names}", args.theme))
     })?;
-    let (source, incident) = resolve_run_argument::with_incident(&args.what)?;
+    let (source, incident) = resolve_run_argument::resolve_with_incident(&args.what)?;
     let (seed, at) = (source.seed(args.seed, incident), args.at.resolve(incident)?);
     let run::FinishedRun { session, limit_error, .. } =
-        run::play(source.set(&args.set)?, seed, Some(at))?;
+        run::run_to_end(source.set(&args.set)?, seed, Some(at))?;
     if let Some(message) = limit_error {
         return Err(CliError::from(message));
     }
@@ -72,10 +72,10 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let screen = match incident.filter(|i| is_overview && i.can_measure(session.scenario())) {
         Some(incident) => {
             let mut buffer = Buffer::empty(Rect::new(0, 0, args.size.0, args.size.1));
-            crate::tui::incident::picture(incident, session, &theme, &mut buffer);
+            crate::tui::incident::draw_still(incident, session, &theme, &mut buffer);
             buffer
         }
-        None => screen(&session, &theme, args),
+        None => draw_screen(&session, &theme, args),
     };
     let picture = svg(&screen, &ExportPalette::under(&theme));
     files::write_out(&args.svg, &picture)?;
@@ -83,7 +83,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 }
 
 /// Draws the lab at the session's current time.
-fn screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
+fn draw_screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
     let (width, height) = args.size;
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
     let chains: Vec<_> =
@@ -106,7 +106,7 @@ fn screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
 }
 
 /// Parses a size such as `120x36`.
-fn size(text: &str) -> std::result::Result<(u16, u16), String> {
+fn parse_size(text: &str) -> std::result::Result<(u16, u16), String> {
     let (most_wide, most_high) = SIZE_MAX;
     let invalid = || {
         format!(

@@ -22,7 +22,7 @@ use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::warnings::warnings;
-use crate::lab::service_levels::Judgement;
+use crate::lab::service_levels::ObjectiveResult;
 use crate::lab::text::service_levels;
 use crate::lab::{
     Names, Reopened, Replay, ReplayDivergence, ScenarioFile, Seek, Session, WhatIf, read_scenario,
@@ -117,9 +117,9 @@ pub struct Args {
 
 /// Runs the scenario and prints the result.
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
-    let (run_source, incident) = resolve_run_argument::with_incident(&args.what)?;
+    let (run_source, incident) = resolve_run_argument::resolve_with_incident(&args.what)?;
     let (seed, run_source) = (run_source.seed(args.seed, incident), run_source.set(&args.set)?);
-    warn(args, &run_source);
+    print_warnings(args, &run_source);
     let until = args.until.as_ref().map(|until| until.resolve(incident)).transpose()?;
     if let Some(count) = args.seeds {
         return run_with_seeds(
@@ -131,7 +131,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     }
     let is_replay = matches!(run_source, RunSource::Replay(_));
     let FinishedRun { name, session, divergence, what_if, limit_error } =
-        play(run_source, seed, until)?;
+        run_to_end(run_source, seed, until)?;
     if let Some(message) = limit_error {
         if !args.json {
             print_unfinished(&name, &session)?;
@@ -152,7 +152,8 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
         (one, met)
     });
     let what_if: Vec<(WhatIf, bool)> = what_if.collect();
-    let spellings = Spellings::read(&resolve_run_argument::text(&args.what).unwrap_or_default());
+    let spellings =
+        Spellings::read(&resolve_run_argument::scenario_text(&args.what).unwrap_or_default());
     let (chains, remedies) = (Vec::new(), None);
     let source = Source {
         name: &name,
@@ -179,10 +180,11 @@ fn exit_code(as_expected: bool) -> ExitCode {
     if as_expected { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) }
 }
 
-fn unmet_slo(session: &Session) -> Vec<Judgement> {
+fn unmet_slo(session: &Session) -> Vec<ObjectiveResult> {
     let slo = &session.scenario().slo;
     let recorder = session.service_levels().filter(|_| !slo.is_empty());
-    let judged = recorder.map_or_else(Vec::new, |it| it.levels(session.clock()).judge(slo));
+    let judged =
+        recorder.map_or_else(Vec::new, |it| it.levels(session.clock()).check_objectives(slo));
     judged.into_iter().filter(|judgement| !judgement.is_met()).collect()
 }
 
@@ -210,10 +212,12 @@ fn run_with_seeds(
     }
     let end = until.unwrap_or(Instant(file.scenario.until.0));
     let results = run_seeds::run(&file, &(first..=last), end)?;
-    let spellings = Spellings::read(&resolve_run_argument::text(&args.what).unwrap_or_default());
-    let expect = file.scenario.expect.iter().enumerate().map(|(k, one)| spellings.expect(k, one));
+    let spellings =
+        Spellings::read(&resolve_run_argument::scenario_text(&args.what).unwrap_or_default());
+    let expect =
+        file.scenario.expect.iter().enumerate().map(|(k, one)| spellings.quote_expectation(k, one));
     let expectations =
-        expect.chain(file.what_if.iter().map(|one| spellings.what_if(one))).collect();
+        expect.chain(file.what_if.iter().map(|one| spellings.quote_what_if(one))).collect();
     let summary = Summary { name: &name, command, expectations, results: &results };
     if args.json { print_json_line(&summary.to_json()) } else { print(&summary) }?;
     Ok(exit_code(results.iter().all(run_seeds::SeedResult::is_met)))
@@ -256,15 +260,15 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let reruns = session.faults().len() as u64 + RERUNS_MIN;
     let is_slow = !args.no_explain && session.position().moves * reruns > QUICK_EVENTS_MAX;
     if is_slow {
-        print(Report::new(unexplained).head())?;
+        print(Report::new(unexplained).verdict_and_totals())?;
     }
     let chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
     let remedies = explain_run::remedies(session, &chains);
     let chains = chains.iter().map(|explained| &explained.chain).collect();
     let report = Report::new(&Source { chains, remedies: remedies.as_ref(), ..*unexplained });
-    let head = if is_slow { String::new() } else { report.head() };
+    let head = if is_slow { String::new() } else { report.verdict_and_totals() };
     let internals = Internals::of(session);
-    print(format_args!("{head}{report}{internals}\n{}\n", token(session, args.share)))
+    print(format_args!("{head}{report}{internals}\n{}\n", format_replay_token(session, args.share)))
 }
 
 fn print_incident(incident: &'static Incident, session: &Session, share: bool) -> Result<ExitCode> {
@@ -272,9 +276,11 @@ fn print_incident(incident: &'static Incident, session: &Session, share: bool) -
     let verdicts = session.panel().verdicts(session.clock());
     let unmet = session.scenario().expect.iter().filter(|one| !one.is_met(&verdicts));
     let unmet = unmet.map(|one| format!("Expectation not met: {}\n", one.standard_form()));
-    let missed = |one: Judgement| format!("SLO not met: {}\n", service_levels::judgement(&one));
+    let missed = |one: ObjectiveResult| {
+        format!("SLO not met: {}\n", service_levels::describe_objective(&one))
+    };
     let unmet: Vec<String> = unmet.chain(unmet_slo(session).into_iter().map(missed)).collect();
-    print(format_args!("{report}{}\n{}\n", unmet.concat(), token(session, share)))?;
+    print(format_args!("{report}{}\n{}\n", unmet.concat(), format_replay_token(session, share)))?;
     Ok(exit_code(unmet.is_empty()))
 }
 
@@ -284,13 +290,13 @@ fn print_unfinished(name: &str, session: &Session) -> Result<()> {
     let source =
         Source { name, session, chains, remedies: None, what_if: &[], spellings, is_replay: false };
     let report = Report::new(&source);
-    print(format_args!("{}{report}\n", report.head()))
+    print(format_args!("{}{report}\n", report.verdict_and_totals()))
 }
 
 /// Prints validation warnings for the scenario with the `--set` overrides applied.
-fn warn(args: &Args, run_source: &RunSource) {
+fn print_warnings(args: &Args, run_source: &RunSource) {
     let RunSource::Scenario(_, overridden) = run_source else { return };
-    let text = resolve_run_argument::text(&args.what).unwrap_or_default();
+    let text = resolve_run_argument::scenario_text(&args.what).unwrap_or_default();
     let in_file = read_scenario(&args.what, &text)
         .map(|written| warnings(&written, &text))
         .unwrap_or_default();
@@ -314,7 +320,7 @@ fn warn(args: &Args, run_source: &RunSource) {
 
 /// Formats the run's replay token for the report. On a terminal, a long token is replaced by a hint
 /// unless `share` is set.
-fn token(session: &Session, share: bool) -> String {
+fn format_replay_token(session: &Session, share: bool) -> String {
     let token = Replay::of(session).to_token();
     if token.len() > TOKEN_CHARS_MAX && !share && io::stdout().is_terminal() {
         return "Add --share to print the replay token.".to_owned();
@@ -348,7 +354,7 @@ pub(crate) struct FinishedRun {
 }
 
 /// Runs a scenario or replay to its end, or to `until`.
-pub(super) fn play(
+pub(super) fn run_to_end(
     run_source: RunSource,
     seed: Option<u64>,
     until: Option<Instant>,

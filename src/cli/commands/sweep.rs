@@ -7,17 +7,17 @@ use std::process::ExitCode;
 use serde_json::json;
 use unicode_width::UnicodeWidthStr;
 
-use crate::cli::output::text_layout::{hanging, list, paragraph};
+use crate::cli::output::text_layout::{join_with_and, paragraph, wrap_hanging};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{CliError, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::sweep::{Point, Sweep, SweepResults};
 use crate::oracles::display_names;
-use crate::oracles::finding::exact;
+use crate::oracles::finding::format_exact;
 use crate::sim::Span;
 
 /// Width in columns of the success rate bar at 100%.
-const BAR: usize = 20;
+const BAR_WIDTH: usize = 20;
 
 /// The arguments of `sweep`.
 #[derive(Debug, clap::Args)]
@@ -70,12 +70,12 @@ fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepRe
     let wide = widths.max().unwrap_or(0).max(setting.width());
     let right = |cell: &str| " ".repeat(wide - cell.width()) + cell;
     let mut text = format!("{}\n{}  ", paragraph(title), right(setting));
-    let _ = writeln!(text, "{:1$}  p99 latency  violated", "success rate", BAR + 9);
+    let _ = writeln!(text, "{:1$}  p99 latency  violated", "success rate", BAR_WIDTH + 9);
     for Point { value, good_percent, slowest_ms, fails } in points {
         let bar = bar(*good_percent);
         // A p99 of zero means that no request got a response, so print a dash instead.
         let slowest = if *slowest_ms > 0.0 {
-            exact(Span::millis(libm::round(*slowest_ms) as u64))
+            format_exact(Span::millis(libm::round(*slowest_ms) as u64))
         } else {
             "-".to_owned()
         };
@@ -87,10 +87,10 @@ fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepRe
         });
         let fails = fails.collect::<Vec<_>>().join(", ");
         let cell = right(value);
-        let line = format!("{cell}  {good_percent:>6.1}%  {bar:<BAR$}  {slowest:>11}  ");
-        text += &hanging(&line, &fails);
+        let line = format!("{cell}  {good_percent:>6.1}%  {bar:<BAR_WIDTH$}  {slowest:>11}  ");
+        text += &wrap_hanging(&line, &fails);
         if cliff.as_ref().is_some_and(|[before, _]| before == value) {
-            let _ = writeln!(text, "{:>wide$}  {}", "", "─ ".repeat(BAR / 2 + 4).trim_end());
+            let _ = writeln!(text, "{:>wide$}  {}", "", "─ ".repeat(BAR_WIDTH / 2 + 4).trim_end());
         }
     }
     let _ = match cliff {
@@ -114,13 +114,15 @@ fn safe_values(points: &[Point]) -> String {
     });
     match &stretches.collect::<Vec<_>>()[..] {
         [] => "Every value violated a guarantee in at least one run.".to_owned(),
-        stretches => format!("No run violated a guarantee with {}.", list(stretches, "or")),
+        stretches => {
+            format!("No run violated a guarantee with {}.", join_with_and(stretches, "or"))
+        }
     }
 }
 
 /// Draws a percentage as a bar, with a resolution of one eighth of a column.
 fn bar(percent: f64) -> String {
-    let eighths = libm::round(percent / 100.0 * (BAR * 8) as f64) as usize;
+    let eighths = libm::round(percent / 100.0 * (BAR_WIDTH * 8) as f64) as usize;
     let rest = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8];
     format!("{}{rest}", "█".repeat(eighths / 8))
 }

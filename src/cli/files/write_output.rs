@@ -61,24 +61,25 @@ mod stream {
     use std::path::Path;
 
     /// Folders that list a process's open file descriptors by number.
-    const FOLDERS: [&str; 2] = ["/dev/fd", "/proc/self/fd"];
+    const FD_DIRECTORIES: [&str; 2] = ["/dev/fd", "/proc/self/fd"];
 
     /// Returns a handle to the open stream that `path` refers to, or `None` if it refers to none.
     pub fn open(path: &Path) -> Option<io::Result<File>> {
         let named = fs::metadata(path).ok()?;
-        let own = [duplicate(&io::stdout()), duplicate(&io::stderr())].into_iter().flatten();
+        let own = [duplicate_fd(&io::stdout()), duplicate_fd(&io::stderr())].into_iter().flatten();
         let own = own.filter_map(|stream| Some((stream.metadata().ok()?, stream)));
         let file_id = |found: &fs::Metadata| (found.dev(), found.ino());
         let found = own.into_iter().find(|(found, _)| file_id(found) == file_id(&named));
         if let Some((_, stream)) = found {
             return Some(Ok(stream));
         }
-        let is_number = path.parent().is_some_and(|folder| FOLDERS.iter().any(|f| folder == *f));
+        let is_number =
+            path.parent().is_some_and(|folder| FD_DIRECTORIES.iter().any(|f| folder == *f));
         is_number.then(|| OpenOptions::new().append(true).open(path))
     }
 
     /// Duplicates a file descriptor. The duplicate shares the file offset.
-    fn duplicate(stream: &impl AsFd) -> Option<File> {
+    fn duplicate_fd(stream: &impl AsFd) -> Option<File> {
         stream.as_fd().try_clone_to_owned().ok().map(File::from)
     }
 }

@@ -10,7 +10,7 @@ use crate::lab::parse::encoding::decode_any_size;
 
 /// Magic bytes of document formats that must be exported as text first, each with a description for
 /// the error message.
-const DOCUMENTS: [(&[u8], &str); 4] = [
+const DOCUMENT_SIGNATURES: [(&[u8], &str); 4] = [
     (b"PK\x03\x04", "a workbook or ZIP archive (such as .xlsx, .ods or .numbers)"),
     (b"\xd0\xcf\x11\xe0", "a Microsoft Office document (such as .xls)"),
     (b"%PDF-", "a PDF document"),
@@ -19,7 +19,8 @@ const DOCUMENTS: [(&[u8], &str); 4] = [
 
 /// Returns the text with `\n` line endings, and the name of the encoding if it had to be guessed.
 pub(super) fn decode(bytes: &[u8]) -> Result<(String, Option<&'static str>), String> {
-    if let Some((_, kind)) = DOCUMENTS.iter().find(|(start, _)| bytes.starts_with(start)) {
+    if let Some((_, kind)) = DOCUMENT_SIGNATURES.iter().find(|(start, _)| bytes.starts_with(start))
+    {
         return Err(format!("the file is {kind}; export it as CSV or plain text"));
     }
     let (text, guessed) = match (decode_any_size("list", bytes), Encoding::for_bom(bytes)) {

@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 
 /// Typical lengths of a quoted-printable line that ends in a soft line break. RFC 2045 allows at
 /// most 76 characters.
-const FULL_LINE: RangeInclusive<usize> = 70..=76;
+const WRAPPED_LINE_LENGTH: RangeInclusive<usize> = 70..=76;
 /// The name of the sender field, as mail programs show it in several languages.
 const SENDER_FIELDS: [&str; 7] = ["from", "von", "de", "da", "van", "od", "från"];
 
@@ -16,7 +16,7 @@ const SENDER_FIELDS: [&str; 7] = ["from", "von", "de", "da", "van", "od", "från
 pub(super) fn decode_quoted_printable(text: &str) -> String {
     let is_evidence = |line: &str| {
         line.eq_ignore_ascii_case("Content-Transfer-Encoding: quoted-printable")
-            || (line.ends_with('=') && FULL_LINE.contains(&line.len()))
+            || (line.ends_with('=') && WRAPPED_LINE_LENGTH.contains(&line.len()))
     };
     if !text.lines().any(is_evidence) {
         return text.to_owned();

@@ -16,7 +16,7 @@ pub(super) enum Column {
 
 /// The keywords that identify each kind of column heading. The first match wins, so `First name` is
 /// not a `Name`.
-const HEADINGS: [(Column, &str); 7] = [
+const HEADING_KEYWORDS: [(Column, &str); 7] = [
     (
         Column::FirstName,
         "first firstname given forename vorname prénom prenom voornaam imię förnamn fornavn \
@@ -62,18 +62,18 @@ const FILLERS: &str = "full display preferred your my the of and what is s pleas
                        here address e in de di del y et und i dein ihr vollständiger adresse \
                        complet completo votre tu dirección indirizzo endereço";
 /// Words that start a submission status or remark, such as `late`.
-const REMARKS: &str = "submitted late missing absent excused sick none nothing not no yes did \
+const REMARK_WORDS: &str = "submitted late missing absent excused sick none nothing not no yes did \
                        didn't has n/a na null true false ok done draft graded pending complete \
                        completed finished returned turned handed viewed anonymous abgegeben \
                        nicht fehlt verspätet rendu entregado";
 /// Words that occur in titles and summary rows.
-const TITLES: &str = "homework hw assignment exercise submissions responses results tokens \
+const TITLE_WORDS: &str = "homework hw assignment exercise submissions responses results tokens \
                       class course section semester week sheet table list export exported total \
                       average points possible importid faultlab hausaufgabe aufgabe übung blatt \
                       kurs klasse tabelle abgaben summe devoir exercice tableau tarea ejercicio \
                       tabla compito";
 /// Words that start a greeting or a sentence.
-const OPENINGS: &str = "hi hello hey dear thanks thank regards cheers sincerely here here's \
+const OPENING_WORDS: &str = "hi hello hey dear thanks thank regards cheers sincerely here here's \
                         please sorry sent attached hallo liebe lieber danke viele bonjour merci \
                         cordialement hola gracias saludos";
 
@@ -87,16 +87,16 @@ fn split(text: &str) -> impl Iterator<Item = String> {
 
 /// Classifies a column heading. Returns `None` if it has an unknown word, apart from a remark in
 /// parentheses.
-pub(super) fn column(heading: &str) -> Option<Column> {
+pub(super) fn classify_heading(heading: &str) -> Option<Column> {
     let heading = heading.split('(').next().unwrap_or_default();
     let mut first: Option<usize> = None;
     for word in split(heading).filter(|word| !contains(FILLERS, word)) {
-        let index = HEADINGS.iter().position(|(_, list)| contains(list, &word))?;
+        let index = HEADING_KEYWORDS.iter().position(|(_, list)| contains(list, &word))?;
         first = Some(first.map_or(index, |first| first.min(index)));
     }
-    let column = HEADINGS[first?].0;
+    let column = HEADING_KEYWORDS[first?].0;
     let has = |wanted: Column| {
-        let lists = || HEADINGS.iter().filter(|(column, _)| *column == wanted);
+        let lists = || HEADING_KEYWORDS.iter().filter(|(column, _)| *column == wanted);
         split(heading).any(|word| lists().any(|(_, list)| contains(list, &word)))
     };
     Some(match column {
@@ -112,14 +112,15 @@ pub(super) fn column(heading: &str) -> Option<Column> {
 pub(super) fn is_remark(text: &str) -> bool {
     let first = text.split_whitespace().next().unwrap_or_default();
     let first = first.trim_matches(|c: char| !c.is_alphanumeric());
-    // `Na` and `No` are in `REMARKS`, but can also be a person's name, as in `No, Jin`.
+    // `Na` and `No` are in `REMARK_WORDS`, but can also be a person's name, as in `No, Jin`.
     let is_name = first == "Na" || text.starts_with("No,");
-    !is_name && contains(REMARKS, &first.to_lowercase())
+    !is_name && contains(REMARK_WORDS, &first.to_lowercase())
 }
 
 /// Returns whether a text has a word that is typical of a title or a summary row.
 pub(super) fn is_title(text: &str) -> bool {
-    split(text).any(|word| contains(TITLES, word.trim_end_matches(|c: char| c.is_ascii_digit())))
+    split(text)
+        .any(|word| contains(TITLE_WORDS, word.trim_end_matches(|c: char| c.is_ascii_digit())))
 }
 
 /// Returns whether a text starts like a greeting or a sentence.
@@ -134,6 +135,6 @@ pub(super) fn is_prose(text: &str) -> bool {
     let mut words = split(text);
     match words.next().as_deref() {
         Some("best" | "kind") => words.next().map_or(text.ends_with(','), |it| it == "regards"),
-        first => first.is_some_and(|word| contains(OPENINGS, word)),
+        first => first.is_some_and(|word| contains(OPENING_WORDS, word)),
     }
 }

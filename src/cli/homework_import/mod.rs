@@ -27,7 +27,7 @@ use split_rows::Row;
 
 /// One submission, or one student who submitted nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct Submission {
     /// The 1-based line number of the submission in the input file.
     pub(crate) line: usize,
     /// The student's name. Falls back to the ID, or else the line number.
@@ -41,7 +41,7 @@ pub(crate) struct Entry {
 /// A parsed list of homework submissions.
 #[derive(Debug, Default)]
 pub(crate) struct SubmissionList {
-    pub(crate) entries: Vec<Entry>,
+    pub(crate) entries: Vec<Submission>,
     /// Notes on what the parser guessed or skipped, for the teacher to check.
     pub(crate) notes: Vec<String>,
 }
@@ -61,11 +61,16 @@ impl SubmissionList {
     fn add_entry(&mut self, line: usize, name: &str, id: &str, token: Option<&str>) {
         let known = [name, id].into_iter().find(|text| !text.is_empty());
         let name = known.map_or_else(|| format!("line {line}"), str::to_owned);
-        self.entries.push(Entry { line, name, id: id.to_owned(), token: token.map(str::to_owned) });
+        self.entries.push(Submission {
+            line,
+            name,
+            id: id.to_owned(),
+            token: token.map(str::to_owned),
+        });
     }
 
     /// Records a note that a row was skipped because it does not name a student.
-    fn skip(&mut self, row: &Row) {
+    fn note_skipped_row(&mut self, row: &Row) {
         self.notes.push(format!("skipped line {}: {}", row.line, row.text()));
     }
 
@@ -91,15 +96,16 @@ pub(crate) fn read(bytes: &[u8]) -> Result<SubmissionList, String> {
     list.notes.extend(guessed.map(|encoding| {
         format!("read as {encoding}; if names look wrong, save the file with UTF-8 encoding")
     }));
-    let (text, tokens) = replay_tokens::cut_out(&email_syntax::decode_quoted_printable(&text));
+    let (text, tokens) =
+        replay_tokens::extract_tokens(&email_syntax::decode_quoted_printable(&text));
     if tokens.is_empty() {
         let found = if text.trim().is_empty() { "is empty" } else { "has no replay token" };
         return Err(format!("the list {found}; expected a name and a token (FL3-…) per student"));
     }
     let text = email_syntax::unquote(&text);
-    match split_rows::table(&text, &tokens) {
-        Some(rows) => students_in_table::read(&rows, &mut list)?,
-        None => students_in_text::read(&split_rows::lines(&text, &tokens), &mut list),
+    match split_rows::parse_table(&text, &tokens) {
+        Some(rows) => students_in_table::add_students(&rows, &mut list)?,
+        None => students_in_text::add_students(&split_rows::lines(&text, &tokens), &mut list),
     }
     list.distinguish_namesakes();
     Ok(list)

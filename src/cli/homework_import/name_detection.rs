@@ -87,7 +87,7 @@ pub(super) fn is_time(word: &str) -> bool {
 
 /// Returns whether a word looks like base64 data: letter case and digits alternate more often than
 /// in any name.
-pub(super) fn is_random(word: &str) -> bool {
+pub(super) fn looks_like_base64(word: &str) -> bool {
     let changes = word.as_bytes().windows(2).filter(|pair| {
         let is_inner_capital = pair[0].is_ascii_lowercase() && pair[1].is_ascii_uppercase();
         let is_alphanumeric = pair.iter().all(u8::is_ascii_alphanumeric);
@@ -118,7 +118,7 @@ pub(super) fn is_name(text: &str) -> bool {
         && is_capitalised(words.first())
         && is_capitalised(words.last())
         && !keywords::is_prose(text)
-        && keywords::column(text).is_none()
+        && keywords::classify_heading(text).is_none()
 }
 
 /// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. `is_above`
@@ -131,7 +131,7 @@ pub(super) fn is_title(text: &str, is_above: bool, names_have_digits: bool) -> b
 }
 
 /// Extracts the name from free text, such as `3. Ada Lovelace <ada@example.org>: my token is`.
-pub(super) fn name_in(text: &str) -> String {
+pub(super) fn extract_name(text: &str) -> String {
     let is_bullet = |word: &str| {
         let number = word.strip_suffix(['.', ')']);
         !has_content(word) || number.is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_digit()))
@@ -139,7 +139,7 @@ pub(super) fn name_in(text: &str) -> String {
     let mut name: Vec<&str> = Vec::new();
     let mut follows_time = false;
     for word in text.split_whitespace() {
-        let is_label = word.ends_with(':') && keywords::column(word).is_some();
+        let is_label = word.ends_with(':') && keywords::classify_heading(word).is_some();
         let is_clock = follows_time && ["AM", "PM"].contains(&word.trim_end_matches([']', ':']));
         follows_time = is_time(word);
         if email(word).is_some() && !name.is_empty() {

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use super::name_detection::is_random;
+use super::name_detection::looks_like_base64;
 use crate::lab::parse::source_map::{is_blank, to_ascii};
 use crate::lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_char};
 
@@ -13,7 +13,7 @@ use crate::lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_ch
 pub(super) const TOKEN_MARK: char = '\u{fffc}';
 /// The prefix of every replay token under 4 KiB. Used to split two tokens that have no separator
 /// between them.
-const USUAL_START: &str = "FL3-AA";
+const COMMON_PREFIX: &str = "FL3-AA";
 /// Length of the replay token's version prefix, `FL3-`.
 const PREFIX_CHARS: usize = 4;
 /// Maximum number of bytes between two pieces of a line-wrapped replay token.
@@ -33,7 +33,7 @@ const ESCAPES: [(&str, &str); 10] = [
 ];
 /// Sets of substitutions that undo a program's rewriting of hyphens, such as autocorrect turning
 /// `--` into a dash. They are tried in order, starting with none.
-const REWRITES: [&[(&str, &str)]; 5] = [
+const HYPHEN_REWRITES: [&[(&str, &str)]; 5] = [
     &[],
     &[("—", "--")],
     &[("–", "--"), ("—", "--")],
@@ -54,14 +54,14 @@ pub(super) struct Token {
 }
 
 /// A token and the parts of the text that it occupies.
-struct Found {
+struct TokenMatch {
     token: Token,
     spans: Vec<Range<usize>>,
 }
 
 /// Replaces each replay token with `TOKEN_MARK`, and returns the new text and the tokens in order.
 /// Adds an empty line for each line break inside a token, so that line numbers stay the same.
-pub(super) fn cut_out(text: &str) -> (String, Vec<Token>) {
+pub(super) fn extract_tokens(text: &str) -> (String, Vec<Token>) {
     let text = &text.replace(TOKEN_MARK, "");
     let (mut rest, mut tokens) = (String::new(), Vec::new());
     let (mut done, mut joined) = (0, 0);
@@ -86,15 +86,16 @@ pub(super) fn cut_out(text: &str) -> (String, Vec<Token>) {
 }
 
 /// Reads the token that starts at `start`, if there is one.
-fn read(text: &str, start: usize) -> Option<Found> {
+fn read(text: &str, start: usize) -> Option<TokenMatch> {
     let cursor = |rewrites| Cursor { text, at: start, rewrites, token: String::new() };
     let mut prefix = cursor(&[]);
     prefix.join_pieces(PREFIX_CHARS);
     if !token::is_meant(&prefix.token) {
         return None;
     }
-    let intact = |rewrites| cursor(rewrites).wrapped().or_else(|| cursor(rewrites).in_column());
-    REWRITES.into_iter().find_map(intact).or_else(|| cursor(&[]).damaged())
+    let intact =
+        |rewrites| cursor(rewrites).read_wrapped().or_else(|| cursor(rewrites).read_from_column());
+    HYPHEN_REWRITES.into_iter().find_map(intact).or_else(|| cursor(&[]).read_damaged())
 }
 
 /// Collects the characters of one token.
@@ -117,7 +118,7 @@ impl<'a> Cursor<'a> {
         while let Some(next) = self.rest().chars().next().filter(|_| self.token.len() < length) {
             let rest = self.rest();
             let mut escapes = self.rewrites.iter().chain(&ESCAPES);
-            if !self.token.is_empty() && rest.starts_with(USUAL_START) {
+            if !self.token.is_empty() && rest.starts_with(COMMON_PREFIX) {
                 break;
             } else if let Some((from, to)) = escapes.find(|(from, _)| rest.starts_with(from)) {
                 self.token.push_str(if self.token.len() < PREFIX_CHARS { &to[..1] } else { to });
@@ -163,24 +164,24 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    fn confirm(self, spans: Vec<Range<usize>>) -> Option<Found> {
+    fn verify_checksum(self, spans: Vec<Range<usize>>) -> Option<TokenMatch> {
         let is_intact = matches!(token::unwrap(&self.token), Ok(_) | Err(BadToken::Bomb));
-        is_intact.then_some(Found { token: Token { text: self.token, is_intact }, spans })
+        is_intact.then_some(TokenMatch { token: Token { text: self.token, is_intact }, spans })
     }
 
     /// Reads a replay token that is in one piece or was wrapped over several lines. Returns `None`
     /// if its checksum fails.
-    fn wrapped(mut self) -> Option<Found> {
+    fn read_wrapped(mut self) -> Option<TokenMatch> {
         let start = self.at;
         self.join_pieces(LENGTH_PREFIX_CHARS);
         self.join_pieces(token::declared_length(&self.token)?);
         let span = start..self.at;
-        self.confirm(vec![span])
+        self.verify_checksum(vec![span])
     }
 
     /// Reads a line-wrapped replay token that was pasted into a spreadsheet, so that each of its
     /// lines became a separate row.
-    fn in_column(mut self) -> Option<Found> {
+    fn read_from_column(mut self) -> Option<TokenMatch> {
         let start = self.at;
         self.read_piece(usize::MAX);
         let length = token::declared_length(&self.token)?;
@@ -191,24 +192,26 @@ impl<'a> Cursor<'a> {
             let line = self.rest().lines().next()?;
             let pieces = || line.split(|c| !is_token_char(c));
             let last = pieces().find(|piece| self.token.len() + piece.len() == length);
-            let piece = last.or_else(|| pieces().find(|piece| is_random(piece)))?;
+            let piece = last.or_else(|| pieces().find(|piece| looks_like_base64(piece)))?;
             self.at += line.find(piece)?;
             let start = self.at;
             self.read_piece(length).then_some(())?;
             spans.push(start..self.at);
         }
-        self.confirm(spans)
+        self.verify_checksum(spans)
     }
 
     /// Reads a replay token whose checksum fails. Text on the next line is treated as part of the
     /// token only if it cannot be a student's name.
-    fn damaged(mut self) -> Option<Found> {
+    fn read_damaged(mut self) -> Option<TokenMatch> {
         let start = self.at;
         self.read_piece(usize::MAX);
         // Reject text that only resembles a replay token: `FL3-B` may be a room number, `FL1-intro`
         // a course code, and a bare `FL3-` part of the instructions.
         let (prefix, data) = self.token.split_at_checked(PREFIX_CHARS)?;
-        if !(data.starts_with("AA") || (USUAL_START.starts_with(prefix) && is_random(data))) {
+        if !(data.starts_with("AA")
+            || (COMMON_PREFIX.starts_with(prefix) && looks_like_base64(data)))
+        {
             return None;
         }
         let length = token::declared_length(&self.token);
@@ -224,12 +227,12 @@ impl<'a> Cursor<'a> {
             self.read_piece(usize::MAX);
             let piece = &self.token[piece_start..];
             let is_last = is_wrapped && !piece.is_empty() && Some(self.token.len()) == length;
-            let is_more = is_random(piece) && length.is_none_or(|length| before < length);
+            let is_more = looks_like_base64(piece) && length.is_none_or(|length| before < length);
             if token::is_meant(piece) || !(is_last || is_more) {
                 self.token.truncate(before);
                 let span = start..end;
                 let token = Token { text: self.token, is_intact: false };
-                return Some(Found { token, spans: vec![span] });
+                return Some(TokenMatch { token, spans: vec![span] });
             }
             is_wrapped = true;
         }

@@ -30,7 +30,7 @@ pub(super) struct PositionedToken {
     /// Index of the cell that contains the token.
     pub(super) cell: usize,
     /// Number of other token placeholders that precede this token in its cell.
-    pub(super) mark: usize,
+    pub(super) index_in_cell: usize,
 }
 
 impl Row {
@@ -44,35 +44,40 @@ impl Row {
         for (cell, raw) in cells.enumerate() {
             let found: Vec<&Token> =
                 tokens.by_ref().take(raw.matches(TOKEN_MARK).count()).collect();
-            for (mark, token) in found.iter().enumerate() {
+            for (index_in_cell, token) in found.iter().enumerate() {
                 // Skip a token that is a truncated copy of another in the same cell. A hyperlink
                 // has the token in both its URL and its text, and the text may be shortened.
                 let is_shortened = !token.is_intact
                     && found.iter().any(|it| it.is_intact && it.text.starts_with(&token.text));
                 if !is_shortened && row.tokens.iter().all(|known| known.text != token.text) {
-                    row.tokens.push(PositionedToken { text: token.text.clone(), cell, mark });
+                    row.tokens.push(PositionedToken {
+                        text: token.text.clone(),
+                        cell,
+                        index_in_cell,
+                    });
                 }
             }
             row.cells.push(name_detection::clean(raw));
         }
         if row.tokens.is_empty() && !row.is_header() {
-            row.take_fragment();
+            row.take_damaged_token();
         }
         row
     }
 
     /// Looks for a damaged replay token in the row's cells, and records it as the row's token. A
     /// word qualifies if it is long and looks like base64, or if it starts with the token prefix.
-    fn take_fragment(&mut self) {
+    fn take_damaged_token(&mut self) {
         let is_fragment = |word: &&str| {
-            let is_data = word.len() >= FRAGMENT_CHARS_MIN && name_detection::is_random(word);
+            let is_data =
+                word.len() >= FRAGMENT_CHARS_MIN && name_detection::looks_like_base64(word);
             let has_prefix = word.to_uppercase().starts_with(&format!("FL{VERSION}-"));
             (is_data || has_prefix) && word.chars().all(is_token_char)
         };
         for (cell, text) in self.cells.iter_mut().enumerate() {
             if let Some(fragment) = text.split([' ', ',']).find(is_fragment).map(str::to_owned) {
                 *text = text.replacen(&fragment, &TOKEN_MARK.to_string(), 1);
-                self.tokens.push(PositionedToken { text: fragment, cell, mark: 0 });
+                self.tokens.push(PositionedToken { text: fragment, cell, index_in_cell: 0 });
                 return;
             }
         }
@@ -83,16 +88,16 @@ impl Row {
     }
 
     /// Iterates over the cells that are not empty.
-    pub(super) fn filled(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn non_empty_cells(&self) -> impl Iterator<Item = &str> {
         self.cells.iter().map(String::as_str).filter(|cell| name_detection::has_content(cell))
     }
 
     pub(super) fn text(&self) -> String {
-        self.filled().collect::<Vec<_>>().join(" ")
+        self.non_empty_cells().collect::<Vec<_>>().join(" ")
     }
 
     pub(super) fn is_blank(&self) -> bool {
-        self.tokens.is_empty() && self.filled().next().is_none()
+        self.tokens.is_empty() && self.non_empty_cells().next().is_none()
     }
 
     /// Returns whether the row is a comment, which starts with `#`. An ID such as `#1024` is not a
@@ -110,11 +115,12 @@ impl Row {
     /// several known headings or a name heading. Any other single heading counts only if no cell
     /// looks like a person's name, so `Eve,link` and `Link,Tom` are student rows.
     pub(super) fn is_header(&self) -> bool {
-        let columns: Vec<Column> = self.filled().filter_map(keywords::column).collect();
+        let columns: Vec<Column> =
+            self.non_empty_cells().filter_map(keywords::classify_heading).collect();
         let is_header = match columns[..] {
             [] => false,
             [Column::Name | Column::FirstName | Column::LastName] => true,
-            [_] => !self.filled().any(name_detection::is_name),
+            [_] => !self.non_empty_cells().any(name_detection::is_name),
             _ => true,
         };
         self.tokens.is_empty() && is_header
@@ -122,17 +128,18 @@ impl Row {
 
     /// Returns whether all of the row's cells are known column headings, such as `Name` or `Email`.
     pub(super) fn has_only_headings(&self) -> bool {
-        self.is_header() && self.filled().all(|cell| keywords::column(cell).is_some())
+        self.is_header()
+            && self.non_empty_cells().all(|cell| keywords::classify_heading(cell).is_some())
     }
 
     /// Returns whether the row's first replay token is in a different cell from the student's name.
-    fn is_separated(&self) -> bool {
+    fn has_own_token_cell(&self) -> bool {
         self.tokens.first().is_some_and(|token| {
             let before = self.cells[token.cell].split(TOKEN_MARK).next().unwrap_or_default();
             let has_name = name_detection::has_content(before) && token.cell == 0;
             self.cells.len() > 1
                 && !has_name
-                && !name_detection::is_name(&name_detection::name_in(before))
+                && !name_detection::is_name(&name_detection::extract_name(before))
         })
     }
 }
@@ -145,35 +152,38 @@ pub(super) fn lines(text: &str, tokens: &[Token]) -> Vec<Row> {
 
 /// Parses the text as an HTML or CSV table. Returns `None` if no column separator puts the student
 /// names and the replay tokens in different cells.
-pub(super) fn table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
+pub(super) fn parse_table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
     if text.trim_start().starts_with('<') && text.to_ascii_lowercase().contains("<td") {
         return Some(html_table(text, tokens));
     }
     // Honour a first line such as `sep=;`, with which Excel declares the separator.
     let first = text.lines().next().unwrap_or_default().trim_matches('"').to_ascii_lowercase();
     if let [b's', b'e', b'p', b'=', separator @ 0..0x80, ..] = first.as_bytes() {
-        return Some(records(text, *separator, tokens).into_iter().skip(1).collect());
+        return Some(parse_csv(text, *separator, tokens).into_iter().skip(1).collect());
     }
     let messages = text.lines().filter_map(email_syntax::sender).count();
     let is_mailbox = messages * 2 > tokens.len();
     let candidates = SEPARATORS.iter().rev().filter(|it| text.as_bytes().contains(it));
-    let scored = candidates.map(|separator| records(text, *separator, tokens)).filter_map(|rows| {
-        let submitted = || rows.iter().filter(|row| !row.tokens.is_empty());
-        let header = rows.iter().take_while(|row| row.tokens.is_empty()).find(|it| it.is_header());
-        let has_header = header.is_some_and(|header| {
-            header.filled().count() > 1 && submitted().any(|row| row.cells.len() > 1)
+    let scored =
+        candidates.map(|separator| parse_csv(text, *separator, tokens)).filter_map(|rows| {
+            let submitted = || rows.iter().filter(|row| !row.tokens.is_empty());
+            let header =
+                rows.iter().take_while(|row| row.tokens.is_empty()).find(|it| it.is_header());
+            let has_header = header.is_some_and(|header| {
+                header.non_empty_cells().count() > 1 && submitted().any(|row| row.cells.len() > 1)
+            });
+            let separated = submitted().filter(|row| row.has_own_token_cell()).count();
+            let is_alone =
+                |row: &&Row| !name_detection::has_content(&row.cells[row.tokens[0].cell]);
+            let score = (has_header, separated, submitted().filter(is_alone).count());
+            let is_table = has_header || (!is_mailbox && separated * 2 > submitted().count());
+            is_table.then_some((score, rows))
         });
-        let separated = submitted().filter(|row| row.is_separated()).count();
-        let is_alone = |row: &&Row| !name_detection::has_content(&row.cells[row.tokens[0].cell]);
-        let score = (has_header, separated, submitted().filter(is_alone).count());
-        let is_table = has_header || (!is_mailbox && separated * 2 > submitted().count());
-        is_table.then_some((score, rows))
-    });
     scored.max_by_key(|(score, _)| *score).map(|(_, rows)| rows)
 }
 
 /// Parses CSV. A quote that is never closed affects only its own line.
-fn records(text: &str, separator: u8, tokens: &[Token]) -> Vec<Row> {
+fn parse_csv(text: &str, separator: u8, tokens: &[Token]) -> Vec<Row> {
     let mut builder = csv::ReaderBuilder::new();
     builder.delimiter(separator).has_headers(false).flexible(true);
     let (mut rows, mut rest, mut line) = (Vec::new(), text, 1);

@@ -11,29 +11,30 @@ const ID_DIGITS_MIN: usize = 4;
 
 /// The columns that identify a student.
 #[derive(Debug, Default)]
-struct Layout {
+struct StudentColumns {
     /// Candidate sources of the student's name, best first. Each is one or two column indices and
     /// the separator that joins their cells.
-    names: Vec<(Vec<usize>, &'static str)>,
+    name_columns: Vec<(Vec<usize>, &'static str)>,
     /// The columns with an email address or an ID, best first.
-    ids: Vec<usize>,
+    id_columns: Vec<usize>,
 }
 
-impl Layout {
+impl StudentColumns {
     /// Takes the name and ID columns from the header, and infers any missing ones from `rows`.
-    fn new(rows: &[&Row], header: Option<&Row>) -> Layout {
-        let mut layout = header.map(Layout::from_header).unwrap_or_default();
-        let inferred = Layout::from_contents(rows, header);
-        if layout.names.is_empty() {
-            layout.names = inferred.names;
+    fn new(rows: &[&Row], header: Option<&Row>) -> StudentColumns {
+        let mut layout = header.map(StudentColumns::from_header).unwrap_or_default();
+        let inferred = StudentColumns::from_contents(rows, header);
+        if layout.name_columns.is_empty() {
+            layout.name_columns = inferred.name_columns;
         }
-        layout.ids.extend(inferred.ids);
+        layout.id_columns.extend(inferred.id_columns);
         layout
     }
 
-    fn from_header(header: &Row) -> Layout {
+    fn from_header(header: &Row) -> StudentColumns {
         let all = |wanted: Column| {
-            let is_wanted = move |at: &usize| keywords::column(header.cell(*at)) == Some(wanted);
+            let is_wanted =
+                move |at: &usize| keywords::classify_heading(header.cell(*at)) == Some(wanted);
             (0..header.cells.len()).filter(is_wanted)
         };
         let [first, last, name] =
@@ -48,13 +49,13 @@ impl Layout {
             if first < last { (vec![first, last], " ") } else { (vec![last, first], ", ") }
         });
         let whole = all(Column::Name).chain(first).chain(last).map(|column| (vec![column], ""));
-        let ids = all(Column::Email).chain(all(Column::Id)).collect();
-        Layout { names: parts.into_iter().chain(whole).collect(), ids }
+        let id_columns = all(Column::Email).chain(all(Column::Id)).collect();
+        StudentColumns { name_columns: parts.into_iter().chain(whole).collect(), id_columns }
     }
 
     /// Infers the name and ID columns from the cells of `rows`, ignoring columns with a known
     /// heading.
-    fn from_contents(rows: &[&Row], header: Option<&Row>) -> Layout {
+    fn from_contents(rows: &[&Row], header: Option<&Row>) -> StudentColumns {
         let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         let mostly = |column: usize, test: &dyn Fn(&str) -> bool| {
             rows.iter().filter(|row| test(row.cell(column))).count() * 2 >= rows.len()
@@ -63,7 +64,7 @@ impl Layout {
             rows.len() > 1 && rows.iter().all(|row| row.cell(column) == rows[0].cell(column))
         };
         let is_unexplained = |column: &usize| {
-            header.is_none_or(|header| keywords::column(header.cell(*column)).is_none())
+            header.is_none_or(|header| keywords::classify_heading(header.cell(*column)).is_none())
         };
         let columns = || (0..width).filter(is_unexplained);
         let is_id = |cell: &str| {
@@ -75,7 +76,7 @@ impl Layout {
         let emails =
             columns().filter(|at| mostly(*at, &|cell| name_detection::email(cell).is_some()));
         let numbers = columns().filter(|at| mostly(*at, &is_id) && !is_constant(*at));
-        let ids: Vec<usize> = emails.chain(numbers).collect();
+        let id_columns: Vec<usize> = emails.chain(numbers).collect();
         let mut names: Vec<usize> =
             columns().filter(|at| mostly(*at, &name_detection::could_be_name)).collect();
         // If the table has a header, these columns have unknown headings. Keep only those with
@@ -96,25 +97,25 @@ impl Layout {
         };
         let pair = names.first().copied().filter(is_pair).map(|at| (vec![at, at + 1], ", "));
         let single = names.iter().take(1).map(|at| (vec![*at], ""));
-        Layout { names: pair.into_iter().chain(single).collect(), ids }
+        StudentColumns { name_columns: pair.into_iter().chain(single).collect(), id_columns }
     }
 
     fn name(&self, row: &Row) -> Option<String> {
-        self.names.iter().find_map(|(columns, separator)| {
+        self.name_columns.iter().find_map(|(columns, separator)| {
             let cells = columns.iter().map(|column| row.cell(*column));
-            let parts: Vec<&str> = cells.filter(|cell| is_value(cell)).collect();
+            let parts: Vec<&str> = cells.filter(|cell| is_identifying(cell)).collect();
             (!parts.is_empty()).then(|| parts.join(separator))
         })
     }
 
     fn id<'a>(&self, row: &'a Row) -> Option<&'a str> {
-        self.ids.iter().map(|column| row.cell(*column)).find(|cell| is_value(cell))
+        self.id_columns.iter().map(|column| row.cell(*column)).find(|cell| is_identifying(cell))
     }
 }
 
 /// Returns whether a cell can identify a student. Microsoft Forms writes `anonymous` in the email
 /// column.
-fn is_value(cell: &str) -> bool {
+fn is_identifying(cell: &str) -> bool {
     name_detection::has_content(cell) && !cell.contains(TOKEN_MARK) && cell != "anonymous"
 }
 
@@ -141,24 +142,26 @@ fn is_foreign_header(row: &Row, typical: &[&Row]) -> bool {
 struct Table<'a> {
     rows: &'a [Row],
     /// Index of the first row with a replay token.
-    first: usize,
+    first_token_row: usize,
     /// Index of the header that applies to the current row.
     header: Option<usize>,
     typical: Vec<&'a Row>,
-    layout: Layout,
+    layout: StudentColumns,
     names_have_digits: bool,
 }
 
 impl<'a> Table<'a> {
     fn new(rows: &'a [Row]) -> Table<'a> {
         let typical = typical_rows(rows);
-        let first = rows.iter().position(|row| !row.tokens.is_empty()).unwrap_or(0);
-        let above = &rows[..first];
-        let header = (above.iter().position(|row| row.is_header() && row.filled().count() > 1))
-            .or_else(|| above.iter().position(Row::is_header))
-            .or_else(|| above.iter().position(|row| is_foreign_header(row, &typical)));
-        let layout = Layout::new(&typical, header.map(|at| &rows[at]));
-        let mut table = Table { rows, first, header, typical, layout, names_have_digits: false };
+        let first_token_row = rows.iter().position(|row| !row.tokens.is_empty()).unwrap_or(0);
+        let above = &rows[..first_token_row];
+        let header =
+            (above.iter().position(|row| row.is_header() && row.non_empty_cells().count() > 1))
+                .or_else(|| above.iter().position(Row::is_header))
+                .or_else(|| above.iter().position(|row| is_foreign_header(row, &typical)));
+        let layout = StudentColumns::new(&typical, header.map(|at| &rows[at]));
+        let mut table =
+            Table { rows, first_token_row, header, typical, layout, names_have_digits: false };
         table.names_have_digits =
             table.typical.iter().any(|row| name_detection::has_digit(&table.identify(row).0));
         table
@@ -171,7 +174,7 @@ impl<'a> Table<'a> {
         let has_own_shape = !row.tokens.is_empty()
             && width != Some(row.cells.len())
             && usual.is_none_or(|usual| usual.tokens[0].cell != row.tokens[0].cell);
-        let own = has_own_shape.then(|| Layout::from_contents(&[row], None));
+        let own = has_own_shape.then(|| StudentColumns::from_contents(&[row], None));
         let layout = own.as_ref().unwrap_or(&self.layout);
         let id = layout.id(row).unwrap_or_default();
         (layout.name(row).or_else(|| id.is_empty().then(|| any_name(row))).unwrap_or_default(), id)
@@ -182,8 +185,8 @@ impl<'a> Table<'a> {
         if self.header.is_some_and(|header| index < header) {
             return false;
         }
-        let is_alone = self.rows[index].filled().count() == 1;
-        let is_above = self.header.is_none() && index < self.first && is_alone;
+        let is_alone = self.rows[index].non_empty_cells().count() == 1;
+        let is_above = self.header.is_none() && index < self.first_token_row && is_alone;
         // Treat a row as a title if an empty row follows it, unless empty rows also separate the
         // students.
         let is_spacer = |row: &Row| row.is_blank() && row.cells.len() > 1;
@@ -191,8 +194,8 @@ impl<'a> Table<'a> {
         let is_set_apart = is_above
             && (is_spacer(next) || next.line > self.rows[index].line + 1)
             && name.contains(' ')
-            && self.rows.get(self.first + 1).is_none_or(|second| {
-                !is_spacer(second) && second.line == self.rows[self.first].line + 1
+            && self.rows.get(self.first_token_row + 1).is_none_or(|second| {
+                !is_spacer(second) && second.line == self.rows[self.first_token_row].line + 1
             });
         // A row with a single cell, or a lone value above the first submission, may be prose around
         // the table, such as an email greeting.
@@ -207,7 +210,7 @@ impl<'a> Table<'a> {
 }
 
 /// Adds the students in a table to the list. Fails if the table has one student per column.
-pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String> {
+pub(super) fn add_students(rows: &[Row], list: &mut SubmissionList) -> Result<(), String> {
     let mut table = Table::new(rows);
     let has_hash_ids = table.typical.iter().any(|row| row.cell(0).starts_with('#'));
     for (index, row) in rows.iter().enumerate() {
@@ -215,18 +218,19 @@ pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String
             continue;
         }
         let is_repeated = table.header.is_some_and(|at| rows[at].cells == row.cells);
-        let is_new_header = row.has_only_headings() && row.filled().count() > 1;
+        let is_new_header = row.has_only_headings() && row.non_empty_cells().count() > 1;
         if is_repeated || is_new_header {
             // A file made of several concatenated exports has several headers. Use this row as the
             // header for the rows below it.
-            (table.header, table.layout) = (Some(index), Layout::new(&table.typical, Some(row)));
+            (table.header, table.layout) =
+                (Some(index), StudentColumns::new(&table.typical, Some(row)));
             continue;
         }
         let (name, id) = table.identify(row);
         let is_bare = name.is_empty() && id.is_empty();
         let above = list.entries.last_mut().filter(|it| it.line + 1 == row.line);
         match (&row.tokens[..], above) {
-            ([], _) if !table.is_student(index, &name, id) => list.skip(row),
+            ([], _) if !table.is_student(index, &name, id) => list.note_skipped_row(row),
             // A replay token alone on a line is the wrapped end of the previous row, so credit it
             // to the student on that row.
             ([token], Some(above)) if is_bare && row.cells.len() == 1 && above.token.is_none() => {
@@ -250,16 +254,18 @@ pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String
 /// Returns whether the table has one student per column: `row` has no names, and each of its tokens
 /// has a name in the cell above.
 fn is_transposed(row: &Row, above: &Row) -> bool {
-    row.filled().all(|cell| cell.contains(TOKEN_MARK) || keywords::column(cell).is_some())
+    row.non_empty_cells()
+        .all(|cell| cell.contains(TOKEN_MARK) || keywords::classify_heading(cell).is_some())
         && row.tokens.iter().all(|token| name_detection::is_name(above.cell(token.cell)))
 }
 
 /// Returns the first name-like text in any cell, as a fallback for rows that do not fit the table's
 /// columns.
 fn any_name(row: &Row) -> String {
-    let cells = row.filled().filter(|cell| !keywords::is_remark(cell));
-    let mut names = cells
-        .map(|cell| name_detection::name_in(cell.split(TOKEN_MARK).next().unwrap_or_default()));
+    let cells = row.non_empty_cells().filter(|cell| !keywords::is_remark(cell));
+    let mut names = cells.map(|cell| {
+        name_detection::extract_name(cell.split(TOKEN_MARK).next().unwrap_or_default())
+    });
     names.find(|name| !name.is_empty()).unwrap_or_default()
 }
 

@@ -8,7 +8,7 @@ use super::{SubmissionList, email_syntax, keywords, name_detection};
 const SENTENCE_WORDS_MIN: usize = 7;
 
 /// Adds the students in `lines` to the list.
-pub(super) fn read(lines: &[Row], list: &mut SubmissionList) {
+pub(super) fn add_students(lines: &[Row], list: &mut SubmissionList) {
     let has_hash_ids = lines.iter().any(|it| !it.tokens.is_empty() && it.cell(0).starts_with('#'));
     let is_used = |line: &&Row| !line.is_blank() && !line.is_comment(has_hash_ids);
     let lines: Vec<&Row> = lines.iter().filter(is_used).collect();
@@ -28,14 +28,15 @@ fn sender(line: &Row) -> Option<&str> {
 /// of names and tokens.
 fn read_message(lines: &[&Row], sender: &str, list: &mut SubmissionList) {
     let submitted: Vec<&Row> = lines.iter().copied().filter(|it| !it.tokens.is_empty()).collect();
-    let has_name = |line: &&Row| name_detection::is_name(&name(line));
+    let has_name = |line: &&Row| name_detection::is_name(&student_name(line));
     let named = submitted.iter().copied().filter(has_name).count();
     let (sender, address) =
-        (name_detection::name_in(sender), name_detection::email(sender).unwrap_or_default());
-    let has_word =
-        |line: &&&Row| name_detection::could_be_name(&name(line)) && !name(line).contains(' ');
+        (name_detection::extract_name(sender), name_detection::email(sender).unwrap_or_default());
+    let has_word = |line: &&&Row| {
+        name_detection::could_be_name(&student_name(line)) && !student_name(line).contains(' ')
+    };
     let is_list = submitted.len() > 2 || named > 1 || submitted.iter().filter(has_word).count() > 1;
-    if is_list || (named == 1 && !sender.contains(&name(submitted[0]))) {
+    if is_list || (named == 1 && !sender.contains(&student_name(submitted[0]))) {
         return read_lines(&lines[1..], list);
     }
     if submitted.is_empty() {
@@ -47,15 +48,16 @@ fn read_message(lines: &[&Row], sender: &str, list: &mut SubmissionList) {
 }
 
 fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
-    let is_bare =
-        |line: &Row| !line.tokens.is_empty() && name(line).is_empty() && id(line).is_empty();
+    let is_bare = |line: &Row| {
+        !line.tokens.is_empty() && student_name(line).is_empty() && student_id(line).is_empty()
+    };
     let submitted = || lines.iter().filter(|line| !line.tokens.is_empty());
     let first = submitted().next().map_or(0, |line| line.line);
-    let names_have_digits = submitted().any(|line| name_detection::has_digit(&name(line)));
+    let names_have_digits = submitted().any(|line| name_detection::has_digit(&student_name(line)));
     let is_label = |line: &Row| {
         line.tokens.is_empty()
             && !is_other_text(line)
-            && !name_detection::is_title(&name(line), line.line < first, names_have_digits)
+            && !name_detection::is_title(&student_name(line), line.line < first, names_have_digits)
     };
     // Detect the layout in which each student's name is on the line below their token.
     let is_name_below = lines.chunks(2).all(|it| matches!(it, [a, b] if is_bare(a) && is_label(b)));
@@ -65,30 +67,30 @@ fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
     if let [title, a, b, ..] = lines
         && title.tokens.is_empty()
         && title.cells[0].contains(' ')
-        && id(title).is_empty()
+        && student_id(title).is_empty()
         && (a.line > title.line + 1 && b.line == a.line + 1)
         && !is_bare(a)
         && is_label(title)
     {
-        list.skip(title);
+        list.note_skipped_row(title);
         rest = &lines[1..];
     }
     while let [line, after @ ..] = rest {
         rest = after;
         match after.first() {
             Some(next) if is_name_below => {
-                list.add(line, &name(next), id(next));
+                list.add(line, &student_name(next), student_id(next));
                 rest = &after[1..];
             }
             Some(next) if is_label(line) && is_bare(next) => {
-                list.add(next, &name(line), id(line));
+                list.add(next, &student_name(line), student_id(line));
                 rest = &after[1..];
             }
             _ if !line.tokens.is_empty() => add_line(line, list),
-            _ if is_label(line) => list.add(line, &name(line), id(line)),
+            _ if is_label(line) => list.add(line, &student_name(line), student_id(line)),
             _ if (is_header(line) && line.line < first)
                 || email_syntax::is_header(&line.cells[0]) => {}
-            _ => list.skip(line),
+            _ => list.note_skipped_row(line),
         }
     }
 }
@@ -96,11 +98,13 @@ fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
 /// Adds a submission for each replay token on a line. If a name appears between two tokens, the
 /// second token is credited to that student.
 fn add_line(line: &Row, list: &mut SubmissionList) {
-    let (mut name, mut id) = (name(line), id(line));
+    let (mut name, mut id) = (student_name(line), student_id(line));
     let parts: Vec<&str> = line.cells[0].split(TOKEN_MARK).collect();
     for token in &line.tokens {
-        let before = name_detection::name_in(parts.get(token.mark).copied().unwrap_or_default());
-        if token.mark > 0
+        let before = name_detection::extract_name(
+            parts.get(token.index_in_cell).copied().unwrap_or_default(),
+        );
+        if token.index_in_cell > 0
             && name_detection::has_content(parts[0])
             && name_detection::is_name(&before)
         {
@@ -111,25 +115,30 @@ fn add_line(line: &Row, list: &mut SubmissionList) {
 }
 
 /// Returns the student's name on a line: the text before the replay token, or else after it.
-fn name(line: &Row) -> String {
+fn student_name(line: &Row) -> String {
     let is_name = |name: &String| {
-        name_detection::has_content(name) && keywords::column(name) != Some(keywords::Column::Token)
+        name_detection::has_content(name)
+            && keywords::classify_heading(name) != Some(keywords::Column::Token)
     };
-    line.cells[0].split(TOKEN_MARK).map(name_detection::name_in).find(is_name).unwrap_or_default()
+    line.cells[0]
+        .split(TOKEN_MARK)
+        .map(name_detection::extract_name)
+        .find(is_name)
+        .unwrap_or_default()
 }
 
-fn id(line: &Row) -> &str {
+fn student_id(line: &Row) -> &str {
     name_detection::email(&line.cells[0]).unwrap_or_default()
 }
 
 fn is_header(line: &Row) -> bool {
-    keywords::column(&line.cells[0]).is_some()
+    keywords::classify_heading(&line.cells[0]).is_some()
 }
 
 /// Returns whether a line without a replay token is a header, prose or part of a link, and so does
 /// not name a student.
 fn is_other_text(line: &Row) -> bool {
-    let (text, name) = (&line.cells[0], name(line));
+    let (text, name) = (&line.cells[0], student_name(line));
     let is_capitalised = name.rsplit(' ').next().is_some_and(name_detection::is_name);
     let is_link_tail = !text.contains(' ') && text.contains(['%', '&', '=']);
     is_header(line)
@@ -137,5 +146,5 @@ fn is_other_text(line: &Row) -> bool {
         || is_link_tail
         || keywords::is_prose(text)
         || (name.split(' ').count() >= SENTENCE_WORDS_MIN && !is_capitalised)
-        || (name.is_empty() && id(line).is_empty())
+        || (name.is_empty() && student_id(line).is_empty())
 }

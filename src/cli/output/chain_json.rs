@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::causes::counterfactual::remedy_search;
 use crate::causes::{Chain, Confirmed, Containment, FailureProbability, Remedies, Remedy};
-use crate::cli::explain_run::Explained;
+use crate::cli::explain_run::ExplainedChain;
 use crate::faults;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, Replay, Session};
@@ -146,7 +146,11 @@ impl FailureProbabilityJson {
 
 impl ChainJson {
     /// Builds the JSON object for a causal chain and its remedies.
-    pub fn of(explained: &Explained, session: &Session, remedies: Option<&Remedies>) -> ChainJson {
+    pub fn of(
+        explained: &ExplainedChain,
+        session: &Session,
+        remedies: Option<&Remedies>,
+    ) -> ChainJson {
         let (chain, known) = (&explained.chain, session.faults());
         let causes = chain.faults.iter().map(|named| {
             let fault = known.iter().find(|(fault, _)| fault.id == named.fault);
@@ -161,14 +165,14 @@ impl ChainJson {
             text: stopped.text.clone(),
             confirmed: stopped.confirmed,
         };
-        let errors = chain.errors.iter().zip(&explained.ends).map(|(error, end)| ErrorJson {
+        let errors = chain.errors.iter().zip(&explained.cleared_at).map(|(error, end)| ErrorJson {
             finding: FindingJson::of(error),
             until_us: end.map(|end| end.0),
         });
         let fails = chain.finding.grade != Severity::Deviation;
         let remedies = remedies.filter(|_| fails);
         let tried = remedies.map_or_else(Vec::new, |remedies| remedies.of(chain));
-        let latent = Remedies::latent(chain, &tried);
+        let latent = Remedies::best_preventive_change(chain, &tried);
         let sure = |c: Confirmed| matches!(c, Confirmed::ButFor | Confirmed::Minimal);
         ChainJson {
             finding: FindingJson::of(&chain.finding),
@@ -178,7 +182,7 @@ impl ChainJson {
             containment: chain.containment.iter().map(container).collect(),
             confirmed: !chain.faults.is_empty() && chain.faults.iter().all(|f| sure(f.confirmed)),
             told: chain.tell(session),
-            dormant: latent.iter().map(|change| change.lack_id(&as_written(session))).collect(),
+            dormant: latent.iter().map(|change| change.weakness_id(&as_written(session))).collect(),
             helps: remedy_search::tell(&tried),
             decided: explained
                 .probability

@@ -4,27 +4,28 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
-use super::text_layout::{count, hanging, paragraph};
+use super::text_layout::{count, paragraph, wrap_hanging};
 use unicode_width::UnicodeWidthStr;
 
 use super::text_layout::padded;
 use crate::experiments::Outcome;
 use crate::lab::Session;
-use crate::lab::incidents::{Day, Incident, Statistic};
+use crate::lab::incidents::{Incident, IncidentRun, Statistic};
 
 /// Formats the text report of a simulated incident: its headline, timeline, figures and sources,
 /// with times in UTC.
 pub fn report(incident: &'static Incident, session: &Session) -> String {
-    let (day, is_real) = (Day::from_session(incident, session), incident.is_actual_run(session));
+    let (day, is_real) =
+        (IncidentRun::from_session(incident, session), incident.is_actual_run(session));
     let (clock, seed) = (&incident.clock, session.seed());
     let figures = incident.figures.iter().take(3);
     let figures: Vec<String> =
-        figures.map(|(_, f)| format!("{}: {}", f.label, day.figure_text(&f.is))).collect();
+        figures.map(|(_, f)| format!("{}: {}", f.label, day.statistic_text(&f.is))).collect();
     let headline =
-        day.case(&incident.headlines).map(|case| day.fill(&case.says)).unwrap_or_default();
-    let lead = format!("{headline} at {} UTC  ", clock.time(day.now()));
-    let mut text = hanging(&lead, &figures.join("; ")) + "\n";
-    let run = match incident.applied_in(session.scenario()) {
+        day.case(&incident.headlines).map(|case| day.fill_template(&case.says)).unwrap_or_default();
+    let lead = format!("{headline} at {} UTC  ", clock.time(day.current_sample()));
+    let mut text = wrap_hanging(&lead, &figures.join("; ")) + "\n";
+    let run = match incident.applied_what_ifs(session.scenario()) {
         _ if is_real => "chosen because its run is close to the sources".to_owned(),
         Some(what_ifs) if !what_ifs.is_empty() => {
             format!("what if: {}", incident.what_if_titles(&what_ifs))
@@ -37,25 +38,25 @@ pub fn report(incident: &'static Incident, session: &Session) -> String {
         incident.title, clock.starts
     ));
     text += &paragraph(&format!("Seed {seed}, {run}."));
-    text += &cascade(&day, is_real);
-    let real = (!is_real).then(|| incident.actual_run().until(day.now()));
+    text += &cascade_table(&day, is_real);
+    let real = (!is_real).then(|| incident.actual_run().until(day.current_sample()));
     let other = if is_real { "documented" } else { "on the real day" };
     let _ = write!(text, "\n{:<24}{:<14}{other}\n", "", "this run");
     for (name, figure) in incident.figures.iter() {
-        let other = real.as_ref().map(|real| real.figure_text(&figure.is));
-        let other = other.or_else(|| incident.documented(name)).unwrap_or_default();
-        let row = format!("{:<23} {:<13} {other}", figure.label, day.figure_text(&figure.is));
+        let other = real.as_ref().map(|real| real.statistic_text(&figure.is));
+        let other = other.or_else(|| incident.documented_value(name)).unwrap_or_default();
+        let row = format!("{:<23} {:<13} {other}", figure.label, day.statistic_text(&figure.is));
         let _ = writeln!(text, "{}", row.trim_end());
     }
     text.push('\n');
     text.extend(incident.fitted.iter().map(|fitted| paragraph(fitted)));
     text.extend(
-        incident.sources.iter().map(|source| hanging("Source: ", &incident.cite(&source.by))),
+        incident.sources.iter().map(|source| wrap_hanging("Source: ", &incident.cite(&source.by))),
     );
     text
 }
 
-fn cascade(day: &Day, is_real: bool) -> String {
+fn cascade_table(day: &IncidentRun, is_real: bool) -> String {
     let incident = day.incident;
     let width = incident.time_width();
     let last = if is_real { "source" } else { "on the real day" };
@@ -71,7 +72,7 @@ fn cascade(day: &Day, is_real: bool) -> String {
                 (day.plain_time(index), there.unwrap_or_else(|| "no".to_owned()))
             }
         };
-        let description = step.listed(step.listed(false).chars().count() > 45);
+        let description = step.timeline_label(step.timeline_label(false).chars().count() > 45);
         let lead = format!("{time:>width$} {:<14} {:<12} ", step.class_title(), step.role_title());
         let _ = writeln!(text, "{lead}{description:<45} {last}");
     }
@@ -103,7 +104,7 @@ struct StepJson {
 
 impl Json {
     pub fn of(incident: &'static Incident, session: &Session) -> Json {
-        let day = Day::from_session(incident, session);
+        let day = IncidentRun::from_session(incident, session);
         let step = |(index, at)| {
             let step = incident.step(index);
             StepJson {
@@ -117,7 +118,8 @@ impl Json {
                 time_source: step.time.as_ref().map(|time| time.by.as_str()),
             }
         };
-        let figures = incident.figures.iter().map(|(name, figure)| (name, day.figure(&figure.is)));
+        let figures =
+            incident.figures.iter().map(|(name, figure)| (name, day.statistic(&figure.is)));
         let steps = day.timeline().into_iter().map(step).collect();
         Json { title: &incident.title, steps, figures: figures.collect() }
     }
@@ -137,7 +139,7 @@ pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
     let figures = || incident.figures.iter();
     let day = incident.actual_run();
     let heads = figures().map(|(_, figure)| figure.label.clone());
-    let own = figures().map(|(_, figure)| day.figure_text(&figure.is));
+    let own = figures().map(|(_, figure)| day.statistic_text(&figure.is));
     let mut table: Vec<Vec<String>> = vec![
         std::iter::once(String::new()).chain(heads).collect(),
         std::iter::once(format!("replay (seed {})", incident.seed)).chain(own).collect(),
@@ -150,7 +152,7 @@ pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
             let value = |name: &str| row.number(name).unwrap_or_default();
             let typical = match figure.is {
                 Statistic::Occurs(_) => format!("{:.0}% of runs", value(name)),
-                _ => incident.format_figure(&figure.is, value(name)),
+                _ => incident.format_statistic(&figure.is, value(name)),
             };
             let range = figure.range.as_ref().map(|(least, most)| (value(least), value(most)));
             typical + &range.map(|(least, most)| format!(" ({least}-{most})")).unwrap_or_default()

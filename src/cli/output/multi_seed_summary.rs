@@ -7,10 +7,10 @@ use std::fmt::{self, Display};
 use serde_json::{Value, json};
 
 use super::service_graph::levels_json;
-use super::service_graph::levels_table::objective;
-use super::text_layout::{count, definitions, hanging, paragraph, table};
+use super::service_graph::levels_table::objective_name;
+use super::text_layout::{count, definitions, paragraph, table, wrap_hanging};
 use crate::cli::run_seeds::SeedResult;
-use crate::lab::service_levels::{Judgement, REQUESTS_MIN, Status};
+use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
 use crate::lab::text::service_levels::{measured, target};
 use crate::oracles::display_names;
 
@@ -31,9 +31,9 @@ pub(crate) struct Summary<'a> {
 /// The results of one service level objective (SLO) across all seeds.
 struct Objective<'a> {
     worst_seed: u64,
-    worst: &'a Judgement,
-    median: &'a Judgement,
-    unmet: Vec<u64>,
+    worst: &'a ObjectiveResult,
+    median: &'a ObjectiveResult,
+    unmet_seeds: Vec<u64>,
 }
 
 impl Summary<'_> {
@@ -47,7 +47,12 @@ impl Summary<'_> {
                 self.results.iter().map(|it| (it.seed, &it.slo[index])).collect();
             ranked.sort_by_key(|(_, it)| Reverse((it.status, it.measured)));
             let ((worst_seed, worst), (_, median)) = (ranked[0], ranked[(ranked.len() - 1) / 2]);
-            Objective { worst_seed, worst, median, unmet: self.seeds(|it| !it.slo[index].is_met()) }
+            Objective {
+                worst_seed,
+                worst,
+                median,
+                unmet_seeds: self.seeds(|it| !it.slo[index].is_met()),
+            }
         };
         (0..self.results[0].slo.len()).map(objective).collect()
     }
@@ -67,8 +72,8 @@ impl Summary<'_> {
     /// Returns a shell command that reruns one failing seed. Picks the worst seed of the first
     /// missed SLO, or else the first seed with an unmet expectation, or else the first with a
     /// violation.
-    fn reproduce(&self) -> Option<String> {
-        let missed = self.objectives().into_iter().find(|it| !it.unmet.is_empty());
+    fn reproduce_command(&self) -> Option<String> {
+        let missed = self.objectives().into_iter().find(|it| !it.unmet_seeds.is_empty());
         let unmet = self.results.iter().find(|it| !it.is_met());
         let other = unmet.or_else(|| self.results.iter().find(|it| !it.violated.is_empty()));
         let seed = missed.map(|it| it.worst_seed).or(other.map(|it| it.seed))?;
@@ -83,7 +88,7 @@ impl Summary<'_> {
                 "name": worst["name"], "objective": worst["objective"], "target": worst["target"],
                 "worst": worst["measured"], "median": median["measured"],
                 "measured": all.map(|it| it["measured"].clone()).collect::<Vec<_>>(),
-                "worst_seed": it.worst_seed, "unmet_seeds": it.unmet, "met": it.unmet.is_empty(),
+                "worst_seed": it.worst_seed, "unmet_seeds": it.unmet_seeds, "met": it.unmet_seeds.is_empty(),
             })
         };
         let expectation = |(text, unmet): (&str, Vec<u64>)| {
@@ -98,7 +103,7 @@ impl Summary<'_> {
             "slo": self.objectives().into_iter().enumerate().map(objective).collect::<Vec<_>>(),
             "expectations": self.expectations().map(expectation).collect::<Vec<_>>(),
             "violations": self.violations(),
-            "reproduce": self.reproduce(),
+            "reproduce": self.reproduce_command(),
         })
     }
 
@@ -117,17 +122,17 @@ impl Summary<'_> {
             _ if checks.is_empty() => {
                 paragraph(&format!("{name}, {range}: there is no SLO or expectation to judge."))
             }
-            0 => hanging("MET  ", &format!("{name}, {range}: every run met {checks}.")),
+            0 => wrap_hanging("MET  ", &format!("{name}, {range}: every run met {checks}.")),
             unmet => {
                 let runs = count(total, "run");
-                hanging("NOT MET  ", &format!("{name}, {range}: {unmet} of {runs} failed."))
+                wrap_hanging("NOT MET  ", &format!("{name}, {range}: {unmet} of {runs} failed."))
             }
         }
     }
 
     /// Formats `seeds` as a share of all runs, and lists the first few: `7 of 10 (seeds 1, 2, 4, 5,
     /// 6, …)`.
-    fn share(&self, seeds: &[u64]) -> String {
+    fn format_seed_share(&self, seeds: &[u64]) -> String {
         let mut listed: Vec<String> = seeds.iter().take(LISTED_MAX).map(u64::to_string).collect();
         listed.extend((seeds.len() > LISTED_MAX).then(|| "…".to_owned()));
         let (noun, total) = (if seeds.len() == 1 { "seed" } else { "seeds" }, self.results.len());
@@ -139,12 +144,12 @@ impl Summary<'_> {
         let column = |heading: &str, cell: &dyn Fn(&Objective) -> String| {
             std::iter::once(heading.to_owned()).chain(objectives.iter().map(cell)).collect()
         };
-        let unmet = |it: &Objective| match it.unmet[..] {
+        let unmet = |it: &Objective| match it.unmet_seeds[..] {
             [] => "none".to_owned(),
-            _ => self.share(&it.unmet),
+            _ => self.format_seed_share(&it.unmet_seeds),
         };
         table(&[
-            column("SLO", &|it| objective(it.worst)),
+            column("SLO", &|it| objective_name(it.worst)),
             column("target", &|it| target(it.worst)),
             column("median", &|it| measured(it.median)),
             column("worst", &|it| measured(it.worst)),
@@ -161,19 +166,23 @@ impl Display for Summary<'_> {
         for (index, judgement) in self.results[0].slo.iter().enumerate() {
             let seeds = self.seeds(|it| it.slo[index].status == Status::TooFewRequests);
             if !seeds.is_empty() {
-                let (name, share) = (objective(judgement), self.share(&seeds));
+                let (name, share) = (objective_name(judgement), self.format_seed_share(&seeds));
                 let reason = format!("needs {REQUESTS_MIN} requests to be judged");
                 lines.push(("too few", format!("{name} {reason}, and lacked them in {share}")));
             }
         }
         lines.extend(self.expectations().map(|(text, unmet)| match unmet[..] {
             [] => ("met", text.to_owned()),
-            _ => ("not met", format!("{text} in {}", self.share(&unmet))),
+            _ => ("not met", format!("{text} in {}", self.format_seed_share(&unmet))),
         }));
         lines.extend(self.violations().iter().map(|(id, seeds)| {
             (
                 "violated",
-                format!("{} in {}", display_names::for_property(id).guarantee, self.share(seeds)),
+                format!(
+                    "{} in {}",
+                    display_names::for_property(id).guarantee,
+                    self.format_seed_share(seeds)
+                ),
             )
         }));
         if lines.is_empty() {
@@ -184,6 +193,7 @@ impl Display for Summary<'_> {
         }
         write!(f, "\n{}", definitions(0, &lines))?;
         // A command is never wrapped, so that it can be pasted.
-        self.reproduce().map_or(Ok(()), |it| write!(f, "\nExplain the worst run with:\n{it}\n"))
+        self.reproduce_command()
+            .map_or(Ok(()), |it| write!(f, "\nExplain the worst run with:\n{it}\n"))
     }
 }

@@ -2,7 +2,7 @@
 //! come.
 //!
 //! A background thread draws the line, so every command has one without reporting anything itself.
-//! A command that knows more describes its current task with [`progress`].
+//! A command that knows more describes its current task with [`set_task`].
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,8 +10,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::control_characters::single_line;
-use super::text_layout::{count, thousands};
-use crate::experiments::harness::trials::workload;
+use super::text_layout::{count, format_thousands};
+use crate::experiments::harness::trials::job_counts;
 
 /// How long a command must run before the progress line appears.
 const DELAY: Duration = Duration::from_secs(1);
@@ -38,8 +38,8 @@ fn line() -> MutexGuard<'static, Line> {
 
 impl Line {
     fn draw(&mut self, elapsed: Duration) {
-        let (done, queued) = workload();
-        let runs = format!("{} done, {} queued", count(done, "run"), thousands(queued));
+        let (done, queued) = job_counts();
+        let runs = format!("{} done, {} queued", count(done, "run"), format_thousands(queued));
         let status = match (self.task.as_str(), done + queued) {
             ("", 0) => "Working".to_owned(),
             ("", _) => runs,
@@ -90,12 +90,12 @@ pub(crate) fn stop() {
 }
 
 /// Sets the task description shown in the progress line. An empty string clears it.
-pub(crate) fn progress(task: &str) {
+pub(crate) fn set_task(task: &str) {
     line().task = task.replace(char::is_control, " ");
 }
 
 /// Hides the progress line while `print` writes other output.
-pub(crate) fn hidden<T>(print: impl FnOnce() -> T) -> T {
+pub(crate) fn while_hidden<T>(print: impl FnOnce() -> T) -> T {
     let mut line = line();
     line.erase();
     print()

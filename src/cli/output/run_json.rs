@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::chain_json::ChainJson;
 use crate::causes::Remedies;
 use crate::cli::explain_run;
-use crate::cli::explain_run::Explained;
+use crate::cli::explain_run::ExplainedChain;
 use crate::lab::replay::Digest;
 use crate::lab::service_levels::Recovery;
 use crate::lab::{Names, Origin, Replay, ReplayDivergence, Session, WhatIf};
@@ -108,7 +108,7 @@ impl Outcome {
         name: &str,
         session: &Session,
         parted: Option<ReplayDivergence>,
-        (chains, remedies): (&[Explained], Option<&Remedies>),
+        (chains, remedies): (&[ExplainedChain], Option<&Remedies>),
     ) -> Outcome {
         let verdicts = session.panel().verdicts(session.clock());
         let scenario = session.scenario();
@@ -132,7 +132,7 @@ impl Outcome {
             }
             _ => None,
         });
-        let mut involved = explain_run::involved(session, chains);
+        let mut involved = explain_run::involved_faults(session, chains);
         if is_harm_unexplained(session) {
             let all = session.faults().into_iter().map(|(fault, _)| fault.id);
             involved.extend(all.filter(|fault| session.activation_of(*fault).is_some()));
@@ -148,7 +148,7 @@ impl Outcome {
             verdicts: verdicts.iter().map(VerdictJson::of).collect(),
             faults: faults.collect(),
             switches: switches.collect(),
-            views: views(session),
+            views: monitor_views(session),
             chains: chains.iter().map(|chain| ChainJson::of(chain, session, remedies)).collect(),
             harmless: harmless.map(|(id, text)| Harmless { id: id.to_string(), text }).collect(),
             expectations: expectations.collect(),
@@ -193,10 +193,10 @@ fn is_harm_unexplained(session: &Session) -> bool {
 
 /// Lists, for each node and monitor, the time spent healthy, in a false alarm, in a gray failure
 /// and in a detected failure.
-fn views(session: &Session) -> Vec<MonitorViewJson> {
+fn monitor_views(session: &Session) -> Vec<MonitorViewJson> {
     let (truth, now) = (session.panel().truth(), session.clock());
     let of_node = |node: Address| {
-        truth.views().of(node).map(move |(view, active)| {
+        truth.observed_health().of(node).map(move |(view, active)| {
             let [well_us, alarm_us, gray_us, detected_us] =
                 Cell::ALL.map(|cell| active.time_in(cell, now).0);
             let (monitor, probe, cell) = (view.monitor.to_string(), view.probe, active.cell.word());

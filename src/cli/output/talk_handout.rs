@@ -43,7 +43,7 @@ pub(crate) fn screen_file(index: usize) -> String {
 
 impl Handout<'_> {
     /// Returns the question sheet, which can be handed out before the talk.
-    pub(crate) fn questions(&self) -> String {
+    pub(crate) fn question_sheet(&self) -> String {
         let talk = self.talk;
         let mut blocks =
             vec![format!("# {}", escape(&talk.title)), escape(&talk.goal), self.diagram.clone()];
@@ -59,27 +59,35 @@ impl Handout<'_> {
             let run = talk.run(&step.run).filter(|run| !run.title.is_empty());
             let run = run.map(|run| format!(" ({})", escape(&run.title))).unwrap_or_default();
             let stem = format!("**{number}. {}**{run}", escape(&question.question));
-            blocks.push(self.together(&[stem, bullets(answers), self.lines("Why?", lines)]));
+            blocks.push(self.keep_on_one_page(&[
+                stem,
+                bullets(answers),
+                self.ruled_lines("Why?", lines),
+            ]));
         }
         for incident in self.incidents() {
             let task = "Give each step its failure class and its role: fault, error or failure.";
             let heading = "## The cascade".to_owned();
-            blocks.push(self.together(&[heading, task.to_owned(), cascade(incident, false)]));
+            blocks.push(self.keep_on_one_page(&[
+                heading,
+                task.to_owned(),
+                timeline_table(incident, false),
+            ]));
         }
         blocks.extend((!talk.discussion.is_empty()).then(|| "## Discussion".to_owned()));
         for (number, question) in (asked.len() + 1..).zip(&talk.discussion) {
             let stem = format!("**{number}. {}**", escape(question));
-            blocks.push(self.together(&[stem, self.lines("Notes:", lines.max(2))]));
+            blocks.push(self.keep_on_one_page(&[stem, self.ruled_lines("Notes:", lines.max(2))]));
         }
         if asked.is_empty() && talk.discussion.is_empty() {
-            blocks.push(self.lines("Notes:", room));
+            blocks.push(self.ruled_lines("Notes:", room));
         }
         blocks.extend(self.sources());
         blocks.join("\n\n") + "\n"
     }
 
     /// Returns the answer sheet, which is handed out after the talk.
-    pub(crate) fn answers(&self) -> String {
+    pub(crate) fn answer_sheet(&self) -> String {
         let mut blocks = vec![format!("## Answers: {}", escape(&self.talk.title))];
         for (number, (step_index, _, question)) in (1..).zip(self.question_steps()) {
             let mut answers: Vec<_> = ('A'..).zip(&question.answers).collect();
@@ -92,12 +100,16 @@ impl Handout<'_> {
                 }
             });
             let stem = format!("**{number}. {}**", escape(&question.question));
-            blocks.push(self.together(&[stem, bullets(answers), self.result(step_index)]));
+            blocks.push(self.keep_on_one_page(&[
+                stem,
+                bullets(answers),
+                self.step_outcome(step_index),
+            ]));
         }
         for incident in self.incidents() {
-            blocks.extend(["### The cascade".to_owned(), cascade(incident, true)]);
+            blocks.extend(["### The cascade".to_owned(), timeline_table(incident, true)]);
         }
-        blocks.extend(self.summary());
+        blocks.extend(self.other_results());
         if let Some(homework) = &self.talk.homework {
             blocks.push("### Homework".to_owned());
             blocks.push(format!(
@@ -140,7 +152,7 @@ impl Handout<'_> {
 
     /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
     /// table and caption.
-    fn result(&self, step_index: usize) -> String {
+    fn step_outcome(&self, step_index: usize) -> String {
         let step = &self.talk.beats[step_index];
         let ends = |shown: &RehearsedScreen| {
             shown.stop.beat == step_index && shown.stop.phase == Phase::Stands
@@ -164,11 +176,11 @@ impl Handout<'_> {
     }
 
     /// Returns the "Other results" section: the outcomes of the talk's steps that ask no question.
-    fn summary(&self) -> Vec<String> {
+    fn other_results(&self) -> Vec<String> {
         let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
         let without_question = steps.filter(|(_, step)| step.asks.is_none());
         let results: Vec<String> =
-            without_question.map(|(step_index, _)| self.result(step_index)).collect();
+            without_question.map(|(step_index, _)| self.step_outcome(step_index)).collect();
         let heading = (!results.is_empty()).then(|| "### Other results".to_owned());
         heading.into_iter().chain(results).collect()
     }
@@ -181,7 +193,7 @@ impl Handout<'_> {
             let questions =
                 self.question_steps().into_iter().map(|(.., asked)| asked.question.as_str());
             let text = questions.chain([self.talk.goal.as_str()]).collect::<Vec<_>>().join(". ");
-            let used = glossary::used_in(&text).into_iter().take(GLOSSARY_TERMS_MAX);
+            let used = glossary::terms_used_in(&text).into_iter().take(GLOSSARY_TERMS_MAX);
             terms.extend(used.map(|term| (term.name.clone(), term.definition.clone())));
         }
         let define =
@@ -198,7 +210,7 @@ impl Handout<'_> {
     }
 
     /// Returns ruled lines to write on. The first has a label.
-    fn lines(&self, label: &str, lines: usize) -> String {
+    fn ruled_lines(&self, label: &str, lines: usize) -> String {
         let line = |k: usize| match (self.is_html, if k == 0 { label } else { "" }) {
             (true, label) => format!("<div class=\"line\">{label}</div>"),
             // Start with `&nbsp;`, because Markdown renders a line of only underscores as a
@@ -210,7 +222,7 @@ impl Handout<'_> {
     }
 
     /// Joins Markdown blocks that should stay on one printed page.
-    fn together(&self, blocks: &[String]) -> String {
+    fn keep_on_one_page(&self, blocks: &[String]) -> String {
         let blocks = blocks.join("\n\n");
         if self.is_html { format!("<section>\n\n{blocks}\n\n</section>") } else { blocks }
     }
@@ -218,7 +230,7 @@ impl Handout<'_> {
 
 /// Formats an incident's timeline as a table. The failure class and role columns are left blank for
 /// students unless `is_solved` is set.
-fn cascade(incident: &'static Incident, is_solved: bool) -> String {
+fn timeline_table(incident: &'static Incident, is_solved: bool) -> String {
     let day = incident.actual_run();
     let headers = ["UTC", "Step", "Class", "Role", "Source"];
     let steps = day.timeline().into_iter().filter(|(index, _)| *index < incident.cascade.len());

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use unicode_width::UnicodeWidthStr;
 
-pub(crate) use crate::sim::display_names::{list, thousands};
+pub(crate) use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::tui::widgets::split_long_words::fragments;
 pub(crate) use crate::tui::widgets::styled_row::padded;
 
@@ -12,13 +12,13 @@ pub(crate) use crate::tui::widgets::styled_row::padded;
 pub const WIDTH: usize = 100;
 
 /// Wraps `text` after `prefix`, and indents the following lines to the width of the prefix.
-pub fn hanging(prefix: &str, text: &str) -> String {
+pub fn wrap_hanging(prefix: &str, text: &str) -> String {
     wrap(prefix, prefix.width(), text)
 }
 
 fn wrap(prefix: &str, indent: usize, text: &str) -> String {
     let (mut out, mut column, mut is_first) = (prefix.to_owned(), prefix.width(), true);
-    for word in &unbreakable(text) {
+    for word in &unbreakable_chunks(text) {
         // A replay token, URL or path stays whole so that it can be copied. The terminal wraps it.
         let room = WIDTH.saturating_sub(indent);
         let is_split = word.width() > room && !word.is_ascii() && !word.contains(['/', '\\']);
@@ -42,7 +42,7 @@ fn wrap(prefix: &str, indent: usize, text: &str) -> String {
 }
 
 /// Splits a text at spaces, except between a number and its unit or in short `quoted code`.
-fn unbreakable(text: &str) -> Vec<String> {
+fn unbreakable_chunks(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     for word in text.split(' ') {
         let is_unit = ["ms", "s", "%"].contains(&word.trim_end_matches([',', '.', ':', ';', ')']));
@@ -59,11 +59,11 @@ fn unbreakable(text: &str) -> Vec<String> {
 
 /// Wraps a paragraph to `WIDTH` columns.
 pub fn paragraph(text: &str) -> String {
-    hanging("", text)
+    wrap_hanging("", text)
 }
 
 /// Wraps each line that is too long, and indents its continuation by `indent` more columns.
-pub fn fit(text: &str, indent: usize) -> String {
+pub fn wrap_long_lines(text: &str, indent: usize) -> String {
     let fit_line = |line: &str| {
         if line.width() <= WIDTH {
             return format!("{line}\n");
@@ -78,7 +78,7 @@ pub fn fit(text: &str, indent: usize) -> String {
 pub fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
     let width = rows.iter().map(|(term, _)| term.as_ref().width()).max().unwrap_or(0);
     let row = |(term, text): (&str, &str)| {
-        hanging(&format!("{:indent$}{}  ", "", padded(term, width)), text)
+        wrap_hanging(&format!("{:indent$}{}  ", "", padded(term, width)), text)
     };
     rows.iter().map(|(term, text)| row((term.as_ref(), text.as_ref()))).collect()
 }
@@ -115,7 +115,7 @@ pub fn table(columns: &[Vec<String>]) -> String {
 
 /// Formats a number with a noun that has a regular plural: `1 seed`, `2 seeds`.
 pub fn count(number: u64, noun: &str) -> String {
-    format!("{} {noun}{}", thousands(number), if number == 1 { "" } else { "s" })
+    format!("{} {noun}{}", format_thousands(number), if number == 1 { "" } else { "s" })
 }
 
 /// Returns `part` as a rounded percentage of `whole`. Never rounds up to 100.

@@ -24,12 +24,12 @@ pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) ->
     let (mut records, mut calls) = (String::new(), String::new());
     let mut take = |record: &Record| {
         if trace.is_some() {
-            line(&mut records, &of_record(record));
+            write_json_line(&mut records, &record_json(record));
         }
         if let (Some(_), EventKind::Client(note)) = (history, &record.what)
             && let Some(entry) = history_entry(record, note)
         {
-            line(&mut calls, &entry);
+            write_json_line(&mut calls, &entry);
         }
     };
     let journal = session.journal().to_vec();
@@ -53,11 +53,11 @@ pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) ->
     Ok(())
 }
 
-fn line(out: &mut String, value: &Value) {
+fn write_json_line(out: &mut String, value: &Value) {
     let _ = writeln!(out, "{value}");
 }
 
-fn of_record(record: &Record) -> Value {
+fn record_json(record: &Record) -> Value {
     let because = |because: &CausalParent| match because {
         CausalParent::Of(id) => json!({ "of": id.0 }),
         CausalParent::LackOf(id) => json!({ "lack_of": id.0 }),
@@ -107,7 +107,7 @@ fn of_event_kind(what: &EventKind) -> (&'static str, Map<String, Value>) {
             ("corrupted", fields([("place", place)]))
         }
         EventKind::Noted(note) => of_protocol_event(note),
-        EventKind::Client(note) => of_client(note),
+        EventKind::Client(note) => client_event_fields(note),
         EventKind::Call(event) => of_call_event(*event),
         EventKind::Life(process_state) => ("life", fields([("life", json!(process_state.word()))])),
         EventKind::Injected(fault) => ("injected", fields([("fault", json!(fault.to_string()))])),
@@ -146,12 +146,12 @@ fn of_protocol_event(note: &ProtocolEvent) -> (&'static str, Map<String, Value>)
             let candidate = json!(candidate.to_string());
             ("voted", fields([("epoch", json!(epoch)), ("candidate", candidate)]))
         }
-        ProtocolEvent::Appended { slot, entry } => ("appended", of_slot(*slot, *entry)),
+        ProtocolEvent::Appended { slot, entry } => ("appended", slot_fields(*slot, *entry)),
         ProtocolEvent::Truncated { from } => ("truncated", fields([("from", json!(from))])),
         ProtocolEvent::Restored(log) => ("restored", fields([("entries", json!(log.len()))])),
-        ProtocolEvent::Prepared { slot, entry } => ("prepared", of_slot(*slot, *entry)),
-        ProtocolEvent::Decided { slot, entry } => ("decided", of_slot(*slot, *entry)),
-        ProtocolEvent::Holds(held) => ("holds", of_held(held)),
+        ProtocolEvent::Prepared { slot, entry } => ("prepared", slot_fields(*slot, *entry)),
+        ProtocolEvent::Decided { slot, entry } => ("decided", slot_fields(*slot, *entry)),
+        ProtocolEvent::Holds(held) => ("holds", stored_version_fields(held)),
         ProtocolEvent::Found(copies) => ("found", fields([("copies", json!(copies.len()))])),
         ProtocolEvent::Overloaded { waiting } => {
             ("overloaded", fields([("waiting", json!(waiting))]))
@@ -172,13 +172,13 @@ fn of_protocol_event(note: &ProtocolEvent) -> (&'static str, Map<String, Value>)
         ProtocolEvent::Stored { epoch } => ("stored", fields([("epoch", json!(epoch))])),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
             let participants = ("participants", json!(participants));
-            ("began", of_transaction(*transaction, participants))
+            ("began", transaction_fields(*transaction, participants))
         }
         ProtocolEvent::TransactionVoted { transaction, yes } => {
-            ("voted", of_transaction(*transaction, ("yes", json!(yes))))
+            ("voted", transaction_fields(*transaction, ("yes", json!(yes))))
         }
         ProtocolEvent::TransactionEnded { transaction, commit } => {
-            ("ended", of_transaction(*transaction, ("commit", json!(commit))))
+            ("ended", transaction_fields(*transaction, ("commit", json!(commit))))
         }
         ProtocolEvent::Contained { by, from } => {
             ("contained", fields([("by", json!(by)), ("from", json!(from.to_string()))]))
@@ -262,18 +262,18 @@ fn of_probe_failure(why: ProbeFailure) -> Map<String, Value> {
     fields([("why", json!(why)), ("service", json!(service))])
 }
 
-fn of_held(held: &crate::sim::StoredVersion) -> Map<String, Value> {
+fn stored_version_fields(held: &crate::sim::StoredVersion) -> Map<String, Value> {
     let (stamp, by) = held.version;
     let version = json!({ "stamp": stamp, "by": by.to_string() });
     fields([("key", json!(held.key)), ("value", json!(held.value)), ("version", version)])
 }
 
-fn of_transaction(transaction: CallId, more: (&'static str, Value)) -> Map<String, Value> {
+fn transaction_fields(transaction: CallId, more: (&'static str, Value)) -> Map<String, Value> {
     let (call, attempt) = (json!(transaction.to_string()), json!(transaction.attempt));
     fields([("transaction", call), ("attempt", attempt), more])
 }
 
-fn of_client(note: &ClientReport) -> (&'static str, Map<String, Value>) {
+fn client_event_fields(note: &ClientReport) -> (&'static str, Map<String, Value>) {
     let of_call = |call: &CallId| {
         [("call", json!(call.to_string())), ("attempt", json!(call.attempt))].into_iter()
     };
@@ -301,7 +301,7 @@ fn of_client(note: &ClientReport) -> (&'static str, Map<String, Value>) {
     }
 }
 
-fn of_slot(slot: u64, entry: crate::sim::Slot) -> Map<String, Value> {
+fn slot_fields(slot: u64, entry: crate::sim::Slot) -> Map<String, Value> {
     let (epoch, value) = (json!(entry.epoch), json!(entry.value));
     let content = json!(format!("{:016x}", entry.content));
     fields([("slot", json!(slot)), ("epoch", epoch), ("value", value), ("content", content)])

@@ -22,7 +22,7 @@ pub struct Request {
 }
 
 impl Request {
-    pub fn ending(&self) -> RequestOutcome {
+    pub fn outcome(&self) -> RequestOutcome {
         RequestOutcome::of(&self.operation)
     }
 
@@ -37,7 +37,7 @@ impl Request {
 
 /// When a fault was in effect.
 #[derive(Clone, Copy, Debug)]
-pub struct Activity {
+pub struct ActivePeriod {
     pub began: Instant,
     pub ended: Option<Instant>,
     /// The affected node that was the leader when the fault took effect, and its role.
@@ -54,7 +54,7 @@ pub struct Measured {
     /// Every violation of a safety or liveness property.
     pub violations: Vec<Finding>,
     pub verdicts: Vec<Verdict>,
-    pub faults: BTreeMap<FaultId, Activity>,
+    pub faults: BTreeMap<FaultId, ActivePeriod>,
     pub slo: Span,
     pub end: Instant,
     /// The attempts that got no response or a late one, each with its end time and its caller.
@@ -128,7 +128,7 @@ impl Measured {
 
     fn observe(&mut self, record: &Record) {
         self.history.observe(record);
-        if let Some(operation) = self.history.closed() {
+        if let Some(operation) = self.history.just_completed() {
             self.requests.push(Request { operation: *operation, ended: record.at });
         }
         match (&record.what, record.who) {
@@ -148,7 +148,7 @@ impl Measured {
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 let mut affected = primitive.held().into_iter().flatten();
                 let leader = affected.find_map(|node| Some((*node, *self.leaders.get(node)?)));
-                let activity = Activity { began: record.at, ended: None, leader };
+                let activity = ActivePeriod { began: record.at, ended: None, leader };
                 self.faults.entry(*fault).or_insert(activity);
                 self.targets
                     .entry(*fault)
@@ -206,7 +206,7 @@ impl Measured {
     fn count_failover_loss(&mut self, record: &Record) {
         let EventKind::Noted(ProtocolEvent::Found(copies)) = &record.what else { return };
         let acknowledged =
-            self.requests.iter().filter(|r| matches!(r.ending(), RequestOutcome::Ok(_)));
+            self.requests.iter().filter(|r| matches!(r.outcome(), RequestOutcome::Ok(_)));
         let writes: BTreeMap<(u64, u64), &Request> =
             acknowledged.filter_map(|request| Some((request.written()?, request))).collect();
         let held: BTreeMap<u64, u64> = copies.iter().map(|copy| (copy.key, copy.value)).collect();
@@ -252,25 +252,25 @@ impl Measured {
     }
 
     /// Returns whether the write that a finding reports as lost is in the last leader's log.
-    pub fn has_survived(&self, finding: &Finding) -> bool {
+    pub fn is_write_in_final_log(&self, finding: &Finding) -> bool {
         let Subject::Call(client, serial) = finding.subject else { return false };
         finding.property == durable::KIND.property
             && self.final_log_writes.contains(&(client, serial))
     }
 
     /// Lists the writes lost in the failover that a finding reports.
-    pub fn lost_with(&self, finding: &Finding) -> impl Iterator<Item = (Address, u32)> {
+    pub fn lost_writes(&self, finding: &Finding) -> impl Iterator<Item = (Address, u32)> {
         self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
     }
 
     /// Returns whether the property of `finding` was reported as violated while the run was in
     /// progress. If not, the violation appears only in the final verdict.
-    pub fn is_signalled(&self, finding: &Finding) -> bool {
+    pub fn was_reported_live(&self, finding: &Finding) -> bool {
         self.verdicts.iter().any(|it| it.property == finding.property && it.count > 0)
     }
 
     /// Returns when a violation ended, if it did.
-    pub fn recovery(&self, finding: &Finding) -> Option<Instant> {
+    pub fn recovered_at(&self, finding: &Finding) -> Option<Instant> {
         let mut recoveries = self.recoveries.iter();
         let found = recoveries.find(|(name, at)| *name == finding.property && *at >= finding.at);
         found.map(|(_, at)| *at)
@@ -279,7 +279,7 @@ impl Measured {
     /// Returns whether the client gave up on a request because its deadline had passed.
     pub fn timed_out(&self, request: &Request) -> bool {
         let waited = request.ended.since(request.operation.called_at);
-        request.ending() == RequestOutcome::GaveUp
+        request.outcome() == RequestOutcome::GaveUp
             && self.deadline.is_some_and(|limit| waited >= limit)
     }
 

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 
 use super::collect_run_data::{Measured, Request};
 use super::incorrect_reads::bad_reads;
-use crate::cli::output::text_layout::{capitalised, count, thousands};
+use crate::cli::output::text_layout::{capitalised, count, format_thousands};
 use crate::experiments::harness::request_counts::RequestOutcome;
-use crate::oracles::display_names::{Category, FailureClass, Names};
-use crate::oracles::failures::windowed_slos::{FAST, FRESH, SERVED, WHOLE};
+use crate::oracles::display_names::{Category, FailureClass, PropertyNames};
+use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
 use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
 use crate::oracles::progress::consensus_progress;
 use crate::oracles::{Finding, Severity, Subject, display_names};
@@ -18,7 +18,7 @@ use crate::sim::{Address, Instant, Outcome};
 
 /// What a failure's size is measured in, such as lost writes. Ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Unit {
+pub enum ImpactUnit {
     LostWrite,
     WrongRead,
     StaleRead,
@@ -34,16 +34,16 @@ pub enum Unit {
     OverdueRequest,
 }
 
-impl Unit {
+impl ImpactUnit {
     pub fn is_safety(self) -> bool {
-        self <= Unit::SafetyViolation
+        self <= ImpactUnit::SafetyViolation
     }
 }
 
 /// All violations of one property, in a run or in one incident.
 #[derive(Clone, Debug)]
 pub struct Impact<'a> {
-    pub unit: Unit,
+    pub unit: ImpactUnit,
     pub count: u64,
     /// The times of the first and the last counted request, write or violation.
     pub period: (Instant, Instant),
@@ -69,9 +69,9 @@ pub fn impacts<'a>(
         let mut these = findings.to_vec();
         these.retain(|finding| finding.property == property);
         these.sort_by_key(|finding| finding.at);
-        impacts.extend(of_property(run, &these, period));
+        impacts.extend(property_impacts(run, &these, period));
     }
-    // Sort the most serious `Unit` first. Within a unit, failures that clients saw precede
+    // Sort the most serious `ImpactUnit` first. Within a unit, failures that clients saw precede
     // invariant violations, and specific stalls precede a general lack of progress.
     impacts.sort_by_key(|impact| {
         let first = impact.first;
@@ -80,7 +80,7 @@ pub fn impacts<'a>(
     impacts
 }
 
-fn of_property<'a>(
+fn property_impacts<'a>(
     run: &Measured,
     findings: &[&'a Finding],
     (since, until): (Instant, Instant),
@@ -95,47 +95,49 @@ fn of_property<'a>(
         let period = (requests.first()?.ended, requests.last()?.ended);
         let timed_out = requests.iter().filter(|request| run.timed_out(request)).count() as u64;
         let rejected =
-            requests.iter().filter(|it| it.ending() == RequestOutcome::Rejected).count() as u64;
+            requests.iter().filter(|it| it.outcome() == RequestOutcome::Rejected).count() as u64;
         Some(Impact { period, timed_out, rejected, ..counted(unit, requests.len()) })
     };
-    let calls: BTreeSet<_> = findings.iter().filter_map(|finding| call(finding)).collect();
+    let calls: BTreeSet<_> = findings.iter().filter_map(|finding| request_id(finding)).collect();
     let mut impacts: Vec<Impact> = Vec::new();
     if [linearizable::KIND.property, regular_register::KIND.property].contains(&property) {
         let bad = bad_reads(run);
-        for (unit, mut reads) in [(Unit::WrongRead, bad.wrong), (Unit::StaleRead, bad.stale)] {
+        for (unit, mut reads) in
+            [(ImpactUnit::WrongRead, bad.wrong), (ImpactUnit::StaleRead, bad.stale)]
+        {
             reads.retain(|read| (first.at..=until).contains(&read.ended));
             impacts.extend(of_requests(unit, reads));
         }
-    } else if let Some((unit, mut requests)) = in_windows(run, findings) {
+    } else if let Some((unit, mut requests)) = bad_window_requests(run, findings) {
         requests.retain(|request| request.ended >= since.min(first.at));
         impacts.extend(of_requests(unit, requests));
     } else if property == available::KIND.property {
         let failed = run.requests.iter().filter(|request| calls.contains(&request.operation.call));
-        impacts.extend(of_requests(Unit::FailedRequest, failed.collect()));
+        impacts.extend(of_requests(ImpactUnit::FailedRequest, failed.collect()));
     } else if property == latency_slo::KIND.property {
         impacts.push(if run.overdue().any(|request| calls.contains(&request.call)) {
-            counted(Unit::OverdueRequest, run.overdue().count())
+            counted(ImpactUnit::OverdueRequest, run.overdue().count())
         } else {
-            counted(Unit::SlowRequest, findings.len())
+            counted(ImpactUnit::SlowRequest, findings.len())
         });
     } else if first.grade == Severity::Failure && !calls.is_empty() {
         // Any remaining failure that names a specific request is a lost write. Count each write
         // once, even if several findings name it.
-        let lost = findings.iter().flat_map(|finding| run.lost_with(finding)).chain(calls);
+        let lost = findings.iter().flat_map(|finding| run.lost_writes(finding)).chain(calls);
         let lost: BTreeSet<_> = lost.collect();
         let permanently_lost =
             Some(lost.difference(&run.final_log_writes).count()).filter(|count| *count > 0);
-        impacts.push(counted(Unit::LostWrite, permanently_lost.unwrap_or(lost.len())));
+        impacts.push(counted(ImpactUnit::LostWrite, permanently_lost.unwrap_or(lost.len())));
     }
     if impacts.is_empty() {
         let is_safety = display_names::for_property(property).category() == Category::Safety;
-        let unit = if is_safety { Unit::SafetyViolation } else { Unit::Stall };
+        let unit = if is_safety { ImpactUnit::SafetyViolation } else { ImpactUnit::Stall };
         impacts.push(counted(unit, findings.len()));
     }
     impacts
 }
 
-fn call(finding: &Finding) -> Option<(Address, u32)> {
+fn request_id(finding: &Finding) -> Option<(Address, u32)> {
     match finding.subject {
         Subject::Call(client, serial) => Some((client, serial)),
         _ => None,
@@ -144,26 +146,29 @@ fn call(finding: &Finding) -> Option<(Address, u32)> {
 
 /// Returns the bad requests (failed, partial, slow or stale) behind findings of a sliding-window
 /// property such as success rate. Returns `None` for other properties.
-fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec<&'a Request>)> {
+fn bad_window_requests<'a>(
+    run: &'a Measured,
+    findings: &[&Finding],
+) -> Option<(ImpactUnit, Vec<&'a Request>)> {
     let kinds = [
-        (SERVED.property, Unit::FailedRequest, None),
-        (WHOLE.property, Unit::PartialResponse, Some(Outcome::IN_PART)),
-        (FAST.property, Unit::SlowRequest, None),
-        (FRESH.property, Unit::StaleResponse, Some(Outcome::OLD)),
+        (SERVED.property, ImpactUnit::FailedRequest, None),
+        (WHOLE.property, ImpactUnit::PartialResponse, Some(Outcome::IN_PART)),
+        (SLOWDOWN_KIND.property, ImpactUnit::SlowRequest, None),
+        (FRESH.property, ImpactUnit::StaleResponse, Some(Outcome::OLD)),
     ];
     let property = findings.first()?.property;
-    let is_slowdown = property == FAST.property;
+    let is_slowdown = property == SLOWDOWN_KIND.property;
     let (_, unit, bad) = kinds.into_iter().find(|(name, ..)| *name == property)?;
     // Count requests from the end of the previous violation, not just from the last window. At low
     // request rates, the bad requests behind a violation can span more than one window.
     let (first, last) = (findings.first()?, findings.last()?);
     let earlier = run.violations.iter().filter(|it| it.property == property && it.at < first.at);
-    let begin = earlier.filter_map(|it| run.recovery(it)).filter(|at| *at <= first.at).max();
-    let period =
-        begin.map_or(Instant::ZERO, |at| Instant(at.0 + 1))..=run.recovery(last).unwrap_or(run.end);
+    let begin = earlier.filter_map(|it| run.recovered_at(it)).filter(|at| *at <= first.at).max();
+    let period = begin.map_or(Instant::ZERO, |at| Instant(at.0 + 1))
+        ..=run.recovered_at(last).unwrap_or(run.end);
     let first_fault = run.faults.values().map(|activity| activity.began).min();
     let requests = run.requests.iter().filter(|request| {
-        let is_bad = match request.ending() {
+        let is_bad = match request.outcome() {
             RequestOutcome::Ok(latency) if is_slowdown => {
                 latency > run.slo && Some(request.ended) >= first_fault
             }
@@ -175,7 +180,7 @@ fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec
 }
 
 impl Impact<'_> {
-    pub fn names(&self) -> Names {
+    pub fn names(&self) -> PropertyNames {
         display_names::for_property(self.first.property)
     }
 
@@ -195,15 +200,15 @@ impl Impact<'_> {
     /// if it only counts violations.
     pub fn noun(&self) -> Option<&'static str> {
         match self.unit {
-            Unit::LostWrite => Some("lost write"),
-            Unit::WrongRead => Some("corrupt read"),
-            Unit::StaleRead => Some("stale read"),
-            Unit::StaleResponse => Some("stale response"),
-            Unit::FailedRequest => Some("failed request"),
-            Unit::PartialResponse => Some("partial response"),
-            Unit::SlowRequest => Some("slow request"),
-            Unit::OverdueRequest => Some("overdue request"),
-            Unit::SafetyViolation | Unit::Stall => None,
+            ImpactUnit::LostWrite => Some("lost write"),
+            ImpactUnit::WrongRead => Some("corrupt read"),
+            ImpactUnit::StaleRead => Some("stale read"),
+            ImpactUnit::StaleResponse => Some("stale response"),
+            ImpactUnit::FailedRequest => Some("failed request"),
+            ImpactUnit::PartialResponse => Some("partial response"),
+            ImpactUnit::SlowRequest => Some("slow request"),
+            ImpactUnit::OverdueRequest => Some("overdue request"),
+            ImpactUnit::SafetyViolation | ImpactUnit::Stall => None,
         }
     }
 
@@ -223,15 +228,21 @@ impl Impact<'_> {
     pub fn sentence(&self, total: Option<u64>) -> String {
         let were = if self.count == 1 { "was" } else { "were" };
         let share = |noun: &str| match total {
-            Some(total) => format!("{} of {}", thousands(self.count), count(total, noun)),
+            Some(total) => format!("{} of {}", format_thousands(self.count), count(total, noun)),
             None => count(self.count, noun),
         };
         match self.unit {
-            Unit::LostWrite => format!("{} {were} lost", count(self.count, "acknowledged write")),
-            Unit::WrongRead => format!("{} returned a wrong value", count(self.count, "read")),
-            Unit::StaleRead => format!("{} returned a stale value", count(self.count, "read")),
-            Unit::StaleResponse => format!("{} {were} stale", share("response")),
-            Unit::FailedRequest => match self.timed_out {
+            ImpactUnit::LostWrite => {
+                format!("{} {were} lost", count(self.count, "acknowledged write"))
+            }
+            ImpactUnit::WrongRead => {
+                format!("{} returned a wrong value", count(self.count, "read"))
+            }
+            ImpactUnit::StaleRead => {
+                format!("{} returned a stale value", count(self.count, "read"))
+            }
+            ImpactUnit::StaleResponse => format!("{} {were} stale", share("response")),
+            ImpactUnit::FailedRequest => match self.timed_out {
                 _ if self.rejected == self.count => {
                     format!("{} {were} rejected or aborted", share("request"))
                 }
@@ -239,18 +250,20 @@ impl Impact<'_> {
                 all if all == self.count => format!("{} timed out", share("request")),
                 _ => format!("{} failed or timed out", share("request")),
             },
-            Unit::PartialResponse => format!("{} {were} incomplete", share("response")),
-            Unit::SlowRequest => format!("{} {were} slow", share("request")),
-            Unit::OverdueRequest => format!("{} {were} overdue at the end", share("request")),
-            Unit::SafetyViolation | Unit::Stall => match self.count {
+            ImpactUnit::PartialResponse => format!("{} {were} incomplete", share("response")),
+            ImpactUnit::SlowRequest => format!("{} {were} slow", share("request")),
+            ImpactUnit::OverdueRequest => format!("{} {were} overdue at the end", share("request")),
+            ImpactUnit::SafetyViolation | ImpactUnit::Stall => match self.count {
                 1 => capitalised(&self.title()),
-                times => format!("{}, {} times", capitalised(&self.title()), thousands(times)),
+                times => {
+                    format!("{}, {} times", capitalised(&self.title()), format_thousands(times))
+                }
             },
         }
     }
 }
 
 /// Counts the requests that did not succeed.
-pub fn unsuccessful(run: &Measured) -> u64 {
-    run.count(|request| !matches!(request.ending(), RequestOutcome::Ok(_)))
+pub fn count_unsuccessful(run: &Measured) -> u64 {
+    run.count(|request| !matches!(request.outcome(), RequestOutcome::Ok(_)))
 }

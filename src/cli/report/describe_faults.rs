@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use super::collect_run_data::{Activity, Measured};
-use crate::cli::output::text_layout::{count, list};
+use super::collect_run_data::{ActivePeriod, Measured};
+use crate::cli::output::text_layout::{count, join_with_and};
 use crate::faults;
 use crate::faults::classes::configuration::CONFIGURATION;
 use crate::faults::classes::{crash_recovery, crash_stop, overload, partition};
@@ -20,7 +20,7 @@ pub struct Injected<'a> {
     session: &'a Session,
     pub fault: Fault,
     /// When the fault was in effect, or `None` if it never took effect.
-    activity: Option<Activity>,
+    activity: Option<ActivePeriod>,
     nodes: Vec<Address>,
 }
 
@@ -89,13 +89,13 @@ impl<'a> Injected<'a> {
         }
         Some(match nodes.len() {
             1 => self.leader().unwrap_or_else(|| nodes[0].to_string()),
-            ..=LISTED_MAX => list(nodes, "and"),
+            ..=LISTED_MAX => join_with_and(nodes, "and"),
             many => count(many as u64, if names.is_empty() { "node" } else { "instance" }),
         })
     }
 
     /// Names the fault in a few words: `crash-stop of the leader n1`.
-    pub fn short(&self) -> String {
+    pub fn short_name(&self) -> String {
         let class = faults::class(&self.fault.spec).name;
         let nouns =
             [&crash_stop::CRASH_STOP, &crash_recovery::CRASH_RECOVERY, &partition::PARTITION];

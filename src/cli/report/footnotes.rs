@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::Note;
-use super::count_impact::unsuccessful;
+use super::count_impact::count_unsuccessful;
 use super::describe_faults::Injected;
 use super::group_violations::Incident;
-use super::incident_section::{Context, limiting_mechanisms};
+use super::incident_section::{ReportContext, limiting_mechanisms};
 use crate::causes::{Chain, pinned, spared};
-use crate::cli::output::text_layout::{count, list};
+use crate::cli::output::text_layout::{count, join_with_and};
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions::asked_for;
 use crate::oracles::errors::{false_alarm, gray_failure};
@@ -20,7 +20,7 @@ use crate::{mechanisms, oracles};
 /// Maximum number of invariants or nodes listed by name. Above this, only their count is shown.
 pub const NAMED_MAX: usize = 3;
 
-impl Context<'_> {
+impl ReportContext<'_> {
     /// Returns the report's closing notes: faults that caused no incident, toggled switches, gray
     /// failures, internal errors and passed checks.
     pub fn notes(&self, incidents: &[Incident], chains: &[&Chain]) -> Vec<Note> {
@@ -28,8 +28,8 @@ impl Context<'_> {
         let is_explained = incidents.iter().all(|incident| !incident.chains.is_empty());
         let others = self.faults.iter().filter(|fault| !blamed.contains(&fault.id()));
         let mut notes: Vec<Note> =
-            others.map(|fault| self.unblamed(fault, chains, is_explained)).collect();
-        notes.extend(self.switches());
+            others.map(|fault| self.non_causal_fault_note(fault, chains, is_explained)).collect();
+        notes.extend(self.switches_note());
         notes.extend(self.gray_failures());
         notes.extend(self.internal_errors());
         if !incidents.is_empty()
@@ -43,12 +43,17 @@ impl Context<'_> {
             }
             notes.push(Note::new("notation", legend));
         }
-        notes.extend(self.checks());
+        notes.extend(self.check_notes());
         notes
     }
 
     /// Describes the effect of a fault that is not a cause of any incident.
-    fn unblamed(&self, fault: &Injected, chains: &[&Chain], is_explained: bool) -> Note {
+    fn non_causal_fault_note(
+        &self,
+        fault: &Injected,
+        chains: &[&Chain],
+        is_explained: bool,
+    ) -> Note {
         let mut text = format!("{} at {}", fault.heading(), fault.began());
         if !fault.is_activated() {
             return Note::new("not activated", text);
@@ -75,18 +80,18 @@ impl Context<'_> {
         if let Some(by) = limiting_mechanisms(&own) {
             text = format!("{text}; contained by {by}");
         }
-        let is_masked =
-            self.harmed() + unsuccessful(self.run) == 0 || !self.run.violations.is_empty();
+        let is_masked = self.harmed_count() + count_unsuccessful(self.run) == 0
+            || !self.run.violations.is_empty();
         Note::new(if is_masked { "masked" } else { "tolerated" }, text)
     }
 
     /// Returns a note that lists the mechanism switches toggled during the run, if any.
-    fn switches(&self) -> Option<Note> {
+    fn switches_note(&self) -> Option<Note> {
         let past = self.session.journal().iter().filter(|placed| placed.at <= self.run.end);
         let toggles = past.filter_map(|placed| {
             let Input::Set { switch, on } = placed.input else { return None };
             let state = if on { "on" } else { "off" };
-            let toggled = || format!("{} {state}", mechanisms::switch_title(switch));
+            let toggled = || format!("{} {state}", mechanisms::setting_title(switch));
             let what = asked_for(switch, on).map_or_else(toggled, str::to_owned);
             Some(format!("{what} at {}", placed.at))
         });
@@ -96,17 +101,17 @@ impl Context<'_> {
 
     /// Returns whether the report has a line about a gray failure.
     pub fn has_gray_failure(&self) -> bool {
-        self.disagreement(gray_failure::KIND.property, Cell::Gray).is_some()
+        self.health_disagreement(gray_failure::KIND.property, Cell::Gray).is_some()
     }
 
     /// Returns the nodes whose health the clients and the health checks judged differently, and the
     /// longest duration of such a disagreement. `cell` selects gray failures or false alarms.
-    fn disagreement(&self, property: &str, cell: Cell) -> Option<(Vec<Address>, Span)> {
+    fn health_disagreement(&self, property: &str, cell: Cell) -> Option<(Vec<Address>, Span)> {
         let truth = self.session.panel().truth();
         let found = self.session.signals().filter_map(oracles::Signal::raised);
         let found = found.filter(|finding| {
             finding.property == property
-                && !outage_or_gray_failure::explains_at(
+                && !outage_or_gray_failure::was_plain_outage(
                     self.session,
                     property,
                     finding.subject,
@@ -120,7 +125,7 @@ impl Context<'_> {
         });
         let nodes: BTreeSet<Address> = nodes.collect();
         let views = nodes.iter().flat_map(|node| {
-            let views = truth.views().of(*node);
+            let views = truth.observed_health().of(*node);
             views.map(|(_, active)| (active.time_in(cell, self.run.end), *node))
         });
         let views: Vec<_> = views.filter(|(time, _)| time.0 > 0).collect();
@@ -135,7 +140,7 @@ impl Context<'_> {
             attempts.filter(|it| nodes.contains(&it.node)).map(|it| it.answered).collect();
         match (answered.contains(&false), answered.contains(&true)) {
             (false, _) => "responded slowly",
-            (true, _) if unsuccessful(self.run) == 0 => "left some attempts unanswered",
+            (true, _) if count_unsuccessful(self.run) == 0 => "left some attempts unanswered",
             (true, false) => "failed requests",
             (true, true) => "failed or delayed requests",
         }
@@ -146,10 +151,10 @@ impl Context<'_> {
         let kinds =
             [(gray_failure::KIND.property, Cell::Gray), (false_alarm::KIND.property, Cell::Alarm)];
         let note = |(property, cell)| {
-            let (nodes, longest) = self.disagreement(property, cell)?;
+            let (nodes, longest) = self.health_disagreement(property, cell)?;
             let (who, each) = match nodes.len() {
                 1 => (nodes[0].to_string(), ""),
-                ..=NAMED_MAX => (list(&nodes, "and"), "up to "),
+                ..=NAMED_MAX => (join_with_and(&nodes, "and"), "up to "),
                 many => (format!("{many} nodes"), "up to "),
             };
             let (what, checks) = match cell {

@@ -6,24 +6,24 @@
 use crate::sim::CallId;
 
 /// Converts the times and request ids in a text to the report's notation.
-pub fn typeset(text: &str) -> String {
+pub fn reformat_times_and_ids(text: &str) -> String {
     let is_end = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '.' | '#');
     let convert = |piece: &str| {
         let word = piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
-        let converted = time(word).or_else(|| surge_request(word));
+        let converted = reformat_time(word).or_else(|| reformat_surge_id(word));
         format!("{}{}", converted.as_deref().unwrap_or(word), &piece[word.len()..])
     };
     text.split_inclusive(is_end).map(convert).collect()
 }
 
-fn time(word: &str) -> Option<String> {
+fn reformat_time(word: &str) -> Option<String> {
     let (seconds, millis) = word.strip_suffix('s')?.split_once('.')?;
     let is_number = |digits: &str| digits.parse::<u64>().is_ok();
     (is_number(seconds) && is_number(millis) && millis.len() == 3)
         .then(|| format!("{seconds}.{millis} s"))
 }
 
-fn surge_request(word: &str) -> Option<String> {
+fn reformat_surge_id(word: &str) -> Option<String> {
     let (client, rest) = word.split_once('#').filter(|(client, _)| !client.is_empty())?;
     // Split off the `.attempt` suffix of a transaction ID, so that the serial number can be parsed.
     let (serial, attempt) = rest.split_at(rest.find('.').unwrap_or(rest.len()));

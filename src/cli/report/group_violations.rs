@@ -113,7 +113,7 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
             // cases below, so that it is not blamed on the cause of an unrelated failure.
             let may_join = |group: &Group| {
                 let is_like = |chain: &&Chain| chain.finding.property == finding.property;
-                finding.grade == Severity::Stall && !run.is_signalled(finding)
+                finding.grade == Severity::Stall && !run.was_reported_live(finding)
                     || group.chains.is_empty()
                     || finding.grade == Severity::Breach && group.chains.iter().any(is_like)
                     || group.chains.iter().any(|chain| explain_pending_request::is_of_one(chain))

@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::collect_run_data::{Measured, Request};
-use super::count_impact::{Impact, Unit};
+use super::count_impact::{Impact, ImpactUnit};
 use super::describe_faults::Injected;
 use super::group_violations::Incident;
 use super::service_summary::Services;
-use super::{IncidentSection, Note, Stage, Step};
+use super::{IncidentSection, Note, Stage, TimelineEntry};
 use crate::causes;
 use crate::causes::{Chain, Confirmed};
-use crate::cli::output::text_layout::{capitalised, list, percent};
+use crate::cli::output::text_layout::{capitalised, join_with_and, percent};
 use crate::lab::Session;
 use crate::lab::scenario::build_simulation::judged;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::failures::linearizable;
-use crate::oracles::failures::windowed_slos::FAST;
-use crate::oracles::finding::exact;
+use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
+use crate::oracles::finding::format_exact;
 use crate::oracles::progress::{convergence, eventual_delivery};
 use crate::oracles::{Finding, Severity, Signal};
 use crate::sim::{FaultId, Op, Outcome};
@@ -27,35 +27,41 @@ use crate::sim::{FaultId, Op, Outcome};
 const ERRORS_MAX: usize = 6;
 
 /// The data about a run that is needed to write the report's sections.
-pub struct Context<'a> {
+pub struct ReportContext<'a> {
     pub session: &'a Session,
     pub run: &'a Measured,
     pub faults: &'a [Injected<'a>],
     pub services: Option<&'a Services>,
 }
 
-impl Context<'_> {
+impl ReportContext<'_> {
     /// Builds the report section for one incident, without its fixes. Faults in `described` were
     /// detailed in an earlier section, so they are only named.
-    pub fn block(&self, incident: &Incident, described: &mut BTreeSet<FaultId>) -> IncidentSection {
+    pub fn incident_section(
+        &self,
+        incident: &Incident,
+        described: &mut BTreeSet<FaultId>,
+    ) -> IncidentSection {
         let blamed_faults = incident.faults();
         let faults = self.faults.iter().filter(|fault| blamed_faults.contains(&fault.id()));
         let step = |fault: &Injected| {
             let is_new = described.insert(fault.id());
             let text = if is_new { fault.description() } else { fault.heading() };
-            Step::new(Stage::Fault, fault.began(), text)
+            TimelineEntry::new(Stage::Fault, fault.began(), text)
         };
-        let mut steps: Vec<Step> = faults.map(step).collect();
-        steps.extend(Context::errors(incident));
+        let mut steps: Vec<TimelineEntry> = faults.map(step).collect();
+        steps.extend(ReportContext::errors(incident));
         // The same reads may violate several consistency models, so list each kind of harm (such as
         // stale reads) only once.
         let mut counted = BTreeSet::new();
         let is_new = |impact: &&Impact| impact.noun().is_none() || counted.insert(impact.unit);
-        steps.extend(incident.impacts.iter().filter(is_new).map(|impact| self.violation(impact)));
+        steps.extend(
+            incident.impacts.iter().filter(is_new).map(|impact| self.violation_entry(impact)),
+        );
         steps.sort_by_key(|step| (step.at, step.stage));
         let mut notes = Vec::new();
         if steps.iter().all(|step| step.stage != Stage::Failure) {
-            notes.extend(self.unobserved().map(|text| Note::new("no failure", text)));
+            notes.extend(self.unobserved_note().map(|text| Note::new("no failure", text)));
         }
         if !incident.is_safety() {
             notes.extend(
@@ -73,7 +79,7 @@ impl Context<'_> {
         // If the incident includes a specific stall, such as a blocked transaction, use it for the
         // title. Failed requests are only a symptom of the stall.
         let is_specific = |impact: &&Impact| {
-            impact.unit == Unit::Stall
+            impact.unit == ImpactUnit::Stall
                 && !impact.is_no_progress()
                 && ![&convergence::KIND, &eventual_delivery::KIND]
                     .iter()
@@ -87,7 +93,7 @@ impl Context<'_> {
 
     /// Returns a note saying that no client observed the violation. Returns `None` if that is not
     /// certain, because reads were not checked or some were incorrect.
-    fn unobserved(&self) -> Option<&'static str> {
+    fn unobserved_note(&self) -> Option<&'static str> {
         if self.run.total() == 0 {
             return Some("this run has no clients that could observe the violation");
         }
@@ -101,7 +107,7 @@ impl Context<'_> {
 
     /// Lists the errors that led to an incident's worst violation, then other kinds of error from
     /// its lesser violations, up to `ERRORS_MAX` in total.
-    fn errors(incident: &Incident) -> Vec<Step> {
+    fn errors(incident: &Incident) -> Vec<TimelineEntry> {
         let is_listed = |name| incident.impacts.iter().any(|it| it.names().violation == name);
         let mut errors: Vec<causes::Step> = Vec::new();
         for (index, chain) in incident.chains.iter().enumerate() {
@@ -114,14 +120,14 @@ impl Context<'_> {
             errors.extend(steps);
         }
         let step = |causes::Step { at, name, text }| {
-            Step::new(Stage::Error, at, format!("{name}: {text}"))
+            TimelineEntry::new(Stage::Error, at, format!("{name}: {text}"))
         };
         errors.into_iter().map(step).collect()
     }
 
     /// Builds the timeline entry for the violations of one property: their failure class, their
     /// count and the first as an example.
-    fn violation(&self, impact: &Impact) -> Step {
+    fn violation_entry(&self, impact: &Impact) -> TimelineEntry {
         let (first, (began, ended)) = (impact.first, impact.period);
         if impact.noun().is_none() {
             let stage = if first.grade == Severity::Breach { Stage::Error } else { Stage::Failure };
@@ -131,31 +137,34 @@ impl Context<'_> {
             };
             if impact.count > 1 {
                 let _ = write!(text, " ({} times)", impact.count);
-            } else if let Some(at) = self.run.recovery(first).filter(|_| stage == Stage::Failure) {
+            } else if let Some(at) =
+                self.run.recovered_at(first).filter(|_| stage == Stage::Failure)
+            {
                 let _ = write!(text, " until {at}");
             }
-            return Step::new(stage, first.at, format!("{text}: {}", first.text));
+            return TimelineEntry::new(stage, first.at, format!("{text}: {}", first.text));
         }
         let mut text = format!("{}: {}", impact.class(), impact.sentence(None));
-        if first.property == FAST.property {
-            let _ = write!(text, " (over {}) during a tenfold slowdown", exact(self.run.slo));
-        } else if matches!(impact.unit, Unit::SlowRequest | Unit::OverdueRequest) {
-            let _ = write!(text, " (SLO {})", exact(self.run.slo));
+        if first.property == SLOWDOWN_KIND.property {
+            let _ =
+                write!(text, " (over {}) during a tenfold slowdown", format_exact(self.run.slo));
+        } else if matches!(impact.unit, ImpactUnit::SlowRequest | ImpactUnit::OverdueRequest) {
+            let _ = write!(text, " (SLO {})", format_exact(self.run.slo));
         }
-        if ended > began && impact.unit != Unit::LostWrite {
+        if ended > began && impact.unit != ImpactUnit::LostWrite {
             let _ = write!(text, ", the last at {ended}");
         }
-        let mut step = Step::new(Stage::Failure, began, text);
+        let mut step = TimelineEntry::new(Stage::Failure, began, text);
         if self.session.scenario().services().is_some() {
             let during = self.run.count(|request| (began..=ended).contains(&request.ended));
             let percent = percent(impact.count, during);
             if percent > 0 && ended > began {
                 let _ = write!(step.text, " ({percent}% of all requests in that period)");
             }
-        } else if began == first.at && !self.run.has_survived(first) {
+        } else if began == first.at && !self.run.is_write_in_final_log(first) {
             let label = if impact.count > 1 { "first: " } else { "" };
             step.example = Some(format!("{label}{}", first.text));
-            if matches!(impact.unit, Unit::StaleRead | Unit::WrongRead) {
+            if matches!(impact.unit, ImpactUnit::StaleRead | ImpactUnit::WrongRead) {
                 step.history = self.witnesses(first);
                 // The linearizability checker explains a violation as a cycle in the request order,
                 // which is hard to read. Show a sentence that introduces the list of requests
@@ -204,12 +213,13 @@ impl Context<'_> {
             Some(Confirmed::ButFor | Confirmed::Minimal) => "confirmed",
             Some(Confirmed::Proposed | Confirmed::Unconfirmed) => "unconfirmed",
         };
-        Note::new(label, chain.confirmation(self.session))
+        Note::new(label, chain.confirmation_sentence(self.session))
     }
 }
 
 /// Lists the fault-tolerance mechanisms that limited the damage in the given causal chains, if any.
 pub fn limiting_mechanisms(chains: &[&Chain]) -> Option<String> {
-    let names: BTreeSet<&str> = chains.iter().flat_map(|chain| chain.limited_by()).collect();
-    (!names.is_empty()).then(|| list(&Vec::from_iter(names), "and"))
+    let names: BTreeSet<&str> =
+        chains.iter().flat_map(|chain| chain.limiting_mechanisms()).collect();
+    (!names.is_empty()).then(|| join_with_and(&Vec::from_iter(names), "and"))
 }

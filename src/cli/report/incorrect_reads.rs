@@ -24,15 +24,15 @@ pub struct BadReads<'a> {
 struct Interval {
     began: Instant,
     /// When the write was acknowledged or first read; `None` if neither happened.
-    visible: Option<Instant>,
+    visible_at: Option<Instant>,
 }
 
 /// Finds the run's stale reads and its reads of wrong values.
 pub fn bad_reads(run: &Measured) -> BadReads<'_> {
-    let writes = writes(run);
+    let writes = write_intervals(run);
     let mut bad = BadReads::default();
     for request in &run.requests {
-        let Some((key, value)) = read(request) else { continue };
+        let Some((key, value)) = key_and_value_read(request) else { continue };
         let of_key = writes.range((key, 0)..=(key, u64::MAX));
         let visible = match value {
             // Skip a read that found no value if its key was ever deleted. Any of several deletes
@@ -43,11 +43,11 @@ pub fn bad_reads(run: &Measured) -> BadReads<'_> {
                 bad.wrong.push(request);
                 continue;
             }
-            Some(value) => writes[&(key, value)].visible,
+            Some(value) => writes[&(key, value)].visible_at,
         };
         let overwrites = |other: &Interval| {
             visible.is_some_and(|visible| other.began > visible)
-                && other.visible.is_some_and(|at| at < request.operation.called_at)
+                && other.visible_at.is_some_and(|at| at < request.operation.called_at)
         };
         if of_key.map(|(_, other)| other).any(overwrites) {
             bad.stale.push(request);
@@ -57,7 +57,7 @@ pub fn bad_reads(run: &Measured) -> BadReads<'_> {
 }
 
 /// Returns the key and the value read, or `None` if `request` is not a successful read.
-fn read(request: &Request) -> Option<(u64, Option<u64>)> {
+fn key_and_value_read(request: &Request) -> Option<(u64, Option<u64>)> {
     match (request.operation.op, request.operation.returned?) {
         (Op::Read { key }, (_, Outcome::Read(value))) => Some((key, value)),
         _ => None,
@@ -65,20 +65,21 @@ fn read(request: &Request) -> Option<(u64, Option<u64>)> {
 }
 
 /// Collects, by key and value, the writes that may have taken effect.
-fn writes(run: &Measured) -> BTreeMap<(u64, u64), Interval> {
-    let ended = run.requests.iter().filter(|request| request.ending() != RequestOutcome::Rejected);
+fn write_intervals(run: &Measured) -> BTreeMap<(u64, u64), Interval> {
+    let ended = run.requests.iter().filter(|request| request.outcome() != RequestOutcome::Rejected);
     let mut writes = BTreeMap::new();
     for operation in ended.map(|request| &request.operation).chain(&run.in_flight) {
         if let Op::Write { key, value } = operation.op {
-            let visible = operation.returned.map(|(at, _)| at);
-            writes.insert((key, value), Interval { began: operation.called_at, visible });
+            let visible_at = operation.returned.map(|(at, _)| at);
+            writes.insert((key, value), Interval { began: operation.called_at, visible_at });
         }
     }
     for request in &run.requests {
-        if let Some((key, Some(value))) = read(request)
+        if let Some((key, Some(value))) = key_and_value_read(request)
             && let Some(write) = writes.get_mut(&(key, value))
         {
-            write.visible = Some(write.visible.map_or(request.ended, |at| at.min(request.ended)));
+            write.visible_at =
+                Some(write.visible_at.map_or(request.ended, |at| at.min(request.ended)));
         }
     }
     writes

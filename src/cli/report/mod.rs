@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 
 use collect_run_data::Measured;
 use describe_faults::Injected;
-use incident_section::Context;
+use incident_section::ReportContext;
 use service_summary::Services;
 use suggest_fixes::FixSelector;
 use summary_line::Status;
@@ -49,7 +49,7 @@ pub struct Report {
     /// The service levels and SLO results. `None` unless the scenario is a service graph.
     services: Option<Services>,
     /// One report section per incident (a group of violations with a common cause), worst first.
-    blocks: Vec<IncidentSection>,
+    incident_sections: Vec<IncidentSection>,
     notes: Vec<Note>,
     expect: Expectations,
     what_if: Expectations,
@@ -78,7 +78,7 @@ struct Requests {
     partial: u64,
     rejected: u64,
     /// Requests that the client abandoned before their deadline.
-    failed: u64,
+    abandoned: u64,
     timed_out: u64,
     in_flight: u64,
     /// The median, 99th percentile and maximum latency of the successful requests.
@@ -91,7 +91,7 @@ struct Requests {
 struct IncidentSection {
     title: String,
     /// Faults, errors and failures in time order.
-    steps: Vec<Step>,
+    steps: Vec<TimelineEntry>,
     notes: Vec<Note>,
     fixes: Vec<Fix>,
 }
@@ -105,7 +105,7 @@ enum Stage {
 
 /// One entry in the timeline of an incident.
 #[derive(Debug)]
-struct Step {
+struct TimelineEntry {
     stage: Stage,
     at: Instant,
     text: String,
@@ -142,17 +142,18 @@ impl Report {
         let run = Measured::of_session(session);
         let faults = Injected::all(session, &run);
         let levels = session.service_levels().map(|recorder| recorder.levels(session.clock()));
-        let services =
-            levels.map(|it| Services { slo: it.judge(&session.scenario().slo), levels: it });
-        let context = Context { session, run: &run, faults: &faults, services: services.as_ref() };
-        let pending = pending_chain(source, &run);
+        let services = levels
+            .map(|it| Services { slo: it.check_objectives(&session.scenario().slo), levels: it });
+        let context =
+            ReportContext { session, run: &run, faults: &faults, services: services.as_ref() };
+        let pending = overdue_request_chain(source, &run);
         let chains: Vec<&Chain> = source.chains.iter().copied().chain(&pending).collect();
         let incidents = group_violations::incidents(&run, &chains);
         let mut fixer =
             source.remedies.map(|remedies| FixSelector::new(remedies, !source.is_replay));
         let mut described = BTreeSet::new();
         let blocks = incidents.iter().map(|incident| {
-            let mut block = context.block(incident, &mut described);
+            let mut block = context.incident_section(incident, &mut described);
             if let Some(fixer) = &mut fixer {
                 let (latent, fixes) = fixer.fixes(incident);
                 block.notes.extend(latent);
@@ -162,7 +163,7 @@ impl Report {
         });
         let expect = Expectations::of(&session.scenario().expect, source.spellings, &run.verdicts);
         let unmet = source.what_if.iter().filter(|(_, met)| !met);
-        let unmet = unmet.map(|(what_if, _)| source.spellings.what_if(what_if));
+        let unmet = unmet.map(|(what_if, _)| source.spellings.quote_what_if(what_if));
         let what_if = Expectations { total: source.what_if.len(), unmet: unmet.collect() };
         let (status, summary) =
             context.summary(&incidents, expect.unmet.len() + what_if.unmet.len());
@@ -170,10 +171,10 @@ impl Report {
         Report {
             status,
             summary,
-            details: context.outage(&incidents).into_iter().chain(details).collect(),
+            details: context.outage_line(&incidents).into_iter().chain(details).collect(),
             heading: heading(source),
             requests: Requests::of(&run),
-            blocks: blocks.collect(),
+            incident_sections: blocks.collect(),
             notes: context.notes(&incidents, &source.chains),
             expect,
             what_if,
@@ -185,7 +186,7 @@ impl Report {
 
 /// Builds a causal chain for the oldest overdue request, if no other chain explains a liveness
 /// violation.
-fn pending_chain(source: &Source, run: &Measured) -> Option<Chain> {
+fn overdue_request_chain(source: &Source, run: &Measured) -> Option<Chain> {
     let is_liveness = |chain: &&Chain| {
         chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)
     };
@@ -208,7 +209,7 @@ fn heading(Source { name, session, .. }: &Source) -> String {
 
 impl Requests {
     fn of(run: &Measured) -> Requests {
-        let latencies = run.requests.iter().filter_map(|request| match request.ending() {
+        let latencies = run.requests.iter().filter_map(|request| match request.outcome() {
             RequestOutcome::Ok(latency) => Some(latency),
             RequestOutcome::Rejected | RequestOutcome::GaveUp => None,
         });
@@ -222,8 +223,8 @@ impl Requests {
         Requests {
             ok: latencies.len() as u64,
             partial: run.count(|request| outcome(request) == Some(Outcome::IN_PART)),
-            rejected: run.count(|request| request.ending() == RequestOutcome::Rejected),
-            failed: run.count(|request| request.ending() == RequestOutcome::GaveUp) - timed_out,
+            rejected: run.count(|request| request.outcome() == RequestOutcome::Rejected),
+            abandoned: run.count(|request| request.outcome() == RequestOutcome::GaveUp) - timed_out,
             timed_out,
             slo: run.slo,
             in_flight: run.in_flight.len() as u64,
@@ -241,16 +242,16 @@ impl Expectations {
                 Some(first) => format!("at {}, {}", first.at, first.text),
                 None => "this did not happen".to_owned(),
             };
-            format!("{}: {actual}", spellings.expect(index, expectation))
+            format!("{}: {actual}", spellings.quote_expectation(index, expectation))
         };
         let unmet = expected.iter().enumerate().filter(|(_, one)| !one.is_met(verdicts));
         Expectations { total: expected.len(), unmet: unmet.map(describe).collect() }
     }
 }
 
-impl Step {
-    fn new(stage: Stage, at: Instant, text: impl Into<String>) -> Step {
-        Step { stage, at, text: text.into(), example: None, history: Vec::new() }
+impl TimelineEntry {
+    fn new(stage: Stage, at: Instant, text: impl Into<String>) -> TimelineEntry {
+        TimelineEntry { stage, at, text: text.into(), example: None, history: Vec::new() }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Note;
 use super::collect_run_data::Request;
 use super::footnotes::NAMED_MAX;
-use super::incident_section::Context;
+use super::incident_section::ReportContext;
 use super::service_summary::Services;
 use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::service_levels::Recovery;
@@ -17,14 +17,14 @@ use crate::oracles::progress::{
 use crate::oracles::{Kind, Severity, State, Verdict, display_names};
 use crate::sim::Instant;
 
-impl Context<'_> {
+impl ReportContext<'_> {
     /// Returns the report's `passed` and `not tested` lines, which list the guarantees that were
     /// not violated. If the run had no client requests, guarantees about requests are omitted.
-    pub fn checks(&self) -> impl Iterator<Item = Note> {
+    pub fn check_notes(&self) -> impl Iterator<Item = Note> {
         let held = self.run.verdicts.iter().filter(|verdict| {
             let applies = verdict.grade != Severity::Failure || self.run.total() > 0;
             applies
-                && !self.is_superseded(verdict)
+                && !self.contradicts_summary(verdict)
                 && verdict.grade != Severity::Deviation
                 && verdict.state == State::Held
                 && verdict.count == 0
@@ -34,7 +34,7 @@ impl Context<'_> {
             |verdict: &&Verdict| display_names::for_property(verdict.property).guarantee.to_owned();
         let (invariants, others): (Vec<&Verdict>, Vec<&Verdict>) =
             passed.into_iter().partition(|verdict| verdict.grade == Severity::Breach);
-        let has_failed = self.run.count(|request| request.ending() == RequestOutcome::GaveUp) > 0;
+        let has_failed = self.run.count(|request| request.outcome() == RequestOutcome::GaveUp) > 0;
         let qualified = |verdict: &&Verdict| {
             let is_partial = has_failed && verdict.property == latency_slo::KIND.property;
             name(verdict) + if is_partial { " (answered requests only)" } else { "" }
@@ -54,8 +54,8 @@ impl Context<'_> {
     /// Returns whether to omit a property from the report's passed checks, because listing it would
     /// contradict the summary. For example, the lenient built-in success rate check can pass even
     /// though the service graph missed its SLO.
-    fn is_superseded(&self, verdict: &Verdict) -> bool {
-        let loose = [&windowed_slos::SERVED, &windowed_slos::WHOLE, &windowed_slos::FAST];
+    fn contradicts_summary(&self, verdict: &Verdict) -> bool {
+        let loose = [&windowed_slos::SERVED, &windowed_slos::WHOLE, &windowed_slos::SLOWDOWN_KIND];
         let is_lasting = |it: &Services| it.levels.overall().recovery == Recovery::NotRecovered;
         self.is_degraded_graph() && loose.iter().any(|kind| kind.property == verdict.property)
             || verdict.property == metastable::KIND.property
@@ -100,5 +100,5 @@ impl Context<'_> {
 }
 
 fn is_ok(request: &Request) -> bool {
-    matches!(request.ending(), RequestOutcome::Ok(_))
+    matches!(request.outcome(), RequestOutcome::Ok(_))
 }

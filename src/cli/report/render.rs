@@ -4,26 +4,26 @@ use std::fmt::{self, Display, Formatter};
 
 use unicode_width::UnicodeWidthStr;
 
-use super::format_times_and_ids::typeset;
+use super::format_times_and_ids::reformat_times_and_ids;
 use super::service_summary::Services;
-use super::{Expectations, IncidentSection, Report, Requests, Stage, Step};
+use super::{Expectations, IncidentSection, Report, Requests, Stage, TimelineEntry};
 use crate::cli::output::service_graph::{levels_chart, levels_table};
-use crate::cli::output::text_layout::{WIDTH, hanging, paragraph, thousands};
+use crate::cli::output::text_layout::{WIDTH, format_thousands, paragraph, wrap_hanging};
 use crate::oracles::finding::format_over_bound;
 
 impl Report {
     /// Formats the verdict and the totals, which precede the rest of the report.
-    pub fn head(&self) -> String {
+    pub fn verdict_and_totals(&self) -> String {
         let status = format!("{}  ", self.status.as_str());
         let indent = " ".repeat(status.len());
-        let details: String = self.details.iter().map(|it| hanging(&indent, it)).collect();
-        let (summary, heading) = (hanging(&status, &self.summary), paragraph(&self.heading));
+        let details: String = self.details.iter().map(|it| wrap_hanging(&indent, it)).collect();
+        let (summary, heading) = (wrap_hanging(&status, &self.summary), paragraph(&self.heading));
         let mut head = format!("{summary}{details}\n{heading}{}", self.requests);
         if let Some(Services { levels, slo }) = &self.services {
             if levels.overall().whole_run.requests > 0 {
-                head.extend([levels_table::phases(levels), levels_chart::chart(levels)]);
+                head.extend([levels_table::phases_table(levels), levels_chart::chart(levels)]);
             }
-            head.push_str(&levels_table::objectives(levels, slo));
+            head.push_str(&levels_table::objectives_table(levels, slo));
         }
         head
     }
@@ -31,30 +31,34 @@ impl Report {
 
 impl Display for Report {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        for (number, block) in (1..).zip(&self.blocks) {
-            let number = if self.blocks.len() > 1 { format!("{number}. ") } else { String::new() };
-            write!(f, "\n{}", hanging(&number, &block.title))?;
-            self.block(f, block)?;
+        for (number, block) in (1..).zip(&self.incident_sections) {
+            let number = if self.incident_sections.len() > 1 {
+                format!("{number}. ")
+            } else {
+                String::new()
+            };
+            write!(f, "\n{}", wrap_hanging(&number, &block.title))?;
+            self.write_incident(f, block)?;
         }
         writeln!(f)?;
         let width = self.notes.iter().map(|note| note.label.len()).fold("expect".len(), usize::max);
         for note in &self.notes {
-            self.line(f, &format!("{:width$}  ", note.label), &note.text)?;
+            self.write_wrapped(f, &format!("{:width$}  ", note.label), &note.text)?;
         }
-        self.expectations(f, width)
+        self.write_expectations(f, width)
     }
 }
 
 impl Report {
     /// Writes wrapped text after a prefix, with service names in place of node ids.
-    fn line(&self, f: &mut Formatter<'_>, prefix: &str, text: &str) -> fmt::Result {
-        f.write_str(&hanging(prefix, &typeset(&self.names.tell(text))))
+    fn write_wrapped(&self, f: &mut Formatter<'_>, prefix: &str, text: &str) -> fmt::Result {
+        f.write_str(&wrap_hanging(prefix, &reformat_times_and_ids(&self.names.tell(text))))
     }
 
-    fn block(&self, f: &mut Formatter<'_>, block: &IncidentSection) -> fmt::Result {
+    fn write_incident(&self, f: &mut Formatter<'_>, block: &IncidentSection) -> fmt::Result {
         let width = block.steps.iter().map(|step| time(step).len()).max().unwrap_or(0);
         for step in &block.steps {
-            self.step(f, step, width)?;
+            self.write_timeline_entry(f, step, width)?;
         }
         writeln!(f)?;
         let labels = block
@@ -64,7 +68,7 @@ impl Report {
             .chain(block.fixes.iter().map(|fix| fix.label));
         let width = labels.map(str::len).max().unwrap_or(0);
         for note in &block.notes {
-            self.line(f, &format!("  {:width$}  ", note.label), &note.text)?;
+            self.write_wrapped(f, &format!("  {:width$}  ", note.label), &note.text)?;
         }
         for fix in &block.fixes {
             // A setting is never wrapped, so that it can be pasted.
@@ -73,26 +77,34 @@ impl Report {
                 writeln!(f, "{setting}   {}", fix.effect)?;
             } else {
                 writeln!(f, "{setting}")?;
-                self.line(f, &" ".repeat(width + 6), &fix.effect)?;
+                self.write_wrapped(f, &" ".repeat(width + 6), &fix.effect)?;
             }
         }
         Ok(())
     }
 
-    fn step(&self, f: &mut Formatter<'_>, step: &Step, time_width: usize) -> fmt::Result {
+    fn write_timeline_entry(
+        &self,
+        f: &mut Formatter<'_>,
+        step: &TimelineEntry,
+        time_width: usize,
+    ) -> fmt::Result {
         let stage = match step.stage {
             Stage::Fault => "fault",
             Stage::Error => "error",
             Stage::Failure => "failure",
         };
         let prefix = format!("  {stage:7}  {:>time_width$}  ", time(step));
-        self.line(f, &prefix, &step.text)?;
+        self.write_wrapped(f, &prefix, &step.text)?;
         let indent = " ".repeat(prefix.len());
         if let Some(example) = &step.example {
-            self.line(f, &indent, example)?;
+            self.write_wrapped(f, &indent, example)?;
         }
-        let history: Vec<[String; 3]> =
-            step.history.iter().map(|row| row.each_ref().map(|cell| typeset(cell))).collect();
+        let history: Vec<[String; 3]> = step
+            .history
+            .iter()
+            .map(|row| row.each_ref().map(|cell| reformat_times_and_ids(cell)))
+            .collect();
         let width = |column: usize| history.iter().map(|row| row[column].chars().count()).max();
         let (ids, operations) = (width(0).unwrap_or(0), width(1).unwrap_or(0));
         for [id, operation, period] in &history {
@@ -101,7 +113,7 @@ impl Report {
         Ok(())
     }
 
-    fn expectations(&self, f: &mut Formatter<'_>, width: usize) -> fmt::Result {
+    fn write_expectations(&self, f: &mut Formatter<'_>, width: usize) -> fmt::Result {
         let met = |these: &Expectations| {
             format!("{} of {} met", these.total - these.unmet.len(), these.total)
         };
@@ -113,32 +125,36 @@ impl Report {
             writeln!(f, "{:width$}  {}", "expect", counts.join("; "))?;
         }
         let mut unmet = self.expect.unmet.iter().chain(&self.what_if.unmet);
-        unmet.try_for_each(|text| self.line(f, "  not met  ", text))
+        unmet.try_for_each(|text| self.write_wrapped(f, "  not met  ", text))
     }
 }
 
-fn time(step: &Step) -> String {
-    typeset(&step.at.to_string())
+fn time(step: &TimelineEntry) -> String {
+    reformat_times_and_ids(&step.at.to_string())
 }
 
 impl Display for Requests {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Requests { ok, partial, rejected, failed, timed_out, in_flight, latency, slo } = *self;
-        if ok + rejected + failed + timed_out + in_flight == 0 {
+        let Requests { ok, partial, rejected, abandoned, timed_out, in_flight, latency, slo } =
+            *self;
+        if ok + rejected + abandoned + timed_out + in_flight == 0 {
             return writeln!(f, "requests  none");
         }
-        let partial =
-            if partial > 0 { format!(" ({} partial)", thousands(partial)) } else { String::new() };
-        let mut totals = vec![format!("{} ok{partial}", thousands(ok))];
+        let partial = if partial > 0 {
+            format!(" ({} partial)", format_thousands(partial))
+        } else {
+            String::new()
+        };
+        let mut totals = vec![format!("{} ok{partial}", format_thousands(ok))];
         let others = [
             (rejected, "rejected"),
-            (failed, "failed"),
+            (abandoned, "failed"),
             (timed_out, "timed out"),
             (in_flight, "in flight"),
         ];
         let others = others.iter().filter(|(number, _)| *number > 0);
-        totals.extend(others.map(|(number, what)| format!("{} {what}", thousands(*number))));
-        if rejected + failed + timed_out == 0 {
+        totals.extend(others.map(|(number, what)| format!("{} {what}", format_thousands(*number))));
+        if rejected + abandoned + timed_out == 0 {
             totals.insert(1, "0 failed".to_owned());
         }
         let totals = format!("requests  {}", totals.join(", "));

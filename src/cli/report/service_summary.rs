@@ -2,11 +2,13 @@
 //!
 //! Totals over the whole run would understate a short fault, and hide a rare kind of request.
 
-use super::count_impact::Unit;
-use crate::cli::output::text_layout::{capitalised, count, percent, thousands};
-use crate::lab::service_levels::{Group, Judgement, Level, Recovery, ServiceLevels, Stats, Status};
+use super::count_impact::ImpactUnit;
+use crate::cli::output::text_layout::{capitalised, count, format_thousands, percent};
+use crate::lab::service_levels::{
+    GroupServiceLevel, ObjectiveResult, Recovery, RequestGroup, ServiceLevels, Stats, Status,
+};
 use crate::lab::text::service_levels as text;
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 use crate::sim::Span;
 
 /// Maximum number of request groups or SLOs named in one summary line.
@@ -16,28 +18,28 @@ const NAMED_MAX: usize = 3;
 #[derive(Debug)]
 pub struct Services {
     pub levels: ServiceLevels,
-    pub slo: Vec<Judgement>,
+    pub slo: Vec<ObjectiveResult>,
 }
 
 /// Selects the requests that a summary sentence counts: a period (such as during the fault) and a
 /// symptom (such as failure).
 #[derive(Clone, Copy)]
-struct Scope {
+struct RequestFilter {
     period: &'static str,
-    stats: fn(&Level) -> Stats,
-    bad: fn(&Stats) -> u64,
+    stats: fn(&GroupServiceLevel) -> Stats,
+    count_bad: fn(&Stats) -> u64,
 }
 
-impl Scope {
-    fn count(self, level: &Level) -> u64 {
-        (self.bad)(&(self.stats)(level))
+impl RequestFilter {
+    fn count(self, level: &GroupServiceLevel) -> u64 {
+        (self.count_bad)(&(self.stats)(level))
     }
 
-    fn rate(self, level: &Level) -> f64 {
+    fn rate(self, level: &GroupServiceLevel) -> f64 {
         self.count(level) as f64 / (self.stats)(level).requests.max(1) as f64
     }
 
-    fn percent(self, level: &Level) -> String {
+    fn percent(self, level: &GroupServiceLevel) -> String {
         match percent(self.count(level), (self.stats)(level).requests) {
             0 => "under 1%".to_owned(),
             percent => format!("{percent}%"),
@@ -58,65 +60,72 @@ impl Services {
     /// Returns whether most requests of any request type or traffic source failed while a fault was
     /// active.
     pub fn has_outage(&self) -> bool {
-        let is_down = |it: &Level| it.during.failed() > it.during.succeeded.max(1);
+        let is_down = |it: &GroupServiceLevel| it.during.failed() > it.during.succeeded.max(1);
         self.levels.levels.iter().any(is_down)
     }
 
     /// Returns the period (during or after the faults) in which bad requests were clearly more
-    /// frequent than before the faults, if any. `bad` counts the bad requests, such as failed ones.
-    fn rise(&self, bad: fn(&Stats) -> u64) -> Option<Scope> {
+    /// frequent than before the faults, if any. `count_bad` counts the bad requests, such as failed ones.
+    fn degraded_period(&self, count_bad: fn(&Stats) -> u64) -> Option<RequestFilter> {
         let [during, after] = match self.levels.faults.len() {
             1 => [" during the fault", " after the fault"],
             _ => [" during the faults", " after a fault"],
         };
-        let before = Scope { period: "", stats: |it| it.before, bad };
-        let during = Scope { period: during, stats: |it| it.during, bad };
-        let after = Scope { period: after, stats: |it| it.after, bad };
+        let before = RequestFilter { period: "", stats: |it| it.before, count_bad };
+        let during = RequestFilter { period: during, stats: |it| it.during, count_bad };
+        let after = RequestFilter { period: after, stats: |it| it.after, count_bad };
         let affected =
             || self.levels.levels.iter().filter(|it| it.recovery != Recovery::Unaffected);
-        let rose = |scope: &Scope| affected().any(|it| scope.rate(it) > 1.5 * before.rate(it));
+        let rose =
+            |scope: &RequestFilter| affected().any(|it| scope.rate(it) > 1.5 * before.rate(it));
         // A short fault can trigger a lasting outage. So if many more requests are bad after the
         // fault than during it, report the period after the fault.
-        let worst = |scope: Scope| affected().map(|it| scope.rate(it)).fold(0.0, f64::max);
+        let worst = |scope: RequestFilter| affected().map(|it| scope.rate(it)).fold(0.0, f64::max);
         let all = self.levels.overall();
         let is_worse_after =
             worst(after) > 3.0 * worst(during) || after.count(all) > 10 * during.count(all);
         if is_worse_after { [after, during] } else { [during, after] }.into_iter().find(rose)
     }
 
-    fn scope(&self, bad: fn(&Stats) -> u64) -> Scope {
-        self.rise(bad).unwrap_or(Scope { period: "", stats: |it| it.whole_run, bad })
+    fn scope(&self, count_bad: fn(&Stats) -> u64) -> RequestFilter {
+        self.degraded_period(count_bad).unwrap_or(RequestFilter {
+            period: "",
+            stats: |it| it.whole_run,
+            count_bad,
+        })
     }
 
     /// Selects the symptom for the summary line. In order of preference: an outage, the violated
     /// guarantee's symptom (`violated`), the worst symptom that a fault made more frequent, and the
     /// worst that occurred at all.
-    pub fn symptom(&self, violated: Option<Unit>) -> Option<Unit> {
+    pub fn symptom(&self, violated: Option<ImpactUnit>) -> Option<ImpactUnit> {
         let total = self.levels.overall().whole_run;
         let candidates = [
-            (self.has_outage(), Some(Unit::FailedRequest)),
+            (self.has_outage(), Some(ImpactUnit::FailedRequest)),
             (true, violated),
-            (self.rise(Stats::failed).is_some(), Some(Unit::FailedRequest)),
-            (self.rise(|it| it.partial).is_some(), Some(Unit::PartialResponse)),
-            (self.is_affected(), Some(Unit::SlowRequest)),
-            (total.failed() > 0, Some(Unit::FailedRequest)),
-            (total.partial > 0, Some(Unit::PartialResponse)),
+            (self.degraded_period(Stats::failed).is_some(), Some(ImpactUnit::FailedRequest)),
+            (self.degraded_period(|it| it.partial).is_some(), Some(ImpactUnit::PartialResponse)),
+            (self.is_affected(), Some(ImpactUnit::SlowRequest)),
+            (total.failed() > 0, Some(ImpactUnit::FailedRequest)),
+            (total.partial > 0, Some(ImpactUnit::PartialResponse)),
         ];
         candidates.into_iter().find_map(|(applies, unit)| unit.filter(|_| applies))
     }
 
     /// Returns alternative sentences that quantify a symptom, longest first. Empty if the symptom
     /// is not measured.
-    pub fn effects(&self, symptom: Unit) -> Vec<String> {
+    pub fn effect_sentences(&self, symptom: ImpactUnit) -> Vec<String> {
         let (scope, verb) = match symptom {
-            Unit::FailedRequest => (self.scope(Stats::failed), "failed"),
-            Unit::PartialResponse => (self.scope(|it| it.partial), "got a partial response"),
-            Unit::SlowRequest => return self.slowdown().unwrap_or_default(),
+            ImpactUnit::FailedRequest => (self.scope(Stats::failed), "failed"),
+            ImpactUnit::PartialResponse => (self.scope(|it| it.partial), "got a partial response"),
+            ImpactUnit::SlowRequest => return self.slowdown_sentences().unwrap_or_default(),
             _ => return Vec::new(),
         };
         let level = self.worst_affected(scope);
-        let (bad, all) = (thousands(scope.count(level)), thousands((scope.stats)(level).requests));
-        let (requests, period, share) = (text::requests(level), scope.period, scope.percent(level));
+        let (bad, all) =
+            (format_thousands(scope.count(level)), format_thousands((scope.stats)(level).requests));
+        let (requests, period, share) =
+            (text::group_name(level), scope.period, scope.percent(level));
         vec![
             format!("{bad} of {all} {requests} {verb}{period} ({share})"),
             capitalised(&format!("{share} of {requests} {verb}{period}")),
@@ -125,9 +134,9 @@ impl Services {
 
     /// Returns the request type or traffic source that accounts for nearly all affected requests,
     /// at a much higher rate than average. Falls back to all requests.
-    fn worst_affected(&self, scope: Scope) -> &Level {
+    fn worst_affected(&self, scope: RequestFilter) -> &GroupServiceLevel {
         let all = self.levels.overall();
-        let stands_out = |level: &&Level| {
+        let stands_out = |level: &&GroupServiceLevel| {
             scope.count(level) * 10 >= scope.count(all) * 9
                 && scope.rate(level) > 1.5 * scope.rate(all)
         };
@@ -138,7 +147,7 @@ impl Services {
     /// Returns alternative sentences about the rise in latency, longest first. They describe all
     /// requests if the overall median at least doubled, and otherwise the worst-hit request type or
     /// traffic source.
-    fn slowdown(&self) -> Option<Vec<String>> {
+    fn slowdown_sentences(&self) -> Option<Vec<String>> {
         let factor = |before: Option<Span>, during: Option<Span>| {
             before.zip(during).map_or(0, |(before, during)| during.0 * 100 / before.0.max(1))
         };
@@ -149,9 +158,13 @@ impl Services {
         let (before, during) = (level.before, level.during);
         let rise = |name: &str, before: Option<Span>, during: Option<Span>| {
             let (from, to) = before.zip(during).filter(|_| factor(before, during) >= 150)?;
-            let (requests, from, to) = (text::requests(level), in_millis(from), in_millis(to));
-            let of =
-                if level.group == Group::All { String::new() } else { format!(" of {requests}") };
+            let (requests, from, to) =
+                (text::group_name(level), format_rounded(from), format_rounded(to));
+            let of = if level.group == RequestGroup::All {
+                String::new()
+            } else {
+                format!(" of {requests}")
+            };
             Some(format!("{name} latency{of} rose from {from} to {to}"))
         };
         let short = rise("p50", before.p50, during.p50).or(rise("p99", before.p99, during.p99))?;
@@ -174,7 +187,7 @@ impl Services {
             _ => None,
         };
         let unmet: Vec<String> =
-            self.slo.iter().filter(|it| !it.is_met()).map(text::judgement).collect();
+            self.slo.iter().filter(|it| !it.is_met()).map(text::describe_objective).collect();
         let unmet = (!unmet.is_empty()).then(|| {
             let total = count(self.slo.len() as u64, "SLO");
             format!("{} of {total} not met: {}.", unmet.len(), first_few(unmet))
@@ -185,13 +198,15 @@ impl Services {
     /// Lists the failure rate of each request type and traffic source, unless the summary line
     /// already singles one out.
     fn failure_rates(&self) -> Option<String> {
-        let scope =
-            self.rise(Stats::failed).filter(|it| self.worst_affected(*it).group == Group::All)?;
-        let mut groups: Vec<&Level> =
+        let scope = self
+            .degraded_period(Stats::failed)
+            .filter(|it| self.worst_affected(*it).group == RequestGroup::All)?;
+        let mut groups: Vec<&GroupServiceLevel> =
             self.levels.breakdown().filter(|it| scope.count(it) > 0).collect();
         groups.sort_by(|a, b| scope.rate(b).total_cmp(&scope.rate(a)));
-        let rate =
-            |level: &&Level| format!("{} of {}", scope.percent(level), text::requests(level));
+        let rate = |level: &&GroupServiceLevel| {
+            format!("{} of {}", scope.percent(level), text::group_name(level))
+        };
         let rates: Vec<String> = groups.iter().map(rate).collect();
         (!rates.is_empty()).then(|| format!("Failed{}: {}.", scope.period, first_few(rates)))
     }

@@ -36,7 +36,7 @@ impl<'a> FixSelector<'a> {
         // on. Skip chains about lesser harms: a fix for slow requests does not fix an outage.
         let worst = incident.chains.first().and_then(|chain| Harm::of(&chain.finding));
         let matters = |chain: &&&Chain| {
-            Harm::of(&chain.finding).is_some_and(|it| !it.is_counted() || Some(it) == worst)
+            Harm::of(&chain.finding).is_some_and(|it| !it.is_per_request() || Some(it) == worst)
         };
         let ranked = incident
             .chains
@@ -50,7 +50,7 @@ impl<'a> FixSelector<'a> {
         let fixes = new.map(|fix| {
             let arguments = fix.arguments(scenario).filter(|_| self.settable);
             let setting = arguments.unwrap_or_else(|| fix.change.to_string());
-            Fix { label: fix.label(), setting, effect: fix.effect() }
+            Fix { label: fix.label(), setting, effect: fix.describe_effect() }
         });
         (latent.map(|text| Note::new("latent", text)), fixes.collect())
     }

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use unicode_width::UnicodeWidthStr;
 
-use super::count_impact::{Impact, Unit, impacts, unsuccessful};
+use super::count_impact::{Impact, ImpactUnit, count_unsuccessful, impacts};
 use super::group_violations::Incident;
-use super::incident_section::Context;
-use crate::cli::output::text_layout::{WIDTH, count, percent, thousands};
+use super::incident_section::ReportContext;
+use crate::cli::output::text_layout::{WIDTH, count, format_thousands, percent};
 use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::Names;
 use crate::oracles::Finding;
-use crate::oracles::finding::exact;
+use crate::oracles::finding::format_exact;
 use crate::sim::{Instant, Outcome};
 
 /// The most severe outcome of a run.
@@ -40,19 +40,24 @@ impl Status {
     }
 }
 
-impl Context<'_> {
+impl ReportContext<'_> {
     /// Summarises the run in the most detailed sentence that fits on one line.
     pub fn summary(&self, incidents: &[Incident], unmet: usize) -> (Status, String) {
         let violations: Vec<&Finding> = self.run.violations.iter().collect();
         let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
         let (mut status, mut effects, causes) = match impacts.first() {
-            Some(worst) => (status(worst), self.effects(worst), self.causes(incidents, worst)),
+            Some(worst) => (
+                status(worst),
+                self.effect_sentences(worst),
+                self.cause_sentences(incidents, worst),
+            ),
             None => self.without_violations(),
         };
         if let Some(services) = self.services {
             let violated = impacts.first().map(|worst| worst.unit);
             let symptom = services.symptom(violated).filter(|_| status != Status::Unsafe);
-            let measured = symptom.map(|symptom| services.effects(symptom)).unwrap_or_default();
+            let measured =
+                symptom.map(|symptom| services.effect_sentences(symptom)).unwrap_or_default();
             if !measured.is_empty() {
                 effects = measured;
             } else if status == Status::Ok && services.is_affected() {
@@ -70,26 +75,28 @@ impl Context<'_> {
             0 => String::new(),
             unmet => format!(" {} not met.", count(unmet as u64, "expectation")),
         };
-        (status, self.fitting(status, &effects, &causes, &unmet))
+        (status, self.longest_fitting_line(status, &effects, &causes, &unmet))
     }
 
     /// Returns a second summary line, about failed requests or a stall. It is needed only if the
     /// main summary line reports a safety violation, and so does not mention the outage.
-    pub fn outage(&self, incidents: &[Incident]) -> Option<String> {
+    pub fn outage_line(&self, incidents: &[Incident]) -> Option<String> {
         let violations: Vec<&Finding> = self.run.violations.iter().collect();
         let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
         impacts.first().filter(|worst| worst.unit.is_safety())?;
-        let outage =
-            impacts.iter().find(|i| matches!(i.unit, Unit::FailedRequest | Unit::Stall))?;
-        let causes = self.causes(incidents, outage);
-        let measured = self.services.map(|it| it.effects(outage.unit)).filter(|it| !it.is_empty());
-        let effects = measured.unwrap_or_else(|| self.effects(outage));
-        Some(self.fitting(Status::Unsafe, &effects, &causes, ""))
+        let outage = impacts
+            .iter()
+            .find(|i| matches!(i.unit, ImpactUnit::FailedRequest | ImpactUnit::Stall))?;
+        let causes = self.cause_sentences(incidents, outage);
+        let measured =
+            self.services.map(|it| it.effect_sentences(outage.unit)).filter(|it| !it.is_empty());
+        let effects = measured.unwrap_or_else(|| self.effect_sentences(outage));
+        Some(self.longest_fitting_line(Status::Unsafe, &effects, &causes, ""))
     }
 
     /// Builds a summary line from one of `effects` and one of `causes`, both ordered longest first.
     /// Picks the first combination that fits on one line after the status, or else the shortest.
-    fn fitting(
+    fn longest_fitting_line(
         &self,
         status: Status,
         effects: &[String],
@@ -108,19 +115,22 @@ impl Context<'_> {
     }
 
     /// Returns alternative sentences that describe the worst impact, longest first.
-    fn effects(&self, worst: &Impact) -> Vec<String> {
+    fn effect_sentences(&self, worst: &Impact) -> Vec<String> {
         let (full, short) = (worst.sentence(Some(self.run.total())), worst.sentence(None));
         // If the worst impact is no worse than slow requests, also mention any rejected requests.
         // Rejections violate no guarantee, but they matter more to clients than latency does.
-        if let Some(rejected) = self.rejections().filter(|_| worst.unit >= Unit::SlowRequest) {
+        if let Some(rejected) = self.rejections().filter(|_| worst.unit >= ImpactUnit::SlowRequest)
+        {
             return [full, short].map(|slow| format!("{slow}; {rejected}")).to_vec();
         }
         let longest = match worst.unit {
-            Unit::SlowRequest if unsuccessful(self.run) == 0 => format!("{full}; none failed"),
-            Unit::FailedRequest if worst.count * 100 >= self.run.total() => {
+            ImpactUnit::SlowRequest if count_unsuccessful(self.run) == 0 => {
+                format!("{full}; none failed")
+            }
+            ImpactUnit::FailedRequest if worst.count * 100 >= self.run.total() => {
                 format!("{full} ({}%)", percent(worst.count, self.run.total()))
             }
-            Unit::SafetyViolation | Unit::Stall if !worst.is_no_progress() => {
+            ImpactUnit::SafetyViolation | ImpactUnit::Stall if !worst.is_no_progress() => {
                 format!("{full} ({} violation)", worst.names().category().title())
             }
             _ => full.clone(),
@@ -130,13 +140,13 @@ impl Context<'_> {
 
     /// Describes how many requests were rejected or aborted, if any were.
     fn rejections(&self) -> Option<String> {
-        let rejected = self.run.count(|request| request.ending() == RequestOutcome::Rejected);
+        let rejected = self.run.count(|request| request.outcome() == RequestOutcome::Rejected);
         let were = if rejected == 1 { "was" } else { "were" };
         (rejected > 0).then(|| format!("{} {were} rejected", count(rejected, "request")))
     }
 
     /// Returns alternative sentences that name the cause of the worst impact, longest first.
-    fn causes(&self, incidents: &[Incident], worst: &Impact) -> Vec<String> {
+    fn cause_sentences(&self, incidents: &[Incident], worst: &Impact) -> Vec<String> {
         // `worst` counts violations over the whole run, so name the faults of every incident that
         // violated the same property.
         let adds = |incident: &&Incident| {
@@ -155,8 +165,8 @@ impl Context<'_> {
         let mut named: Vec<String> = Vec::new();
         let mut classes: Vec<&str> = Vec::new();
         for fault in &faults {
-            if !named.contains(&fault.short()) {
-                named.push(fault.short());
+            if !named.contains(&fault.short_name()) {
+                named.push(fault.short_name());
             }
             if !classes.contains(&fault.class()) {
                 classes.push(fault.class());
@@ -174,10 +184,10 @@ impl Context<'_> {
 
     /// Returns the number of requests that failed, got an incomplete response, or were slow during
     /// a gray failure.
-    pub fn harmed(&self) -> u64 {
-        self.run.count(|request| request.ending() == RequestOutcome::GaveUp)
-            + self.partial()
-            + self.slow()
+    pub fn harmed_count(&self) -> u64 {
+        self.run.count(|request| request.outcome() == RequestOutcome::GaveUp)
+            + self.partial_count()
+            + self.slow_count()
     }
 
     /// Returns whether the scenario is a service graph that a fault degraded or that missed an SLO.
@@ -186,7 +196,7 @@ impl Context<'_> {
         self.services.is_some_and(|services| services.is_affected() || services.misses_slo())
     }
 
-    fn partial(&self) -> u64 {
+    fn partial_count(&self) -> u64 {
         self.run.count(|request| {
             request.operation.returned.is_some_and(|(_, outcome)| outcome == Outcome::IN_PART)
         })
@@ -194,40 +204,44 @@ impl Context<'_> {
 
     /// Counts the slow requests if the run had a gray failure, and otherwise returns 0. Service
     /// graphs need this count, because their slow responses are not reported as violations.
-    fn slow(&self) -> u64 {
+    fn slow_count(&self) -> u64 {
         if !self.has_gray_failure() {
             return 0;
         }
         self.run.count(
-            |request| matches!(request.ending(), RequestOutcome::Ok(took) if took > self.run.slo),
+            |request| matches!(request.outcome(), RequestOutcome::Ok(took) if took > self.run.slo),
         )
     }
 
     fn without_violations(&self) -> (Status, Vec<String>, Vec<String>) {
-        let (run, harmed) = (self.run, self.harmed());
-        let failed = run.count(|request| request.ending() == RequestOutcome::GaveUp);
-        let of_all = |some| format!("{} of {}", thousands(some), count(run.total(), "request"));
+        let (run, harmed) = (self.run, self.harmed_count());
+        let failed = run.count(|request| request.outcome() == RequestOutcome::GaveUp);
+        let of_all =
+            |some| format!("{} of {}", format_thousands(some), count(run.total(), "request"));
         let mut effects = match (failed, harmed) {
             (0, 0) if run.requests.is_empty() => Vec::new(),
-            (0, 0) if unsuccessful(run) > 0 => {
+            (0, 0) if count_unsuccessful(run) > 0 => {
                 Vec::from_iter(self.rejections().map(|text| format!("All guarantees held; {text}")))
             }
             (0, 0) => vec!["No request failed and no guarantee was violated".to_owned()],
-            (0, _) if self.partial() == 0 => {
-                let slow = format!("{} took over {}", of_all(harmed), exact(run.slo));
+            (0, _) if self.partial_count() == 0 => {
+                let slow = format!("{} took over {}", of_all(harmed), format_exact(run.slo));
                 let rest = self.rejections().unwrap_or_else(|| "none failed".to_owned());
                 vec![format!("{slow}; {rest}"), slow]
             }
             (0, _) => {
-                vec![format!("{} got a partial response, within the SLO", of_all(self.partial()))]
+                vec![format!(
+                    "{} got a partial response, within the SLO",
+                    of_all(self.partial_count())
+                )]
             }
             _ => vec![format!("{} failed, within the SLO", of_all(failed))],
         };
-        if harmed == 0 && unsuccessful(run) == 0 {
+        if harmed == 0 && count_unsuccessful(run) == 0 {
             effects.push("No guarantee was violated".to_owned());
         }
         let active: Vec<_> = self.faults.iter().filter(|fault| fault.is_activated()).collect();
-        let verb = match harmed + unsuccessful(run) {
+        let verb = match harmed + count_unsuccessful(run) {
             _ if self.is_degraded_graph() => "Active",
             0 => "Masked",
             _ => "Tolerated",
@@ -236,7 +250,7 @@ impl Context<'_> {
             (0, _) => vec!["No fault was injected".to_owned()],
             (all, 0) => vec![format!("{} injected, but not activated", count(all as u64, "fault"))],
             (_, number) => {
-                let named: Vec<String> = active.iter().map(|fault| fault.short()).collect();
+                let named: Vec<String> = active.iter().map(|fault| fault.short_name()).collect();
                 let causes = [named.join(", "), count(number as u64, "fault")];
                 causes.map(|cause| format!("{verb}: {cause}")).to_vec()
             }
@@ -248,8 +262,8 @@ impl Context<'_> {
 fn status(worst: &Impact) -> Status {
     match worst.unit {
         unit if unit.is_safety() => Status::Unsafe,
-        Unit::FailedRequest => Status::Unavailable,
-        Unit::Stall => Status::Stalled,
+        ImpactUnit::FailedRequest => Status::Unavailable,
+        ImpactUnit::Stall => Status::Stalled,
         _ => Status::Degraded,
     }
 }

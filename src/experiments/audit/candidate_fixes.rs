@@ -21,7 +21,7 @@ const RETRY_BUDGET: Rate = Rate::ppm(100_000);
 const CHECK_INTERVAL: Span = Span::secs(1);
 const SHORT_QUEUE: u32 = 10;
 /// The factors by which a fix may multiply a connection pool's size or a service's worker count.
-const GROWTH: [u32; 3] = [2, 5, 20];
+const GROWTH_FACTORS: [u32; 3] = [2, 5, 20];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Remedy {
@@ -31,7 +31,7 @@ enum Remedy {
     FewerRetries,
     CircuitBreaker,
     Hedge,
-    FasterCheck,
+    FasterHealthCheck,
     ShallowCheck,
     ShorterQueue,
     LargerPool,
@@ -49,7 +49,7 @@ impl Remedy {
         Remedy::FewerRetries,
         Remedy::CircuitBreaker,
         Remedy::Hedge,
-        Remedy::FasterCheck,
+        Remedy::FasterHealthCheck,
         Remedy::ShallowCheck,
         Remedy::ShorterQueue,
         Remedy::LargerPool,
@@ -66,7 +66,7 @@ impl Remedy {
             Remedy::LongerTimeout => matches!(fault, Slowdown(_)),
             Remedy::Retry => matches!(fault, Errors(_) | ReplicaLoss),
             Remedy::Hedge => matches!(fault, ReplicaLoss),
-            Remedy::FasterCheck => matches!(fault, Crash | Hang | ReplicaLoss),
+            Remedy::FasterHealthCheck => matches!(fault, Crash | Hang | ReplicaLoss),
             Remedy::CircuitBreaker | Remedy::ShorterQueue => !matches!(fault, Errors(_)),
             _ => true,
         }
@@ -109,7 +109,7 @@ impl Candidates<'_> {
             return self.combine(&second, &recipes);
         }
         let mut changes = self.combine(&[], &recipes);
-        let optional = self.optional();
+        let optional = self.make_optional();
         if !optional.is_empty() {
             recipes.retain(|it| it.len() == 1 || it[0] == Remedy::ShorterTimeout && it.len() == 2);
             recipes.insert(0, Vec::new());
@@ -140,53 +140,54 @@ impl Candidates<'_> {
 
     /// Lists the ways to apply a remedy, mildest first.
     fn variants(&self, remedy: Remedy) -> Vec<Change> {
-        let mut variants =
-            match remedy {
-                Remedy::ShorterTimeout => vec![
-                    self.shorter_timeouts(|latency| double(latency.max).max(TIMEOUT_MIN)),
-                    self.shorter_timeouts(|latency| double(latency.p99).max(TIGHT_TIMEOUT_MIN)),
-                ],
-                Remedy::LongerTimeout => vec![self.longer_timeouts(1), self.longer_timeouts(5)],
-                Remedy::Retry => [2, 3, 4, 5].map(|attempts| self.retries(attempts)).into(),
-                Remedy::FewerRetries => vec![
-                    self.on_paths(|need| {
-                        let is_unlimited = need.tries > 1 && need.budget.is_none();
-                        is_unlimited.then_some(CallValue::RetryBudget(RETRY_BUDGET))
-                    }),
-                    self.on_paths(|need| (need.tries > 1).then_some(CallValue::Attempts(1))),
-                ],
-                Remedy::CircuitBreaker => vec![self.on_callers(|_, need| {
-                    need.breaker.is_none().then_some(CallValue::CircuitBreaker)
-                })],
-                Remedy::Hedge => vec![self.on_callers(|edge, need| {
-                    let delay = round_up(self.latency(edge)?.p99).max(TIGHT_TIMEOUT_MIN);
-                    let is_allowed = !self.caller(edge).is_outside() && !need.hold_connection;
-                    (is_allowed && need.hedge.is_none()).then_some(CallValue::Hedge(delay))
-                })],
-                Remedy::FasterCheck => {
-                    let is_slower = self.service().spec.check.every > CHECK_INTERVAL;
-                    vec![self.on_service(
-                        is_slower.then_some(ServiceValue::CheckInterval(CHECK_INTERVAL)),
-                    )]
-                }
-                Remedy::ShallowCheck => vec![self.shallow_checks()],
-                Remedy::ShorterQueue => vec![self.on_affected(|part| {
-                    (part.spec.queue > SHORT_QUEUE).then_some(ServiceValue::Queue(SHORT_QUEUE))
-                })],
-                Remedy::LargerPool => GROWTH.map(|factor| self.larger_pools(factor)).into(),
-                Remedy::MoreWorkers => GROWTH.map(|factor| self.more_workers(factor)).into(),
-                Remedy::OneMoreReplica => {
-                    let replicas = self.service().min_instances + 1;
-                    vec![self.on_service(Some(ServiceValue::Replicas(replicas)))]
-                }
-            };
+        let mut variants = match remedy {
+            Remedy::ShorterTimeout => vec![
+                self.shorter_timeouts(|latency| double(latency.max).max(TIMEOUT_MIN)),
+                self.shorter_timeouts(|latency| double(latency.p99).max(TIGHT_TIMEOUT_MIN)),
+            ],
+            Remedy::LongerTimeout => vec![self.longer_timeouts(1), self.longer_timeouts(5)],
+            Remedy::Retry => [2, 3, 4, 5].map(|attempts| self.retries(attempts)).into(),
+            Remedy::FewerRetries => vec![
+                self.set_on_upstream_edges(|need| {
+                    let is_unlimited = need.tries > 1 && need.budget.is_none();
+                    is_unlimited.then_some(CallValue::RetryBudget(RETRY_BUDGET))
+                }),
+                self.set_on_upstream_edges(|need| {
+                    (need.tries > 1).then_some(CallValue::Attempts(1))
+                }),
+            ],
+            Remedy::CircuitBreaker => vec![self.set_on_callers(|_, need| {
+                need.breaker.is_none().then_some(CallValue::CircuitBreaker)
+            })],
+            Remedy::Hedge => vec![self.set_on_callers(|edge, need| {
+                let delay = round_up(self.latency(edge)?.p99).max(TIGHT_TIMEOUT_MIN);
+                let is_allowed = !self.caller(edge).is_outside() && !need.hold_connection;
+                (is_allowed && need.hedge.is_none()).then_some(CallValue::Hedge(delay))
+            })],
+            Remedy::FasterHealthCheck => {
+                let is_slower = self.service().spec.check.every > CHECK_INTERVAL;
+                vec![self.set_on_service(
+                    is_slower.then_some(ServiceValue::CheckInterval(CHECK_INTERVAL)),
+                )]
+            }
+            Remedy::ShallowCheck => vec![self.shallow_checks()],
+            Remedy::ShorterQueue => vec![self.set_on_affected(|part| {
+                (part.spec.queue > SHORT_QUEUE).then_some(ServiceValue::Queue(SHORT_QUEUE))
+            })],
+            Remedy::LargerPool => GROWTH_FACTORS.map(|factor| self.larger_pools(factor)).into(),
+            Remedy::MoreWorkers => GROWTH_FACTORS.map(|factor| self.more_workers(factor)).into(),
+            Remedy::OneMoreReplica => {
+                let replicas = self.service().min_instances + 1;
+                vec![self.set_on_service(Some(ServiceValue::Replicas(replicas)))]
+            }
+        };
         variants.retain(|change| !change.is_empty());
         variants.dedup();
         variants
     }
 
     fn shorter_timeouts(&self, derive: impl Fn(Latency) -> Span) -> Change {
-        self.on_callers(|edge, dependency| {
+        self.set_on_callers(|edge, dependency| {
             // Do not change the timeouts of end users, since operators do not control them. The
             // exception is a replica loss, where the users' load balancer can time out and retry on
             // another replica.
@@ -207,24 +208,24 @@ impl Candidates<'_> {
                 !self.caller(edge).is_outside() && timeout > self.dependency(edge).timeout;
             is_raised.then_some(Setting::Call(edge, CallValue::Timeout(timeout)))
         };
-        self.paths().filter_map(raise).collect()
+        self.upstream_edges().filter_map(raise).collect()
     }
 
     fn retries(&self, attempts: u16) -> Change {
-        let mut change = self.on_callers(|_, dependency| {
+        let mut change = self.set_on_callers(|_, dependency| {
             (dependency.tries < attempts).then_some(CallValue::Attempts(attempts))
         });
-        change.extend(self.on_callers(|_, dependency| {
+        change.extend(self.set_on_callers(|_, dependency| {
             dependency.retry_on.as_ref().map(|_| CallValue::RetryAllFailures)
         }));
         change
     }
 
     fn shallow_checks(&self) -> Change {
-        let mut change = self.on_affected(|part| {
+        let mut change = self.set_on_affected(|part| {
             (!part.spec.check.asks.is_empty()).then_some(ServiceValue::ShallowCheck)
         });
-        change.extend(self.on_affected(|part| {
+        change.extend(self.set_on_affected(|part| {
             let is_deep = !part.spec.liveness.as_ref()?.depends_on.is_empty();
             is_deep.then_some(ServiceValue::ShallowLiveness)
         }));
@@ -232,20 +233,20 @@ impl Candidates<'_> {
     }
 
     fn larger_pools(&self, factor: u32) -> Change {
-        self.on_paths(|dependency| {
+        self.set_on_upstream_edges(|dependency| {
             (dependency.pool < NeedSpec::default().pool)
                 .then_some(CallValue::Pool(dependency.pool * factor))
         })
     }
 
     fn more_workers(&self, factor: u32) -> Change {
-        self.on_affected(|part| Some(ServiceValue::Workers(part.spec.workers * factor)))
+        self.set_on_affected(|part| Some(ServiceValue::Workers(part.spec.workers * factor)))
     }
 
     /// Makes the faulty service an optional dependency of its callers. Skips a caller that depends
     /// on nothing else, because it would have no data for a partial response.
-    fn optional(&self) -> Change {
-        self.on_callers(|edge, dependency| {
+    fn make_optional(&self) -> Change {
+        self.set_on_callers(|edge, dependency| {
             let caller = self.caller(edge);
             let is_called = |place: usize| {
                 let mut kinds = (0..=self.layout.kinds.len() as u8).map(Kind);
@@ -284,7 +285,7 @@ impl Candidates<'_> {
 
     /// Iterates over the dependencies (caller-to-callee edges) that lead to the faulty service,
     /// directly or indirectly.
-    fn paths(&self) -> impl Iterator<Item = Edge> {
+    fn upstream_edges(&self) -> impl Iterator<Item = Edge> {
         let parts = self.layout.parts.iter().enumerate();
         let edges =
             parts.filter(|(_, part)| part.spec.repairs.is_none()).flat_map(|(caller, it)| {
@@ -293,28 +294,30 @@ impl Candidates<'_> {
         edges.filter(|edge| self.leads_to_fault(self.callee(*edge)))
     }
 
-    fn on_paths(&self, value: impl Fn(&NeedSpec) -> Option<CallValue>) -> Change {
-        self.paths()
+    fn set_on_upstream_edges(&self, value: impl Fn(&NeedSpec) -> Option<CallValue>) -> Change {
+        self.upstream_edges()
             .filter_map(|edge| Some(Setting::Call(edge, value(self.dependency(edge))?)))
             .collect()
     }
 
-    fn on_callers(&self, value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>) -> Change {
-        let edges = self.paths().filter(|edge| self.callee(*edge) == self.fault.service);
+    fn set_on_callers(&self, value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>) -> Change {
+        let edges = self.upstream_edges().filter(|edge| self.callee(*edge) == self.fault.service);
         edges
             .filter_map(|edge| Some(Setting::Call(edge, value(edge, self.dependency(edge))?)))
             .collect()
     }
 
-    fn on_service(&self, value: Option<ServiceValue>) -> Change {
+    fn set_on_service(&self, value: Option<ServiceValue>) -> Change {
         value.map(|value| Setting::Service(self.fault.service, value)).into_iter().collect()
     }
 
     /// Applies `value` to each service whose load the fault may change: the faulty service, its
     /// direct and indirect callers, its dependencies, and fallbacks.
-    fn on_affected(&self, value: impl Fn(&ResolvedService) -> Option<ServiceValue>) -> Change {
-        let fallbacks: Vec<&String> =
-            self.paths().filter_map(|edge| self.dependency(edge).fallback.as_ref()).collect();
+    fn set_on_affected(&self, value: impl Fn(&ResolvedService) -> Option<ServiceValue>) -> Change {
+        let fallbacks: Vec<&String> = self
+            .upstream_edges()
+            .filter_map(|edge| self.dependency(edge).fallback.as_ref())
+            .collect();
         let is_affected = |(index, part): &(usize, &ResolvedService)| {
             let is_near = self.leads_to_fault(*index)
                 || self.service().needs.contains(index)

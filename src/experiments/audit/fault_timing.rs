@@ -5,7 +5,7 @@ use super::request_rates::time_for;
 use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation;
 use crate::lab::scenario::validate::RUN_MAX;
-use crate::lab::service_levels::Group;
+use crate::lab::service_levels::RequestGroup;
 use crate::protocols::mesh::{Layout, PartSpec};
 use crate::sim::Span;
 
@@ -17,7 +17,7 @@ pub(crate) const DURATION_MAX: Span = Span::secs(1_800);
 /// Upper bound on both the warm-up before the fault and the recovery period after it.
 const MARGIN_MAX: Span = Span((RUN_MAX.0 - DURATION_MAX.0) / 2);
 /// Event budget per run. A schedule that would exceed it is shortened to fit.
-const RUN_EVENTS: u64 = 2_000_000;
+const EVENTS_PER_RUN: u64 = 2_000_000;
 /// Minimum length of each phase (before, during and after the fault) in a shortened run.
 const PHASE_MIN: Span = Span::secs(5);
 
@@ -28,7 +28,7 @@ pub(crate) struct Schedule {
     pub start: Span,
     pub duration: Span,
     /// How long the run continues after the fault ends.
-    pub after: Span,
+    pub recovery_period: Span,
     /// The original duration of the fault, if it was shortened to fit the event budget.
     pub shortened_from: Option<Span>,
 }
@@ -47,7 +47,7 @@ impl Schedule {
             let services = layout.parts.iter().filter(|part| !part.is_outside());
             services.map(|part| time(&part.spec)).max().unwrap_or_default()
         };
-        let groups = Group::list(layout).into_iter();
+        let groups = RequestGroup::list(layout).into_iter();
         let sampling = groups.filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED));
         let needed = sampling.fold(longest(reaction_time) + timeout, Span::max);
         let duration = chosen.unwrap_or(ceil(needed.clamp(DURATION_MIN, DURATION_MAX), 10));
@@ -56,32 +56,33 @@ impl Schedule {
         let margin = Span(duration.0 / 4);
         let start = margin.max(WARM_UP_MIN + longest(scaling_time));
         let recovery = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);
-        let after = recovery.fold(DEFAULT_RECOVERY, Span::max) + timeout.max(margin);
-        let [start, after] = [start, after].map(|time| ceil(time.min(MARGIN_MAX), 5));
-        let full = Schedule { start, duration, after, shortened_from: None };
-        let events = full.events(events_per_second);
-        if chosen.is_some() || events <= RUN_EVENTS {
+        let recovery_period = recovery.fold(DEFAULT_RECOVERY, Span::max) + timeout.max(margin);
+        let [start, recovery_period] =
+            [start, recovery_period].map(|time| ceil(time.min(MARGIN_MAX), 5));
+        let full = Schedule { start, duration, recovery_period, shortened_from: None };
+        let events = full.estimated_events(events_per_second);
+        if chosen.is_some() || events <= EVENTS_PER_RUN {
             return full;
         }
-        let shorten = |time: Span| ceil(Span(time.0 * RUN_EVENTS / events), 1).max(PHASE_MIN);
+        let shorten = |time: Span| ceil(Span(time.0 * EVENTS_PER_RUN / events), 1).max(PHASE_MIN);
         let shortened_from = Some(duration).filter(|it| shorten(*it) < *it);
-        let [start, duration, after] = [start, duration, after].map(shorten);
-        Schedule { start, duration, after, shortened_from }
+        let [start, duration, recovery_period] = [start, duration, recovery_period].map(shorten);
+        Schedule { start, duration, recovery_period, shortened_from }
     }
 
     /// Returns the time at which the fault ends.
-    pub fn end(&self) -> Span {
+    pub fn fault_end(&self) -> Span {
         self.start + self.duration
     }
 
     /// Returns the length of a run.
-    pub fn until(&self) -> Span {
-        self.end() + self.after
+    pub fn run_length(&self) -> Span {
+        self.fault_end() + self.recovery_period
     }
 
     /// Estimates the number of events in a run.
-    pub(super) fn events(&self, per_second: u64) -> u64 {
-        per_second.saturating_mul(self.until().0 / Span::secs(1).0)
+    pub(super) fn estimated_events(&self, per_second: u64) -> u64 {
+        per_second.saturating_mul(self.run_length().0 / Span::secs(1).0)
     }
 }
 

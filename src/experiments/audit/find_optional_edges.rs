@@ -2,22 +2,23 @@
 
 use super::fix_settings::Edge;
 use super::request_rates::streams;
-use crate::lab::service_levels::Group;
+use crate::lab::service_levels::RequestGroup;
 use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 
 /// Lists the optional dependencies through which a request type or traffic source (`group`) reaches
 /// `service`. Returns an empty list if any of its requests also reach `service` by a path with no
 /// optional dependency.
-pub(super) fn optional_edges_to(layout: &Layout, group: Group, service: usize) -> Vec<Edge> {
+pub(super) fn optional_edges_to(layout: &Layout, group: RequestGroup, service: usize) -> Vec<Edge> {
     let mut barriers = Vec::new();
     for stream in streams(layout).filter(|it| group.contains(it.source, it.kind)) {
-        let reached = |from, follow_optional| reached(layout, from, stream.kind, follow_optional);
+        let reached =
+            |from, follow_optional| reachable_services(layout, from, stream.kind, follow_optional);
         if reached(stream.source, false)[service] {
             return Vec::new();
         }
         let is_reached = reached(stream.source, true);
         for (caller, part) in layout.parts.iter().enumerate().filter(|it| is_reached[it.0]) {
-            let optional = calls(part, stream.kind)
+            let optional = called_dependencies(part, stream.kind)
                 .filter(|dependency_index| part.need(*dependency_index).optional);
             let on_path = optional
                 .filter(|dependency_index| reached(part.needs[*dependency_index], true)[service]);
@@ -29,18 +30,25 @@ pub(super) fn optional_edges_to(layout: &Layout, group: Group, service: usize) -
 
 /// Iterates over the indices in `part.needs` of the dependencies that a request of type `kind`
 /// calls.
-fn calls(part: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
+fn called_dependencies(part: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
     (0..part.needs.len()).filter(move |place| !part.times(*place, kind).is_never())
 }
 
 /// Returns, for each service, whether a request of `kind` to `from` reaches it.
-fn reached(layout: &Layout, from: usize, kind: Kind, follow_optional: bool) -> Vec<bool> {
+fn reachable_services(
+    layout: &Layout,
+    from: usize,
+    kind: Kind,
+    follow_optional: bool,
+) -> Vec<bool> {
     let (mut reached, mut next) = (vec![false; layout.parts.len()], vec![from]);
     while let Some(service) = next.pop() {
         if !std::mem::replace(&mut reached[service], true) {
             let part = &layout.parts[service];
             let is_followed = |place: &usize| follow_optional || !part.need(*place).optional;
-            next.extend(calls(part, kind).filter(is_followed).map(|place| part.needs[place]));
+            next.extend(
+                called_dependencies(part, kind).filter(is_followed).map(|place| part.needs[place]),
+            );
         }
     }
     reached

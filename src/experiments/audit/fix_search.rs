@@ -2,9 +2,9 @@
 
 use super::candidate_fixes::{Candidates, Change};
 use super::faults::Fault;
-use super::fix_settings::changed;
+use super::fix_settings::with_settings;
 use super::harm_score::is_regression;
-use super::objectives::{has_spent_budget, missed};
+use super::objectives::{has_spent_budget, missed_objectives};
 use super::service_level_run::Simulation;
 use super::{Audit, Setting};
 use crate::lab::Scenario;
@@ -24,7 +24,7 @@ pub(crate) struct Fix {
     pub fault: Fault,
     pub settings: Vec<Setting>,
     /// The outcomes of all requests during the fault, with the change.
-    pub during: Stats,
+    pub stats_during_fault: Stats,
 }
 
 impl Fix {
@@ -36,7 +36,7 @@ impl Fix {
 
 /// The result of searching for a fix for one fault.
 #[derive(Clone, Debug)]
-pub(crate) enum Search {
+pub(crate) enum SearchResult {
     Found(Fix),
     /// Every candidate fix was tried, and none meets the SLO.
     Exhausted,
@@ -44,18 +44,18 @@ pub(crate) enum Search {
     Unfinished,
 }
 
-impl Search {
+impl SearchResult {
     pub const fn fix(&self) -> Option<&Fix> {
         match self {
-            Search::Found(fix) => Some(fix),
-            Search::Exhausted | Search::Unfinished => None,
+            SearchResult::Found(fix) => Some(fix),
+            SearchResult::Exhausted | SearchResult::Unfinished => None,
         }
     }
 }
 
 /// Tries the candidate fixes in order until one works or `events_max` events have been simulated.
 /// Also returns the number of events used.
-pub(super) fn search(audit: &Audit, fault: Fault, events_max: u64) -> (Search, u64) {
+pub(super) fn search(audit: &Audit, fault: Fault, events_max: u64) -> (SearchResult, u64) {
     let mut searcher = Searcher { audit, fault, events: 0, events_max };
     (searcher.first_fix(), searcher.events)
 }
@@ -68,17 +68,17 @@ struct Searcher<'a> {
 }
 
 impl Searcher<'_> {
-    fn first_fix(&mut self) -> Search {
+    fn first_fix(&mut self) -> SearchResult {
         let Audit { layout, latencies, .. } = self.audit;
         for change in (Candidates { layout, latencies, fault: self.fault }).list() {
             if self.events >= self.events_max {
-                return Search::Unfinished;
+                return SearchResult::Unfinished;
             }
             if let Some(fix) = self.confirm(change) {
-                return Search::Found(self.minimise(fix));
+                return SearchResult::Found(self.minimise(fix));
             }
         }
-        Search::Exhausted
+        SearchResult::Exhausted
     }
 
     /// Removes each setting that the fix does not need to meet the SLO.
@@ -95,32 +95,34 @@ impl Searcher<'_> {
     /// Tests a candidate fix. Returns it if it meets the SLO with the fault on every seed, and
     /// causes no regression without the fault.
     fn confirm(&mut self, settings: Change) -> Option<Fix> {
-        let Audit { scenario, seed, healthy, .. } = self.audit;
-        let changed = changed(scenario, &settings)?;
+        let Audit { scenario, seed, baseline, .. } = self.audit;
+        let changed = with_settings(scenario, &settings)?;
         let faulty = self.audit.with_fault(&changed, self.fault);
-        let during = self.passing_run(&faulty, *seed)?.overall().during;
+        let stats_during_fault = self.passing_run(&faulty, *seed)?.overall().during;
         for offset in 1..SEEDS {
             self.passing_run(&faulty, seed.wrapping_add(offset))?;
         }
         let without_fault = self.passing_run(&changed, *seed)?;
-        (!is_regression(&without_fault, healthy)).then_some(Fix {
+        (!is_regression(&without_fault, baseline)).then_some(Fix {
             fault: self.fault,
             settings,
-            during,
+            stats_during_fault,
         })
     }
 
     /// Runs a scenario and returns its service levels if it meets the SLO. Stops early once an
     /// error budget is exhausted.
     fn passing_run(&mut self, scenario: &Scenario, seed: u64) -> Option<ServiceLevels> {
-        let Audit { schedule, healthy, .. } = self.audit;
+        let Audit { schedule, baseline, .. } = self.audit;
         let mut run = Simulation::new(scenario, seed, TraceLevel::Milestones);
         let is_finished = (1..=CHECKPOINTS).all(|step| {
             let time = schedule.start + Span(schedule.duration.0 * step / CHECKPOINTS);
             run.advance(time, MOVES_MAX, |_| ())
-                && !has_spent_budget(&run.levels(), healthy, &scenario.slo)
+                && !has_spent_budget(&run.levels(), baseline, &scenario.slo)
         }) && run.advance(scenario.until, MOVES_MAX, |_| ());
         self.events += run.events();
-        is_finished.then(|| run.levels()).filter(|it| missed(it, &scenario.slo).is_empty())
+        is_finished
+            .then(|| run.levels())
+            .filter(|it| missed_objectives(it, &scenario.slo).is_empty())
     }
 }

@@ -137,7 +137,7 @@ impl Setting {
                 let short = format!("{caller}.{callee}.{value}");
                 // Prefer the short path `web.db.timeout`. If it does not have the intended effect,
                 // as when a dependency is named like the field `queue`, spell out `depends_on`.
-                if overrides::set(scenario, &short).ok() == changed(scenario, &[self]) {
+                if overrides::set(scenario, &short).ok() == with_settings(scenario, &[self]) {
                     short
                 } else {
                     format!("{caller}.depends_on.{callee}.{value}")
@@ -148,7 +148,7 @@ impl Setting {
 }
 
 /// Returns a copy of a service graph with the settings applied, or `None` if it would be invalid.
-pub(super) fn changed(scenario: &Scenario, settings: &[Setting]) -> Option<Scenario> {
+pub(super) fn with_settings(scenario: &Scenario, settings: &[Setting]) -> Option<Scenario> {
     let mut scenario = scenario.clone();
     let ProtocolSpec::Mesh(spec) = &mut scenario.protocol else { return None };
     for setting in settings {

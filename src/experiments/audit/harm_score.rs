@@ -1,6 +1,6 @@
 //! What a fault or a change costs users, compared with the healthy system.
 
-use crate::lab::service_levels::{Level, ServiceLevels, Stats};
+use crate::lab::service_levels::{GroupServiceLevel, ServiceLevels, Stats};
 use crate::sim::Span;
 
 /// Minimum number of failed requests above the baseline for a fault to count as losing requests.
@@ -12,25 +12,26 @@ pub(super) struct Harm {
     /// A score for failed requests, in thousandths: the overall failure rate plus the failure rate
     /// of the worst-hit request type or traffic source. Adding the latter keeps an outage of a rare
     /// request type from vanishing in the total.
-    lost: u64,
-    /// The score for partial responses, computed in the same way as `lost`.
-    partial: u64,
+    failed_score: u64,
+    /// The score for partial responses, computed in the same way as `failed_score`.
+    partial_score: u64,
     /// The largest rise in p99 latency of any request type or traffic source.
-    latency: Span,
+    p99_increase: Span,
 }
 
 impl Harm {
     pub fn of(faulty: &ServiceLevels, healthy: &ServiceLevels) -> Harm {
         let pairs = || faulty.levels.iter().zip(&healthy.levels);
         let score = |count: fn(&Stats) -> u64| {
-            let shares: Vec<f64> = pairs().map(|(it, usual)| share(it, usual, count)).collect();
+            let shares: Vec<f64> =
+                pairs().map(|(it, usual)| excess_fraction(it, usual, count)).collect();
             libm::round(1e3 * (shares[0] + shares.iter().copied().fold(0.0, f64::max))) as u64
         };
         let rises = pairs().filter_map(|(it, usual)| Some(it.during.p99? - usual.whole_run.p99?));
         Harm {
-            lost: score(Stats::failed),
-            partial: score(|stats| stats.partial),
-            latency: rises.max().unwrap_or_default(),
+            failed_score: score(Stats::failed),
+            partial_score: score(|stats| stats.partial),
+            p99_increase: rises.max().unwrap_or_default(),
         }
     }
 }
@@ -38,14 +39,18 @@ impl Harm {
 /// Returns how many extra bad requests the fault caused, as a fraction of the requests made during
 /// the fault. `count` defines what is bad, such as failed. The result can exceed 1 if the outage
 /// outlasts the fault.
-fn share(faulty: &Level, healthy: &Level, count: fn(&Stats) -> u64) -> f64 {
-    let excess = |stats: &Stats| excess(stats, &healthy.whole_run, count);
+fn excess_fraction(
+    faulty: &GroupServiceLevel,
+    healthy: &GroupServiceLevel,
+    count: fn(&Stats) -> u64,
+) -> f64 {
+    let excess = |stats: &Stats| excess_bad_requests(stats, &healthy.whole_run, count);
     (excess(&faulty.during) + excess(&faulty.after)) / faulty.during.requests.max(1) as f64
 }
 
 /// Returns how many more bad requests `stats` has than the rate in `usual` predicts, or 0 if chance
 /// can explain the difference. `count` defines what is bad, such as failed.
-fn excess(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
+fn excess_bad_requests(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
     let expected = (count(usual) * stats.requests) as f64 / usual.requests.max(1) as f64;
     let excess = count(stats) as f64 - expected;
     // Treat an excess within three standard deviations of a Poisson count as noise.
@@ -54,8 +59,8 @@ fn excess(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
 
 /// Returns whether significantly more requests of a group failed during the fault than in the
 /// fault-free baseline.
-pub(super) fn loses_requests(faulty: &Level, healthy: &Level) -> bool {
-    excess(&faulty.during, &healthy.whole_run, Stats::failed) >= LOSS_MIN
+pub(super) fn loses_requests(faulty: &GroupServiceLevel, healthy: &GroupServiceLevel) -> bool {
+    excess_bad_requests(&faulty.during, &healthy.whole_run, Stats::failed) >= LOSS_MIN
 }
 
 /// Returns whether a change makes the fault-free system worse for any request type or traffic
@@ -64,7 +69,7 @@ pub(super) fn loses_requests(faulty: &Level, healthy: &Level) -> bool {
 pub(super) fn is_regression(changed: &ServiceLevels, healthy: &ServiceLevels) -> bool {
     changed.levels.iter().zip(&healthy.levels).any(|(changed, healthy)| {
         let (now, before) = (&changed.whole_run, &healthy.whole_run);
-        let rises = |count| excess(now, before, count) > now.requests as f64 / 1_000.0;
+        let rises = |count| excess_bad_requests(now, before, count) > now.requests as f64 / 1_000.0;
         let is_slower = now.p50.zip(before.p50).is_some_and(|(now, before)| now > before + before);
         rises(Stats::failed) || rises(|stats| stats.partial) || is_slower
     })

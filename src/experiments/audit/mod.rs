@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use fault_timing::{DURATION_MAX, Schedule};
 pub(crate) use faults::{Fault, FaultKind, Severity};
-pub(crate) use fix_search::{Fix, SEEDS, Search};
+pub(crate) use fix_search::{Fix, SEEDS, SearchResult};
 pub(crate) use fix_settings::{Edge, Setting};
 use harm_score::{Harm, loses_requests};
 use measure_call_latency::{CallTimer, Latencies};
@@ -33,7 +33,9 @@ use super::harness::trials::parallel_map;
 use crate::lab::Scenario;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::PlannedFault;
-use crate::lab::service_levels::{Group, Judgement, Level, REQUESTS_MIN, ServiceLevels};
+use crate::lab::service_levels::{
+    GroupServiceLevel, ObjectiveResult, REQUESTS_MIN, RequestGroup, ServiceLevels,
+};
 use crate::protocols::mesh::Layout;
 use crate::sim::{Span, TraceLevel};
 
@@ -72,30 +74,30 @@ pub(crate) struct Audit {
     pub seed: u64,
     pub schedule: Schedule,
     pub has_default_slo: bool,
-    pub healthy: ServiceLevels,
+    pub baseline: ServiceLevels,
     /// The objectives that the graph misses even without a fault.
-    pub missed: Vec<Judgement>,
+    pub baseline_misses: Vec<ObjectiveResult>,
     /// The number of events in the run without a fault.
-    pub events: u64,
+    pub baseline_events: u64,
     latencies: Latencies,
 }
 
 /// The audit's result for one fault: its effect on service levels, and any fix found.
 #[derive(Debug)]
-pub(crate) struct Row {
+pub(crate) struct FaultResult {
     pub fault: Fault,
     /// The service level of all requests.
-    pub overall: Level,
+    pub overall: GroupServiceLevel,
     /// The service level of each request kind and traffic source, if there are several.
-    pub groups: Vec<Level>,
-    pub missed: Vec<Judgement>,
+    pub groups: Vec<GroupServiceLevel>,
+    pub missed_objectives: Vec<ObjectiveResult>,
     /// The optional dependencies that should have contained the fault but did not: requests failed
     /// anyway.
     pub failed_optional: BTreeSet<Edge>,
     /// Whether the run reached the limit on events before its end.
     pub is_cut_short: bool,
     /// The result of the search for a fix, or `None` if there was no search.
-    pub search: Option<Search>,
+    pub search: Option<SearchResult>,
     /// A second fix, which adds a replica so that the service tolerates losing one instance. It is
     /// searched for only if the fault hangs a single-instance service.
     pub replica_fix: Option<Fix>,
@@ -119,10 +121,10 @@ impl Audit {
         let mut pilot = Simulation::new(&scenario, seed, TraceLevel::Milestones);
         pilot.advance(PILOT_TIME, PILOT_EVENTS_MAX, |_| ());
         let schedule = Schedule::new(&scenario, &layout, duration, pilot.events_per_second());
-        scenario.until = schedule.until();
-        scenario.switches.retain(|switch| switch.at <= schedule.until());
+        scenario.until = schedule.run_length();
+        scenario.switches.retain(|switch| switch.at <= schedule.run_length());
 
-        let estimate = schedule.events(pilot.events_per_second());
+        let estimate = schedule.estimated_events(pilot.events_per_second());
         let mut run = Simulation::new(&scenario, seed, TraceLevel::Everything);
         let mut timer = CallTimer::default();
         if estimate > MOVES_MAX
@@ -130,21 +132,21 @@ impl Audit {
         {
             return Err(AuditError::RunTooLong(estimate.max(run.events())));
         }
-        let (healthy, has_default_slo) = (run.levels(), scenario.slo.is_empty());
+        let (baseline, has_default_slo) = (run.levels(), scenario.slo.is_empty());
         if has_default_slo {
-            scenario.slo = objectives::default_slo(&layout, &healthy, schedule.duration);
+            scenario.slo = objectives::default_slo(&layout, &baseline, schedule.duration);
         }
-        let missed = objectives::missed(&healthy, &scenario.slo);
-        let (events, latencies) = (run.events(), timer.finish());
+        let baseline_misses = objectives::missed_objectives(&baseline, &scenario.slo);
+        let (baseline_events, latencies) = (run.events(), timer.finish());
         Ok(Audit {
             scenario,
             layout,
             seed,
             schedule,
             has_default_slo,
-            healthy,
-            missed,
-            events,
+            baseline,
+            baseline_misses,
+            baseline_events,
             latencies,
         })
     }
@@ -152,11 +154,11 @@ impl Audit {
     /// Names the request kinds and traffic sources that make too few requests during a fault for
     /// their objectives to be judged.
     pub fn rare_groups(&self) -> Vec<&str> {
-        let is_rare = |group: Group| {
+        let is_rare = |group: RequestGroup| {
             let time = request_rates::time_for(&self.layout, group, REQUESTS_MIN);
             time.is_some_and(|time| time > self.schedule.duration)
         };
-        let groups = Group::list(&self.layout).into_iter();
+        let groups = RequestGroup::list(&self.layout).into_iter();
         groups.filter(|(group, _)| is_rare(*group)).map(|(_, name)| name).collect()
     }
 
@@ -165,52 +167,54 @@ impl Audit {
     pub fn with_fault(&self, graph: &Scenario, fault: Fault) -> Scenario {
         let layout = graph.service_graph().expect("only service graphs are audited");
         let (id, service) = (fault.kind.id(), &layout.parts[fault.service].name);
-        let (at, until) = (self.schedule.start, Some(self.schedule.end()));
+        let (at, until) = (self.schedule.start, Some(self.schedule.fault_end()));
         let faults =
             vec![PlannedFault { id: id.to_owned(), at, until, fault: fault.spec(&layout) }];
         Scenario { title: format!("Audit of {service}: {id}"), faults, ..graph.clone() }
     }
 
     /// Runs each fault, and returns the results with the most harmful first.
-    pub fn rank(&self, faults: &[Fault], threads: usize) -> Result<Vec<Row>, AuditError> {
-        let events = self.events * faults.len() as u64;
+    pub fn rank(&self, faults: &[Fault], threads: usize) -> Result<Vec<FaultResult>, AuditError> {
+        let events = self.baseline_events * faults.len() as u64;
         if events > FAULT_EVENTS_MAX {
             return Err(AuditError::TooManyEvents { events, limit: FAULT_EVENTS_MAX });
         }
-        let mut rows = parallel_map(faults.len(), threads, |index| self.row(faults[index]));
+        let mut rows = parallel_map(faults.len(), threads, |index| self.run_fault(faults[index]));
         rows.sort_by_key(|row| Reverse(row.harm));
         Ok(rows)
     }
 
-    fn row(&self, fault: Fault) -> Row {
+    fn run_fault(&self, fault: Fault) -> FaultResult {
         let scenario = self.with_fault(&self.scenario, fault);
         let mut run = Simulation::new(&scenario, self.seed, TraceLevel::Milestones);
         let is_finished = run.advance(scenario.until, MOVES_MAX, |_| ());
         let levels = run.levels();
-        let pairs = levels.levels.iter().zip(&self.healthy.levels);
+        let pairs = levels.levels.iter().zip(&self.baseline.levels);
         let losers = pairs.filter(|(level, healthy)| loses_requests(level, healthy));
-        let barriers = |level: &Level| {
+        let barriers = |level: &GroupServiceLevel| {
             find_optional_edges::optional_edges_to(&self.layout, level.group, fault.service)
         };
-        Row {
+        FaultResult {
             fault,
             overall: levels.overall().clone(),
             groups: levels.breakdown().cloned().collect(),
-            missed: objectives::missed(&levels, &scenario.slo),
+            missed_objectives: objectives::missed_objectives(&levels, &scenario.slo),
             failed_optional: losers.flat_map(|(level, _)| barriers(level)).collect(),
             is_cut_short: !is_finished,
             search: None,
             replica_fix: None,
             events: run.events(),
-            harm: Harm::of(&levels, &self.healthy),
+            harm: Harm::of(&levels, &self.baseline),
         }
     }
 
     /// Searches for a fix for each fault that makes the graph miss its SLO. Does nothing if the SLO
     /// is missed even without a fault.
-    pub fn find_fixes(&self, rows: &mut [Row], threads: usize) {
-        let is_fixable = |row: &&mut Row| self.missed.is_empty() && !row.missed.is_empty();
-        let rows: Vec<&mut Row> = rows.iter_mut().filter(is_fixable).collect();
+    pub fn find_fixes(&self, rows: &mut [FaultResult], threads: usize) {
+        let is_fixable = |row: &&mut FaultResult| {
+            self.baseline_misses.is_empty() && !row.missed_objectives.is_empty()
+        };
+        let rows: Vec<&mut FaultResult> = rows.iter_mut().filter(is_fixable).collect();
         let events_max = SEARCH_EVENTS_MAX.min(ALL_SEARCH_EVENTS_MAX / rows.len().max(1) as u64);
         let results = parallel_map(rows.len(), threads, |index| {
             let fault = rows[index].fault;

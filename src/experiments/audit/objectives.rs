@@ -5,7 +5,7 @@ use super::round_up;
 use crate::lab::scenario::slo::{Objectives, Slo};
 use crate::lab::scenario::validate::RUN_MAX;
 use crate::lab::service_levels::{
-    Indicator, Judgement, Level, REQUESTS_MIN, ServiceLevels, Stats, Status,
+    GroupServiceLevel, Indicator, ObjectiveResult, REQUESTS_MIN, ServiceLevels, Stats, Status,
 };
 use crate::protocols::mesh::Layout;
 use crate::protocols::mesh::value_types::Named;
@@ -21,14 +21,15 @@ pub(super) const DEFAULT_RECOVERY: Span = Span::secs(30);
 /// Returns the default SLO for a scenario that declares none. It covers all requests, and each
 /// request type and traffic source with enough requests during a fault.
 pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Span) -> Slo {
-    let is_frequent = |level: &&Level| {
+    let is_frequent = |level: &&GroupServiceLevel| {
         time_for(layout, level.group, REQUESTS_MIN).is_some_and(|time| time <= duration)
     };
     // Skip names shared by a request type and a traffic source, which would be ambiguous in an SLO.
-    let is_unique =
-        |level: &&Level| healthy.levels.iter().filter(|it| it.name == level.name).count() == 1;
+    let is_unique = |level: &&GroupServiceLevel| {
+        healthy.levels.iter().filter(|it| it.name == level.name).count() == 1
+    };
     let levels = std::iter::once(healthy.overall()).chain(healthy.breakdown().filter(is_frequent));
-    let entry = |level: &Level| {
+    let entry = |level: &GroupServiceLevel| {
         let p99 = Span(level.whole_run.p99.unwrap_or_default().0 * DEFAULT_P99_FACTOR);
         let objectives = Objectives {
             success: Some(DEFAULT_SUCCESS),
@@ -43,15 +44,15 @@ pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Sp
 
 /// Lists the objectives that a run missed. An objective with too few responses to judge also counts
 /// as missed if enough requests were sent, since those requests went unanswered.
-pub(super) fn missed(levels: &ServiceLevels, slo: &Slo) -> Vec<Judgement> {
-    let is_missed = |it: &Judgement| match it.status {
+pub(super) fn missed_objectives(levels: &ServiceLevels, slo: &Slo) -> Vec<ObjectiveResult> {
+    let is_missed = |it: &ObjectiveResult| match it.status {
         Status::Met => false,
         Status::TooFewRequests => {
             it.requests >= REQUESTS_MIN && it.indicator != Indicator::Recovery
         }
         Status::Missed => true,
     };
-    levels.judge(slo).into_iter().filter(is_missed).collect()
+    levels.check_objectives(slo).into_iter().filter(is_missed).collect()
 }
 
 /// Returns whether an unfinished run already has more bad requests than the SLO allows (its error

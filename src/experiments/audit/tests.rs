@@ -19,7 +19,7 @@ fn fault(audit: &Audit, service: &str, id: &str) -> Fault {
     Fault::all(&audit.layout, Severity::default()).into_iter().find(is_it).expect("it is listed")
 }
 
-fn searched(audit: &Audit, service: &str, id: &str) -> Row {
+fn searched(audit: &Audit, service: &str, id: &str) -> FaultResult {
     let mut rows = audit.rank(&[fault(audit, service, id)], 1).expect("it is small");
     audit.find_fixes(&mut rows, 1);
     rows.remove(0)
@@ -30,8 +30,8 @@ fn text(audit: &Audit, fix: Option<&Fix>) -> String {
     settings.map(|setting| setting.text(&audit.scenario)).collect::<Vec<_>>().join(", ")
 }
 
-fn fix_of(audit: &Audit, row: &Row) -> String {
-    text(audit, row.search.as_ref().and_then(Search::fix))
+fn fix_of(audit: &Audit, row: &FaultResult) -> String {
+    text(audit, row.search.as_ref().and_then(SearchResult::fix))
 }
 
 /// A shop's service graph. One request in ten is an order, and only orders call `billing` and
@@ -100,10 +100,10 @@ fn a_required_only_instance_has_no_fix_but_can_be_replicated() {
         "api": (depends_on: ["db"]), "db": (service_time: "5ms")"#;
     let audit = audit(services, "");
     let row = searched(&audit, "db", "hang");
-    assert!(matches!(row.search, Some(Search::Exhausted)), "{:?}", row.search);
+    assert!(matches!(row.search, Some(SearchResult::Exhausted)), "{:?}", row.search);
     assert!(text(&audit, row.replica_fix.as_ref()).starts_with("db.replicas=2, api.db."));
     let (unfinished, _) = fix_search::search(&audit, row.fault, 1);
-    assert!(matches!(unfinished, Search::Unfinished));
+    assert!(matches!(unfinished, SearchResult::Unfinished));
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn optional_is_a_product_decision_and_respects_a_completeness_objective() {
     let lenient = audit(SHOP, "");
     let row = searched(&lenient, "billing", "crash");
     assert_eq!(fix_of(&lenient, &row), "web.billing.optional=true");
-    assert!(row.search.as_ref().and_then(Search::fix).is_some_and(Fix::is_product_decision));
+    assert!(row.search.as_ref().and_then(SearchResult::fix).is_some_and(Fix::is_product_decision));
     let strict = audit(SHOP, r#"slo: {"order": (complete: 0.99)}"#);
     assert_eq!(fix_of(&strict, &searched(&strict, "billing", "crash")), "");
 }
@@ -127,7 +127,7 @@ fn a_change_that_hurts_the_healthy_system_is_rejected() {
     "#;
     let scenario = graph(services, r#"slo: {"default": (success: 0.99, p99: "500ms")}"#);
     let audit = Audit::new(&scenario, 1, Some(Span::secs(20))).expect("it is a service graph");
-    assert!(audit.healthy.levels[2].whole_run.requests > 0, "there are reports");
+    assert!(audit.baseline.levels[2].whole_run.requests > 0, "there are reports");
     assert_eq!(fix_of(&audit, &searched(&audit, "search", "slowdown")), "");
     let without_reports = overrides::set(&scenario, "users.mix.report=0.0").expect("it is valid");
     let audit = Audit::new(&without_reports, 1, Some(Span::secs(20))).expect("it is one");
@@ -173,7 +173,7 @@ fn every_setting_reads_back_as_what_was_tried() {
     for setting in settings {
         let text = setting.text(scenario);
         let read = overrides::set(scenario, &text).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(Some(read), fix_settings::changed(scenario, &[setting]), "{text}");
+        assert_eq!(Some(read), fix_settings::with_settings(scenario, &[setting]), "{text}");
     }
 }
 
@@ -195,5 +195,5 @@ fn the_schedule_suits_rare_kinds_slow_checks_and_heavy_graphs() {
     assert_eq!(schedule(r#"rate: "25/s""#, slow_check, 100).duration, Span::secs(100));
     let heavy = schedule(r#"rate: "25/s""#, slow_check, 40_000);
     assert_eq!(heavy.shortened_from, Some(Span::secs(100)));
-    assert!(heavy.events(40_000) < 2_200_000, "{heavy:?}");
+    assert!(heavy.estimated_events(40_000) < 2_200_000, "{heavy:?}");
 }

@@ -59,13 +59,13 @@ pub type Bounds = (f64, f64);
 /// The parsed value of a parameter.
 #[derive(Clone, Debug, PartialEq)]
 enum Value {
-    Whole(u64),
+    Integer(u64),
     Number(f64),
-    Word(&'static str),
+    Keyword(&'static str),
     Name(String),
     Ranges(Vec<Bounds>),
     Numbers(Vec<f64>),
-    Wholes(Vec<u64>),
+    Integers(Vec<u64>),
 }
 
 /// The parameters of an experiment, each with its value.
@@ -100,29 +100,30 @@ impl Kind {
 
     fn read(self, text: &str) -> Option<Value> {
         match self {
-            Kind::Whole(least, most) => whole(text, (least, most)).map(Value::Whole),
+            Kind::Whole(least, most) => parse_integer(text, (least, most)).map(Value::Integer),
             Kind::Name => {
                 let plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
                 let fits = !text.is_empty() && text.len() <= 40 && text.chars().all(plain);
                 fits.then(|| Value::Name(text.to_owned()))
             }
-            Kind::WordOr(word, ..) if text == word => Some(Value::Word(word)),
+            Kind::WordOr(word, ..) if text == word => Some(Value::Keyword(word)),
             Kind::Number(least, most) | Kind::WordOr(_, least, most) => {
-                number(text, (least, most)).map(Value::Number)
+                parse_number(text, (least, most)).map(Value::Number)
             }
             Kind::Range(least, most) => {
-                range(text, (least, most)).map(|range| Value::Ranges(vec![range]))
+                parse_range(text, (least, most)).map(|range| Value::Ranges(vec![range]))
             }
             Kind::Ranges(least, most) => {
-                let range = |text: &str| range(text, (least, most)).map(|range| vec![range]);
+                let range = |text: &str| parse_range(text, (least, most)).map(|range| vec![range]);
                 parse_list(text, range).map(Value::Ranges)
             }
             Kind::Numbers(least, most) => {
-                let number = |text: &str| number(text, (least, most)).map(|number| vec![number]);
+                let number =
+                    |text: &str| parse_number(text, (least, most)).map(|number| vec![number]);
                 parse_list(text, number).map(Value::Numbers)
             }
             Kind::Wholes(least, most) => {
-                parse_list(text, |text| wholes(text, (least, most))).map(Value::Wholes)
+                parse_list(text, |text| parse_integers(text, (least, most))).map(Value::Integers)
             }
         }
     }
@@ -138,20 +139,20 @@ fn parse_list<T>(text: &str, read: impl Fn(&str) -> Option<Vec<T>>) -> Option<Ve
 }
 
 /// Parses an integer within the bounds. Accepts only digits.
-fn whole(text: &str, (least, most): (u64, u64)) -> Option<u64> {
+fn parse_integer(text: &str, (least, most): (u64, u64)) -> Option<u64> {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|whole| digits && (least..=most).contains(whole))
 }
 
 /// Parses an integer, or expands a range `a..b`.
-fn wholes(text: &str, bounds: (u64, u64)) -> Option<Vec<u64>> {
+fn parse_integers(text: &str, bounds: (u64, u64)) -> Option<Vec<u64>> {
     let (low, high) = split_range(text);
-    let (low, high) = (whole(low, bounds)?, whole(high, bounds)?);
+    let (low, high) = (parse_integer(low, bounds)?, parse_integer(high, bounds)?);
     (low <= high).then(|| (low..=high).collect())
 }
 
 /// Parses a plain decimal number within the bounds. Rejects signs, exponents, `inf` and `NaN`.
-fn number(text: &str, (least, most): Bounds) -> Option<f64> {
+fn parse_number(text: &str, (least, most): Bounds) -> Option<f64> {
     let plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
         && text.starts_with(|first: char| first.is_ascii_digit())
         && text.ends_with(|last: char| last.is_ascii_digit());
@@ -165,9 +166,9 @@ fn split_range(text: &str) -> (&str, &str) {
     (low.trim(), high.trim())
 }
 
-fn range(text: &str, bounds: Bounds) -> Option<Bounds> {
+fn parse_range(text: &str, bounds: Bounds) -> Option<Bounds> {
     let (low, high) = split_range(text);
-    let (low, high) = (number(low, bounds)?, number(high, bounds)?);
+    let (low, high) = (parse_number(low, bounds)?, parse_number(high, bounds)?);
     (low <= high).then_some((low, high))
 }
 
@@ -214,7 +215,7 @@ impl Settings {
     /// Returns the value of an integer parameter.
     pub fn whole(&self, name: &str) -> u64 {
         match self.get(name) {
-            Value::Whole(whole) => *whole,
+            Value::Integer(whole) => *whole,
             _ => unreachable!("`{name}` is declared as a whole number"),
         }
     }
@@ -232,7 +233,7 @@ impl Settings {
     pub fn number(&self, name: &str) -> Option<f64> {
         match self.get(name) {
             Value::Number(number) => Some(*number),
-            Value::Word(_) => None,
+            Value::Keyword(_) => None,
             _ => unreachable!("`{name}` is declared as a number"),
         }
     }
@@ -256,7 +257,7 @@ impl Settings {
     /// Returns the values of an integer-list parameter. Never empty.
     pub fn wholes(&self, name: &str) -> &[u64] {
         match self.get(name) {
-            Value::Wholes(wholes) => wholes,
+            Value::Integers(wholes) => wholes,
             _ => unreachable!("`{name}` is declared as a list of whole numbers"),
         }
     }
@@ -276,7 +277,7 @@ pub fn written(ranges: &[Bounds]) -> String {
 }
 
 /// Formats a list in setting syntax: `1;2;3`.
-fn joined(numbers: &[impl ToString]) -> String {
+fn format_list(numbers: &[impl ToString]) -> String {
     numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join(";")
 }
 
@@ -285,9 +286,9 @@ impl Serialize for Settings {
         let mut map = serializer.serialize_map(Some(self.0.len()))?;
         for (name, value) in &self.0 {
             match value {
-                Value::Whole(whole) => map.serialize_entry(name, whole)?,
+                Value::Integer(whole) => map.serialize_entry(name, whole)?,
                 Value::Number(number) => map.serialize_entry(name, number)?,
-                Value::Word(word) => map.serialize_entry(name, word)?,
+                Value::Keyword(word) => map.serialize_entry(name, word)?,
                 Value::Name(text) => map.serialize_entry(name, text)?,
                 Value::Ranges(ranges) => match ranges[..] {
                     [(low, high)] if low >= high => map.serialize_entry(name, &low)?,
@@ -295,11 +296,11 @@ impl Serialize for Settings {
                 },
                 Value::Numbers(numbers) => match numbers[..] {
                     [number] => map.serialize_entry(name, &number)?,
-                    _ => map.serialize_entry(name, &joined(numbers))?,
+                    _ => map.serialize_entry(name, &format_list(numbers))?,
                 },
-                Value::Wholes(wholes) => match wholes[..] {
+                Value::Integers(wholes) => match wholes[..] {
                     [whole] => map.serialize_entry(name, &whole)?,
-                    _ => map.serialize_entry(name, &joined(wholes))?,
+                    _ => map.serialize_entry(name, &format_list(wholes))?,
                 },
             }
         }
@@ -313,13 +314,13 @@ impl std::fmt::Display for Settings {
         for (place, (name, value)) in self.0.iter().enumerate() {
             let (space, name) = (if place == 0 { "" } else { " " }, parameter_title(name));
             match value {
-                Value::Whole(whole) => write!(f, "{space}{name}={whole}")?,
+                Value::Integer(whole) => write!(f, "{space}{name}={whole}")?,
                 Value::Number(number) => write!(f, "{space}{name}={number}")?,
-                Value::Word(word) => write!(f, "{space}{name}={word}")?,
+                Value::Keyword(word) => write!(f, "{space}{name}={word}")?,
                 Value::Name(text) => write!(f, "{space}{name}={text}")?,
                 Value::Ranges(ranges) => write!(f, "{space}{name}={}", written(ranges))?,
-                Value::Numbers(numbers) => write!(f, "{space}{name}={}", joined(numbers))?,
-                Value::Wholes(wholes) => write!(f, "{space}{name}={}", joined(wholes))?,
+                Value::Numbers(numbers) => write!(f, "{space}{name}={}", format_list(numbers))?,
+                Value::Integers(wholes) => write!(f, "{space}{name}={}", format_list(wholes))?,
             }
         }
         Ok(())

@@ -2,14 +2,14 @@
 
 use crate::lab::parse::diagnostics::Wording;
 use crate::sim::Span;
-use crate::sim::display_names::thousands;
+use crate::sim::display_names::format_thousands;
 
 /// Maximum number of steps in a range that has no explicit step.
 const DEFAULT_STEPS_MAX: i64 = 12;
 /// Maximum number of values in a sweep.
 pub const VALUES_MAX: usize = 200;
 /// Fixed-point scale: numbers are stored in millionths, and durations in microseconds.
-const ONE: i64 = 1_000_000;
+const SCALE: i64 = 1_000_000;
 
 /// A duration, or a number with an optional unit suffix such as `200/s`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,11 +28,11 @@ impl Value {
         let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
         let (number, unit) = text.split_at(end);
         let number = number.parse::<f64>().ok().filter(|number| *number < 1e12)?;
-        let amount = libm::round(number * ONE as f64) as i64;
+        let amount = libm::round(number * SCALE as f64) as i64;
         Some(Value { amount, unit: Some(unit.to_owned()) })
     }
 
-    fn at(&self, amount: i64) -> Value {
+    fn with_amount(&self, amount: i64) -> Value {
         Value { amount, unit: self.unit.clone() }
     }
 
@@ -43,10 +43,10 @@ impl Value {
         let middle = low + (high - low) / 2;
         // Prefer a value with few significant digits: round the midpoint to the largest power of
         // ten that is at most a quarter of the interval.
-        let round = |step: i64| self.at((middle + step / 2) / step * step);
+        let round = |step: i64| self.with_amount((middle + step / 2) / step * step);
         let steps = (0..=12).rev().map(|power| 10_i64.pow(power));
         let values = steps.filter(|step| *step * 4 <= (high - low).max(4)).map(round);
-        let whole = (self.unit.is_some() && high - low > ONE).then(|| round(ONE));
+        let whole = (self.unit.is_some() && high - low > SCALE).then(|| round(SCALE));
         let inside = |value: &Value| low < value.amount && value.amount < high && fits(value);
         values.chain(whole).find(inside)
     }
@@ -56,7 +56,7 @@ impl std::fmt::Display for Value {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.unit {
             None => write!(f, "{}", Span(self.amount.unsigned_abs())),
-            Some(unit) => write!(f, "{}{unit}", self.amount as f64 / ONE as f64),
+            Some(unit) => write!(f, "{}{unit}", self.amount as f64 / SCALE as f64),
         }
     }
 }
@@ -75,7 +75,7 @@ pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wor
         crate::lab::scenario::overrides::settings(text).map(str::trim).collect();
     let mut all = Vec::new();
     for part in &listed {
-        match range(part, &fits).transpose()? {
+        match parse_range(part, &fits).transpose()? {
             Some(range) => all.extend(range.into_iter().map(|one| (one.to_string(), Some(one)))),
             None => all.push(((*part).to_owned(), Value::read(part))),
         }
@@ -84,18 +84,18 @@ pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wor
     match all.len() {
         0 | 1 => Err(Wording::new(format!("`{text}` is a single value"), expected)),
         2..=VALUES_MAX => Ok(all),
-        many => Err(too_many(text, many as u64)),
+        many => Err(too_many_values_error(text, many as u64)),
     }
 }
 
-fn too_many(text: &str, values: u64) -> Wording {
-    let message = format!("`{text}` expands to {} values", thousands(values));
+fn too_many_values_error(text: &str, values: u64) -> Wording {
+    let message = format!("`{text}` expands to {} values", format_thousands(values));
     Wording::new(message, format!("at most {VALUES_MAX}"))
 }
 
 /// Parses `5..40` or `5..40 step 5`. A unit on the upper end also applies to the lower end and the
 /// step. Returns `None` if the text is not a range.
-fn range(text: &str, fits: impl Fn(&str) -> bool) -> Option<Result<Vec<Value>, Wording>> {
+fn parse_range(text: &str, fits: impl Fn(&str) -> bool) -> Option<Result<Vec<Value>, Wording>> {
     let (low, rest) = text.split_once("..")?;
     let (high, step) = match rest.split_once("step") {
         Some((high, step)) => (high, Some(step)),
@@ -119,7 +119,7 @@ fn range(text: &str, fits: impl Fn(&str) -> bool) -> Option<Result<Vec<Value>, W
     } else {
         let rounds = (0..=12).flat_map(|power| [1, 2, 5].map(|k| k * 10_i64.pow(power)));
         let mut rounds = rounds.filter(|step| width <= step * DEFAULT_STEPS_MAX);
-        let whole = |step: &i64| fits(&low.at(low.amount + step).to_string());
+        let whole = |step: &i64| fits(&low.with_amount(low.amount + step).to_string());
         // Use the smallest step that yields a value the setting accepts. If there is none, use the
         // smallest step anyway; applying the values then reports the error.
         let first = rounds.next()?;
@@ -130,9 +130,13 @@ fn range(text: &str, fits: impl Fn(&str) -> bool) -> Option<Result<Vec<Value>, W
     }
     let count = width / step;
     if count >= VALUES_MAX as i64 {
-        return Some(Err(too_many(text, count as u64 + 1 + u64::from(width % step > 0))));
+        return Some(Err(too_many_values_error(
+            text,
+            count as u64 + 1 + u64::from(width % step > 0),
+        )));
     }
-    let mut values: Vec<Value> = (0..=count).map(|k| low.at(low.amount + k * step)).collect();
+    let mut values: Vec<Value> =
+        (0..=count).map(|k| low.with_amount(low.amount + k * step)).collect();
     if values.last().is_some_and(|last| last.amount < high.amount) {
         values.push(high);
     }
@@ -164,7 +168,7 @@ mod tests {
     #[test]
     fn between_returns_a_round_valid_midpoint() {
         let value = |text| Value::read(text).expect("it is a number");
-        let whole = |value: &Value| value.amount % ONE == 0;
+        let whole = |value: &Value| value.amount % SCALE == 0;
         let between = |low, high| value(low).between(&value(high), whole);
         assert_eq!(between("10", "15").map(|value| value.to_string()).as_deref(), Some("13"));
         assert_eq!(between("12", "13"), None);

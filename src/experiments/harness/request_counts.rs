@@ -27,14 +27,14 @@ impl RequestOutcome {
 
 /// The numbers of requests that failed or missed the latency SLO.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Losses {
+pub(crate) struct BadRequestCounts {
     /// Requests that were rejected, or on which the client gave up.
     pub(crate) failed: u64,
     /// Requests that succeeded late, or were overdue at the end of the run.
     pub(crate) slow: u64,
 }
 
-impl Losses {
+impl BadRequestCounts {
     /// Counts a request that has ended.
     pub(crate) fn add(&mut self, request: &Operation, slo: Span) {
         match RequestOutcome::of(request) {
@@ -45,7 +45,7 @@ impl Losses {
 
     /// Counts a request that is still in flight when the run ends as slow, if it has already
     /// exceeded the latency SLO.
-    pub(crate) fn add_open(&mut self, request: &Operation, end: Instant, slo: Span) {
+    pub(crate) fn add_in_flight(&mut self, request: &Operation, end: Instant, slo: Span) {
         self.slow += u64::from(end.since(request.called_at) > slo);
     }
 }

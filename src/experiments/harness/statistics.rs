@@ -13,7 +13,7 @@ pub struct Sample {
     /// Durations of the finished trials, in ascending order.
     sorted: Vec<u64>,
     /// Number of unfinished trials.
-    undecided: u64,
+    unfinished: u64,
 }
 
 impl Sample {
@@ -23,7 +23,7 @@ impl Sample {
         for result in results {
             match result {
                 Some(span) => sample.sorted.push(span.0),
-                None => sample.undecided += 1,
+                None => sample.unfinished += 1,
             }
         }
         sample.sorted.sort_unstable();
@@ -31,14 +31,14 @@ impl Sample {
     }
 
     /// Returns the number of unfinished trials.
-    pub fn undecided(&self) -> u64 {
-        self.undecided
+    pub fn unfinished(&self) -> u64 {
+        self.unfinished
     }
 
     /// Returns the given percentile. Unfinished trials rank above all others; if the percentile
     /// falls among them, returns `None`.
     pub fn percentile(&self, percent: u64) -> Option<Span> {
-        let all = self.sorted.len() as u64 + self.undecided;
+        let all = self.sorted.len() as u64 + self.unfinished;
         let rank = (percent * all).div_ceil(100).max(1);
         self.sorted.get((rank - 1) as usize).map(|micros| Span(*micros))
     }
@@ -103,7 +103,7 @@ mod tests {
         let sample = Sample::new([Some(Span(3_000)), None, Some(Span(1_000)), None, None]);
         assert_eq!(sample.percentile(40), Some(Span(3_000)));
         assert_eq!(sample.percentile(50), None);
-        assert_eq!(sample.undecided(), 3);
+        assert_eq!(sample.unfinished(), 3);
         assert_eq!(Sample::new([None]).mean_millis(), None);
     }
 

@@ -12,7 +12,7 @@ static COMPLETED: AtomicU64 = AtomicU64::new(0);
 
 /// Returns how many jobs this process has completed, and how many are waiting or running.
 #[cfg(feature = "terminal")]
-pub(crate) fn workload() -> (u64, u64) {
+pub(crate) fn job_counts() -> (u64, u64) {
     let completed = COMPLETED.load(Ordering::Relaxed);
     (completed, QUEUED.load(Ordering::Relaxed).saturating_sub(completed))
 }

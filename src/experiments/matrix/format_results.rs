@@ -78,7 +78,11 @@ impl CellResult {
 
     /// Builds the result of a cell like `CellResult::of`, but takes the replay token from the
     /// finished run instead of running the scenario again.
-    pub(super) fn played(cell: &Cell, scripted: &Played, sweep: Option<&Sweep>) -> CellResult {
+    pub(super) fn from_finished_run(
+        cell: &Cell,
+        scripted: &Played,
+        sweep: Option<&Sweep>,
+    ) -> CellResult {
         let telling = sweep.and_then(|sweep| sweep.unexpected_example(cell));
         let token = telling.map(|telling| telling.token.clone());
         let token = token.unwrap_or_else(|| scripted.token(&cell.scenario));

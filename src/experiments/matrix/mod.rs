@@ -14,7 +14,7 @@ mod variations;
 pub mod verdict;
 
 use format_results::CellResult;
-use seed_sweep::variation;
+use seed_sweep::run_variation;
 pub use seed_sweep::{Sweep, sweep};
 use serde::Serialize;
 use verdict::play;
@@ -134,7 +134,7 @@ pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -
             if number == 0 {
                 begins(first + cell);
             }
-            variation(&group[cell], trials.seed_of(number as u64))
+            run_variation(&group[cell], trials.seed_of(number as u64))
         });
         lines.extend(parallel_map(group.len(), trials.threads, |place| {
             let cell = &group[place];
@@ -142,7 +142,7 @@ pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -
                 begins(first + place);
             }
             let swept = (seeds > 0).then(|| Sweep::of(cell, &found[place * seeds..][..seeds]));
-            CellResult::played(cell, &play(&cell.scenario, SEED), swept.as_ref())
+            CellResult::from_finished_run(cell, &play(&cell.scenario, SEED), swept.as_ref())
         }));
     }
     lines

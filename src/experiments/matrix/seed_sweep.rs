@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::shrink::shrink;
-use super::variations::vary;
+use super::variations::randomise;
 use super::verdict::{Judgement, expects_failure, judge_soon, play};
 use super::{Cell, ExpectedOutcome, SEED, token};
 #[doc(hidden)]
@@ -51,13 +51,13 @@ pub struct Counterexample {
 /// Runs `trials.count` randomised variations of a matrix cell's scenario, and summarises the
 /// verdicts.
 pub fn sweep(cell: &Cell, trials: &Trials) -> Sweep {
-    Sweep::of(cell, &trials.run(|seed| variation(cell, seed)))
+    Sweep::of(cell, &trials.run(|seed| run_variation(cell, seed)))
 }
 
 /// Runs a matrix cell's scenario with its faults randomised by `seed`, and returns the seed and the
 /// verdict.
-pub(super) fn variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
-    (seed, judge_soon(&vary(&cell.scenario, seed), seed))
+pub(super) fn run_variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
+    (seed, judge_soon(&randomise(&cell.scenario, seed), seed))
 }
 
 /// Picks one failing run to report as an example, and shrinks it. Prefers the earliest unexpected
@@ -73,7 +73,7 @@ fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Cou
     failures.sort_by_key(|(_, found)| (is_expected(found), found.at));
     let mut best = None;
     for (seed, found) in failures.into_iter().take(CANDIDATES_MAX) {
-        let varied = vary(&cell.scenario, *seed);
+        let varied = randomise(&cell.scenario, *seed);
         let run = play(&varied, *seed);
         let is_representative = !is_expected(found) || run.judgement.as_expected;
         if is_representative || best.is_none() {

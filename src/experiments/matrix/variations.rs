@@ -18,7 +18,7 @@ const RANDOM_FAULT_TENTHS: u64 = 5;
 
 /// Returns a copy of `scenario` randomised by `seed`: its faults are delayed, and random faults are
 /// added if its `cell` field asks for them.
-pub fn vary(scenario: &Scenario, seed: u64) -> Scenario {
+pub fn randomise(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
     // Delay all faults by the same random time, unless one starts at time zero. Such a fault sets
     // up the initial state and must not move.

@@ -105,17 +105,19 @@ fn is_expected_violation(scenario: &Scenario, property: &str) -> bool {
 /// Computes the outcome of a run from its final per-property verdicts.
 pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     let as_expected = scenario.expect.iter().all(|expected| expected.is_met(verdicts));
-    let worst = verdicts.iter().filter(|verdict| counts(scenario, verdict)).min_by_key(|verdict| {
-        let rank = match verdict.state {
-            // Failed or late requests are often just a symptom of a stall, so report the stall in
-            // preference to them. The lowest rank wins.
-            State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
-            State::Violated => 0,
-            State::Stalled => 1,
-            State::Held => 3,
-        };
-        (rank, !expects_failure(scenario, verdict.property), verdict.at)
-    });
+    let worst = verdicts.iter().filter(|verdict| affects_verdict(scenario, verdict)).min_by_key(
+        |verdict| {
+            let rank = match verdict.state {
+                // Failed or late requests are often just a symptom of a stall, so report the stall in
+                // preference to them. The lowest rank wins.
+                State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
+                State::Violated => 0,
+                State::Stalled => 1,
+                State::Held => 3,
+            };
+            (rank, !expects_failure(scenario, verdict.property), verdict.at)
+        },
+    );
     match worst {
         Some(verdict) if verdict.state != State::Held => Judgement {
             state: verdict.state,
@@ -129,7 +131,7 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
 
 /// Returns whether a property can decide the verdict of the run. A deviation (abnormal behaviour
 /// that violates no guarantee) counts only if it is the failure that the scenario expects.
-fn counts(scenario: &Scenario, verdict: &Verdict) -> bool {
+fn affects_verdict(scenario: &Scenario, verdict: &Verdict) -> bool {
     if verdict.property == no_lost_write::KIND.property
         && !has_expectation(scenario, verdict.property)
     {

@@ -9,7 +9,7 @@ pub const SOURCE: &str = "the beta-factor model for majority quorums, with 1% un
 
 /// Reference values for 1% unavailability per server: servers, beta, and unavailability of the
 /// majority.
-const STATED: [(u16, f64, f64); 6] = [
+const REFERENCE_VALUES: [(u16, f64, f64); 6] = [
     (3, 0.0, 2.98e-4),
     (5, 0.0, 9.85e-6),
     (3, 0.01, 3.92e-4),
@@ -21,7 +21,7 @@ const STATED: [(u16, f64, f64); 6] = [
 /// Returns the reference value for a configuration, if there is one.
 pub fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
     let close = |a: f64, b: f64| (a - b).abs() < 1e-9;
-    let (.., share) = STATED
+    let (.., share) = REFERENCE_VALUES
         .iter()
         .find(|of| of.0 == servers && close(of.1, beta) && close(unavailable, 0.01))?;
     Some(Row(vec![
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn formula_matches_reference_values() {
-        for (servers, beta, expected) in STATED {
+        for (servers, beta, expected) in REFERENCE_VALUES {
             let found = unavailability(servers, 0.01, beta);
             assert!((found / expected - 1.0).abs() < 0.01, "{servers} {beta}: {found}");
         }

@@ -10,14 +10,14 @@ pub const SOURCE: &str = "Ongaro and Ousterhout, In search of an understandable 
         of 150..200, and the mean and maximum of 12..24. The other values were read from the \
         figure, to about 1 ms.";
 
-/// Column names for the values in `LINES`, all in milliseconds.
+/// Column names for the values in `DOWNTIME_ROWS`, all in milliseconds.
 const COLUMNS: [&str; 9] =
     ["min_ms", "p10_ms", "p25_ms", "median_ms", "mean_ms", "p75_ms", "p90_ms", "p99_ms", "max_ms"];
 
 /// Time without a leader, in milliseconds, for each range of election timeouts in figure 16 of the
 /// Raft paper. The 99th percentile for 150..150 is outside the plot and is stored as 0, meaning
 /// unknown.
-const LINES: [(Bounds, [f64; 9]); 7] = [
+const DOWNTIME_ROWS: [(Bounds, [f64; 9]); 7] = [
     (
         (150.0, 150.0),
         [9_866.0, 19_972.0, 28_497.0, 41_111.0, 54_600.0, 60_675.0, 84_949.0, 0.0, 528_091.0],
@@ -32,7 +32,7 @@ const LINES: [(Bounds, [f64; 9]); 7] = [
 
 /// Returns the Raft paper's measurements for a range of election timeouts, if it has any.
 pub fn line(timeout_ms: Bounds) -> Option<Row> {
-    let (_, numbers) = LINES.iter().find(|(range, _)| *range == timeout_ms)?;
+    let (_, numbers) = DOWNTIME_ROWS.iter().find(|(range, _)| *range == timeout_ms)?;
     let range = format!("{}..{}", timeout_ms.0, timeout_ms.1);
     let mut row = Row(vec![("timeout_ms", Cell::Text(range))]);
     let known = |number: f64| if number > 0.0 { Cell::Number(number) } else { Cell::Unknown };

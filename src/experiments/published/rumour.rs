@@ -10,16 +10,16 @@ pub const SOURCE: &str = "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgi
 /// A table from the paper, with one row for each k from 1 to 5. The columns are the residue
 /// (fraction of sites never reached), the messages per site, and the cycle in which the last site
 /// receives the update.
-type Lines = [(f64, f64, f64); 5];
+type PaperTable = [(f64, f64, f64); 5];
 
-const FEEDBACK_COUNTER: Lines = [
+const FEEDBACK_COUNTER: PaperTable = [
     (0.18, 1.7, 16.8),
     (0.037, 3.3, 16.9),
     (0.011, 4.5, 17.4),
     (0.0036, 5.6, 17.5),
     (0.0012, 6.7, 17.7),
 ];
-const BLIND_COIN: Lines = [
+const BLIND_COIN: PaperTable = [
     (0.96, 0.04, 38.0),
     (0.20, 1.6, 33.0),
     (0.060, 2.8, 32.0),

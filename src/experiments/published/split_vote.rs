@@ -9,13 +9,14 @@ pub const SOURCE: &str = "Ongaro, Consensus: bridging theory and practice, disse
         about 16% with one failed server and 40% with two.";
 
 /// Values stated in the dissertation: servers, failed servers, latency and split-vote probability.
-const STATED: [(u64, u64, Bounds, f64); 2] = [(5, 1, (0.1, 0.2), 0.16), (5, 2, (0.1, 0.2), 0.40)];
+const REFERENCE_VALUES: [(u64, u64, Bounds, f64); 2] =
+    [(5, 1, (0.1, 0.2), 0.16), (5, 2, (0.1, 0.2), 0.40)];
 
 /// Returns the split-vote probability that Ongaro's dissertation states for a configuration, if
 /// any.
 pub fn stated(servers: u64, failed: u64, latency: Bounds) -> Option<Row> {
     let known = |of: &&(u64, u64, Bounds, f64)| (of.0, of.1, of.2) == (servers, failed, latency);
-    let (.., share) = STATED.iter().find(known)?;
+    let (.., share) = REFERENCE_VALUES.iter().find(known)?;
     Some(Row(vec![("p_split", Cell::Number(*share))]))
 }
 

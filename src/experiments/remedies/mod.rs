@@ -15,7 +15,7 @@ pub(crate) use paired_runs::{Comparison, Difference, Trend};
 use serde::Serialize;
 
 use super::Trials;
-use super::harness::request_counts::Losses;
+use super::harness::request_counts::BadRequestCounts;
 use super::harness::trials::parallel_map;
 #[doc(hidden)]
 pub use crate::compat::types::experiments_remedies::*;
@@ -95,7 +95,7 @@ pub struct Run {
     response_time_us: u64,
     is_unsafe: bool,
     stalled: bool,
-    losses: Losses,
+    losses: BadRequestCounts,
 }
 
 /// The status of one of the runs needed to compute the table of mechanisms.
@@ -304,12 +304,12 @@ impl Runs {
 
     /// Returns whether a mechanism's overhead is known, that is, whether a pair of fault-free runs
     /// with and without it has finished.
-    pub(crate) fn has_cost(&self, runs: &[Played], mechanism: usize) -> bool {
+    pub(crate) fn is_overhead_known(&self, runs: &[Played], mechanism: usize) -> bool {
         !self.pairs(runs, mechanism, 0).is_empty()
     }
 
     /// Runs every combination of seed, failure class and toggled mechanism, in parallel.
-    pub(crate) fn play_all(&self) -> Vec<Played> {
+    pub(crate) fn run_all(&self) -> Vec<Played> {
         parallel_map(self.count(), self.trials.threads, |number| {
             let run = self.begin(number).and_then(|mut playing| playing.work(RUN_LENGTH));
             run.map_or(Played::Never, Played::Done)
@@ -336,8 +336,8 @@ impl Runs {
                 switch,
                 on: *on,
                 cells: cells.collect(),
-                events_percent: percent(sums(&fault_free, |run| run.events)),
-                time_percent: percent(sums(&fault_free, |run| run.response_time_us)),
+                events_percent: percent_increase(sums(&fault_free, |run| run.events)),
+                time_percent: percent_increase(sums(&fault_free, |run| run.response_time_us)),
             }
         });
         lines.collect()
@@ -351,7 +351,7 @@ pub struct Playing {
     trial: Trial,
     impact: FailureImpact,
     history: History,
-    losses: Losses,
+    losses: BadRequestCounts,
     end: Instant,
     on_time: Span,
 }
@@ -365,7 +365,7 @@ impl Playing {
         self.trial.run(next, |record, signals| {
             impact.hear(record, signals);
             self.history.observe(record);
-            if let Some(request) = self.history.closed() {
+            if let Some(request) = self.history.just_completed() {
                 self.losses.add(request, self.on_time);
             }
             ControlFlow::Continue(())
@@ -375,7 +375,7 @@ impl Playing {
         }
         impact.close(self.trial.oracles().truth(), (end, self.on_time));
         let mut losses = self.losses;
-        self.history.open().for_each(|request| losses.add_open(request, end, self.on_time));
+        self.history.open().for_each(|request| losses.add_in_flight(request, end, self.on_time));
         let verdicts = self.trial.oracles().verdicts(end);
         let violated = || verdicts.iter().filter(|v| v.state != State::Held || v.count > 0);
         let is_safety =
@@ -394,7 +394,7 @@ impl Playing {
 /// Computes the table of each mechanism's effect on each failure class, for one protocol.
 pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, Report> {
     let runs = Runs::new(protocol, *trials)?;
-    Ok(runs.lines(&runs.play_all()))
+    Ok(runs.lines(&runs.run_all()))
 }
 
 /// Adds a fault of `class` to the base scenario. The seed selects which kind of fault within the
@@ -418,7 +418,7 @@ fn with_queues(mut scenario: Scenario) -> Scenario {
 }
 
 /// Returns the percentage by which `one` exceeds `other`. It is negative if `one` is smaller.
-fn percent((one, other): (u64, u64)) -> i64 {
+fn percent_increase((one, other): (u64, u64)) -> i64 {
     if other == 0 { 100 * one.min(1) as i64 } else { one as i64 * 100 / other as i64 - 100 }
 }
 

@@ -15,7 +15,7 @@ const REQUEST_NOISE: u64 = 3;
 const AGREEING_PAIRS_MIN: usize = 3;
 /// Each pair of runs that contradicts a mechanism's effect raises the required number of agreeing
 /// pairs (`AGREEING_PAIRS_MIN`) by this much.
-const PER_OPPOSITE: usize = 4;
+const PAIRS_PER_CONTRADICTION: usize = 4;
 
 /// A quantity measured in each run, from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -121,7 +121,7 @@ impl Difference {
             })
         };
         let agree = |these: usize, opposite: usize, differs: &dyn Fn(&Pair, u64) -> bool| {
-            these >= AGREEING_PAIRS_MIN + PER_OPPOSITE * opposite
+            these >= AGREEING_PAIRS_MIN + PAIRS_PER_CONTRADICTION * opposite
                 || opposite == 0 && in_one_variant(differs)
         };
         let trend = if metric.is_below(with, without, 20) && agree(better, worse, &lowers) {
@@ -137,7 +137,7 @@ impl Difference {
     }
 
     /// Returns whether enough pairs of runs agree on the mechanism's effect to report it.
-    pub(crate) const fn is_finding(&self) -> bool {
+    pub(crate) const fn is_significant(&self) -> bool {
         matches!(self.trend, Trend::Better | Trend::Worse)
     }
 }
@@ -159,8 +159,8 @@ impl Comparison {
 
     /// Returns the difference in the most serious metric that the mechanism consistently changes,
     /// if any.
-    pub(crate) fn finding(&self) -> Option<&Difference> {
-        self.differences.iter().find(|difference| difference.is_finding())
+    pub(crate) fn main_difference(&self) -> Option<&Difference> {
+        self.differences.iter().find(|difference| difference.is_significant())
     }
 
     /// Returns whether nothing went wrong in any run, with or without the mechanism.
@@ -170,7 +170,7 @@ impl Comparison {
 
     /// Classifies the overall effect of the mechanism on the failure class.
     pub(super) fn effect(&self) -> Effect {
-        let Some(finding) = self.finding() else {
+        let Some(finding) = self.main_difference() else {
             return if self.is_harmless() { Effect::Harmless } else { Effect::None };
         };
         // Add up failed and slow requests, so that a mechanism that only turns failed requests into
@@ -191,12 +191,12 @@ impl Comparison {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiments::harness::request_counts::Losses;
+    use crate::experiments::harness::request_counts::BadRequestCounts;
 
     /// Returns the trend for pairs of runs, each given as (fault variant, slow requests without the
     /// mechanism, slow requests with it).
     fn trend(pairs: &[(usize, u64, u64)]) -> Trend {
-        let run = |slow| Run { losses: Losses { failed: 0, slow }, ..Run::default() };
+        let run = |slow| Run { losses: BadRequestCounts { failed: 0, slow }, ..Run::default() };
         let pair =
             |&(variant, without, with)| Pair { variant, with: run(with), without: run(without) };
         Difference::of(Metric::SlowRequests, &pairs.iter().map(pair).collect::<Vec<_>>()).trend
@@ -217,7 +217,7 @@ mod tests {
     #[test]
     fn slow_requests_do_not_outweigh_a_safety_violation() {
         let without = Run { is_unsafe: true, ..Run::default() };
-        let with = Run { losses: Losses { failed: 0, slow: 500 }, ..Run::default() };
+        let with = Run { losses: BadRequestCounts { failed: 0, slow: 500 }, ..Run::default() };
         let comparison = Comparison::of(&[Pair { variant: 0, with, without }; 3]);
         assert_eq!(comparison.effect(), Effect::Contains);
         assert_eq!(comparison.differences[3].trend, Trend::Worse);

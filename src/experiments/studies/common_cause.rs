@@ -49,7 +49,7 @@ const PARAMETERS: &[Parameter] = &[
 ];
 
 /// Deadline for the first response. Long enough for several elections.
-const UNTIL: Span = Span::secs(10);
+const RESPONSE_DEADLINE: Span = Span::secs(10);
 /// Key of the random draw that decides whether a common-cause failure occurs. Each server's own
 /// draw is keyed by its number, so this key is larger than any of them to keep the draws
 /// independent.
@@ -62,8 +62,9 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     for beta in settings.numbers("beta") {
         for servers in settings.wholes("servers") {
             let servers = *servers as u16;
-            let results =
-                trials.run(|seed| serves(servers, down(servers, unavailable, *beta, seed), seed));
+            let results = trials.run(|seed| {
+                is_available(servers, sample_down_servers(servers, unavailable, *beta, seed), seed)
+            });
             let failed = results.iter().filter(|serves| !**serves).count() as u64;
             let (measured, stderr) = share(failed, trials.count);
             rows.push(Row(vec![
@@ -86,7 +87,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
 }
 
 /// Samples which servers are down.
-fn down(servers: u16, unavailable: f64, beta: f64, seed: u64) -> Vec<Address> {
+fn sample_down_servers(servers: u16, unavailable: f64, beta: f64, seed: u64) -> Vec<Address> {
     let rate = |share: f64| Rate::ppm(libm::round(share * 1e6) as u32);
     let rng = KeyedRng::new(seed);
     if rng.hits(Identity(COMMON_CAUSE_KEY), Purpose::Own, rate(unavailable * beta)) {
@@ -99,7 +100,7 @@ fn down(servers: u16, unavailable: f64, beta: f64, seed: u64) -> Vec<Address> {
 
 /// Returns whether a cluster with these servers down responds to a request. Skips the simulation if
 /// none is down.
-fn serves(servers: u16, down: Vec<Address>, seed: u64) -> bool {
+fn is_available(servers: u16, down: Vec<Address>, seed: u64) -> bool {
     if down.is_empty() {
         return true;
     }
@@ -113,7 +114,7 @@ fn serves(servers: u16, down: Vec<Address>, seed: u64) -> bool {
     });
     let mut served = false;
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
-    trial.run(Instant::ZERO + UNTIL, |record, _| {
+    trial.run(Instant::ZERO + RESPONSE_DEADLINE, |record, _| {
         served |= matches!(record.what, EventKind::Client(ClientReport::Returned { .. }));
         if served { std::ops::ControlFlow::Break(()) } else { std::ops::ControlFlow::Continue(()) }
     });

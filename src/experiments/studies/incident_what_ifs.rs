@@ -6,7 +6,7 @@ pub use crate::compat::types::experiments_studies_incident_what_ifs::*;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::harness::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};
-use crate::lab::incidents::{Day, Incident, Rerun, Statistic};
+use crate::lab::incidents::{Incident, IncidentRun, Rerun, Statistic};
 use crate::lab::{Scenario, incidents};
 
 /// The experiment that runs the built-in incident and each of its what-if scenarios.
@@ -27,7 +27,7 @@ const UNCHANGED: &str = "as it happened";
 /// The statistics that an incident file defines, measured in one run of that incident.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RunStatistics {
-    figures: Vec<u64>,
+    measured_values: Vec<u64>,
 }
 
 impl RunStatistics {
@@ -39,9 +39,10 @@ impl RunStatistics {
         incidents::of(scenario).map(run).unwrap_or_default()
     }
 
-    fn read(day: &Day) -> RunStatistics {
-        let figures = day.incident.figures.iter().map(|(_, figure)| day.figure(&figure.is) as u64);
-        RunStatistics { figures: figures.collect() }
+    fn read(day: &IncidentRun) -> RunStatistics {
+        let figures =
+            day.incident.figures.iter().map(|(_, figure)| day.statistic(&figure.is) as u64);
+        RunStatistics { measured_values: figures.collect() }
     }
 }
 
@@ -65,7 +66,8 @@ pub(crate) fn measure(incident: &'static Incident, trials: &Trials) -> Result<Me
 fn row(incident: &'static Incident, name: String, runs: &[RunStatistics]) -> Row {
     let mut cells = vec![("change", Cell::Text(name))];
     for (index, (name, figure)) in incident.figures.iter().enumerate() {
-        let mut values: Vec<f64> = runs.iter().map(|run| run.figures[index] as f64).collect();
+        let mut values: Vec<f64> =
+            runs.iter().map(|run| run.measured_values[index] as f64).collect();
         values.sort_by(f64::total_cmp);
         let typical = match figure.is {
             Statistic::Occurs(_) => values.iter().sum::<f64>() / values.len() as f64,

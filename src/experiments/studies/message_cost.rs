@@ -61,24 +61,25 @@ const TRACE_DURATION: Span = Span::millis(450);
 
 /// The messages caused by one request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Count {
+struct MessageCounts {
     /// Number of messages between nodes, by kind.
     kinds: BTreeMap<&'static str, u64>,
-    /// Number of requests sent by the client. `answers` counts the responses.
-    calls: u64,
-    answers: u64,
+    /// Number of requests sent by the client. `responses` counts the responses.
+    requests: u64,
+    responses: u64,
     /// Number of message delays (sequential network hops) from the request to its response.
-    delays: Option<u64>,
+    response_hops: Option<u64>,
     /// Number of message delays (sequential network hops) from the request to the last delivery
     /// that it caused.
-    longest: u64,
+    max_hops: u64,
 }
 
-impl Count {
+impl MessageCounts {
     /// Returns the number of message delays until the response. If the protocol sends no response,
     /// counts up to the last message delivery instead.
-    fn delays(&self) -> Option<u64> {
-        self.delays.or(Some(self.longest).filter(|_| self.answers == 0 && self.longest > 0))
+    fn response_hops(&self) -> Option<u64> {
+        self.response_hops
+            .or(Some(self.max_hops).filter(|_| self.responses == 0 && self.max_hops > 0))
     }
 }
 
@@ -103,10 +104,10 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
 /// Returns the configurations of a protocol to measure, each with a label.
 fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
     match (entry.make)() {
-        ProtocolSpec::TwoPhaseCommit(spec) => acknowledged(|acks| {
+        ProtocolSpec::TwoPhaseCommit(spec) => ack_variants(|acks| {
             ProtocolSpec::TwoPhaseCommit(TwoPhaseCommitSpec { acks, ..spec.clone() })
         }),
-        ProtocolSpec::ThreePhaseCommit(spec) => acknowledged(|acks| {
+        ProtocolSpec::ThreePhaseCommit(spec) => ack_variants(|acks| {
             ProtocolSpec::ThreePhaseCommit(ThreePhaseCommitSpec { acks, ..spec.clone() })
         }),
         ProtocolSpec::Generals(spec) => {
@@ -133,13 +134,13 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
 
 /// Returns two labelled configurations of a commit protocol: without and with acknowledgements of
 /// the decision.
-fn acknowledged(make: impl Fn(bool) -> ProtocolSpec) -> Vec<(&'static str, ProtocolSpec)> {
+fn ack_variants(make: impl Fn(bool) -> ProtocolSpec) -> Vec<(&'static str, ProtocolSpec)> {
     vec![("without acknowledgements", make(false)), ("with acknowledgements", make(true))]
 }
 
 /// Returns the number of nodes for a cluster of size `n` as papers define it. In 2PC and 3PC, `n`
 /// counts only the participants, so the coordinator is added.
-const fn nodes(spec: &ProtocolSpec, n: u16) -> u16 {
+const fn node_count(spec: &ProtocolSpec, n: u16) -> u16 {
     match spec {
         ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => n + 1,
         _ => n,
@@ -156,7 +157,7 @@ fn scenario(protocol: ProtocolSpec, n: u16) -> Scenario {
         ..RegisterSpec::default()
     };
     let latency = LatencySpec::Fixed(Span::millis(5));
-    let nodes = nodes(&protocol, n);
+    let nodes = node_count(&protocol, n);
     Scenario {
         workload: WorkloadSpec::Register(calls),
         network: NetworkSpec { latency, ..NetworkSpec::default() },
@@ -170,32 +171,32 @@ fn skipped_requests(entry: &Entry) -> u32 {
     u32::from(entry.name != "paxos")
 }
 
-fn count(scenario: &Scenario, earlier: u32, seed: u64) -> Count {
+fn count(scenario: &Scenario, requests_to_skip: u32, seed: u64) -> MessageCounts {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Everything);
-    let mut trace = Trace { earlier, ..Trace::default() };
+    let mut trace = RequestTracer { requests_to_skip, ..RequestTracer::default() };
     trial.run(Instant(scenario.until.0), |record, _| trace.follow(record));
     trace.count
 }
 
 /// Traces the causal effects of one request.
 #[derive(Debug, Default)]
-struct Trace {
-    count: Count,
+struct RequestTracer {
+    count: MessageCounts,
     /// Number of requests still to skip before the measured one.
-    earlier: u32,
+    requests_to_skip: u32,
     began: Option<Instant>,
     /// Timers that already fired before the measured request, such as heartbeats. They are
     /// background activity and are not counted.
     background_timers: BTreeSet<(Option<Address>, &'static str)>,
     /// The events caused by the measured request, each with the number of message delays (network
     /// hops) between the request and the event.
-    caused: BTreeMap<EventId, u64>,
+    hops_by_event: BTreeMap<EventId, u64>,
 }
 
-impl Trace {
+impl RequestTracer {
     fn follow(&mut self, record: &Record) -> ControlFlow<()> {
         let Some(began) = self.began else {
-            self.wait(record);
+            self.observe_warm_up(record);
             return ControlFlow::Continue(());
         };
         if record.at.since(began) > TRACE_DURATION {
@@ -209,7 +210,7 @@ impl Trace {
         // Follow only the event's first causal parent, which is its direct cause. The other parents
         // are events that it merely waited for.
         let cause = record.because.first().filter(|cause| matches!(cause, CausalParent::Of(_)));
-        let depth = cause.and_then(|cause| self.caused.get(&cause.id())).copied();
+        let depth = cause.and_then(|cause| self.hops_by_event.get(&cause.id())).copied();
         let called = matches!(&record.what, EventKind::Sent { detail, .. } if *detail.kind == CALL);
         if let Some(depth) = depth.or(called.then_some(0)) {
             self.count_event(record, depth);
@@ -219,12 +220,14 @@ impl Trace {
 
     /// Handles a trace record from before the measured request: notes background timers, and
     /// detects the start of that request.
-    fn wait(&mut self, record: &Record) {
+    fn observe_warm_up(&mut self, record: &Record) {
         match &record.what {
             EventKind::Fired { timer } => {
                 self.background_timers.insert((record.who, timer));
             }
-            EventKind::Client(ClientReport::Called { .. }) if self.earlier > 0 => self.earlier -= 1,
+            EventKind::Client(ClientReport::Called { .. }) if self.requests_to_skip > 0 => {
+                self.requests_to_skip -= 1
+            }
             EventKind::Client(ClientReport::Called { .. }) => self.began = Some(record.at),
             _ => {}
         }
@@ -233,28 +236,28 @@ impl Trace {
     fn count_event(&mut self, record: &Record, depth: u64) {
         let mut depth = depth;
         match &record.what {
-            EventKind::Sent { detail, .. } if *detail.kind == CALL => self.count.calls += 1,
-            EventKind::Sent { detail, .. } if *detail.kind == ANSWER => self.count.answers += 1,
+            EventKind::Sent { detail, .. } if *detail.kind == CALL => self.count.requests += 1,
+            EventKind::Sent { detail, .. } if *detail.kind == ANSWER => self.count.responses += 1,
             EventKind::Sent { detail, .. } => {
                 *self.count.kinds.entry(detail.kind.name).or_default() += 1;
             }
             EventKind::Delivered { .. } => {
                 depth += 1;
-                self.count.longest = self.count.longest.max(depth);
+                self.count.max_hops = self.count.max_hops.max(depth);
             }
             EventKind::Client(ClientReport::Returned { .. }) => {
-                self.count.delays.get_or_insert(depth);
+                self.count.response_hops.get_or_insert(depth);
             }
             _ => {}
         }
-        self.caused.insert(record.id, depth);
+        self.hops_by_event.insert(record.id, depth);
     }
 }
 
 /// Removes duplicates from the message counts of the trials. Without faults, all seeds should give
 /// the same counts.
-fn distinct(counts: &[Count]) -> Vec<&Count> {
-    let mut found: Vec<&Count> = Vec::new();
+fn distinct(counts: &[MessageCounts]) -> Vec<&MessageCounts> {
+    let mut found: Vec<&MessageCounts> = Vec::new();
     for count in counts {
         if !found.contains(&count) {
             found.push(count);
@@ -263,16 +266,16 @@ fn distinct(counts: &[Count]) -> Vec<&Count> {
     found
 }
 
-fn row(entry: &Entry, variant: &str, n: u16, count: &Count) -> Row {
+fn row(entry: &Entry, variant: &str, n: u16, count: &MessageCounts) -> Row {
     let of_kinds = count.kinds.iter().map(|(kind, number)| format!("{kind} {number}"));
     Row(vec![
         ("protocol", Cell::Text(entry.name.to_owned())),
         ("variant", Cell::Text(variant.to_owned())),
         ("n", Cell::Whole(u64::from(n))),
         ("messages", Cell::Whole(count.kinds.values().sum())),
-        ("calls", Cell::Whole(count.calls)),
-        ("answers", Cell::Whole(count.answers)),
-        ("delays", count.delays().map_or(Cell::Unknown, Cell::Whole)),
+        ("calls", Cell::Whole(count.requests)),
+        ("answers", Cell::Whole(count.responses)),
+        ("delays", count.response_hops().map_or(Cell::Unknown, Cell::Whole)),
         ("kinds", Cell::Text(of_kinds.collect::<Vec<_>>().join(", "))),
     ])
 }

@@ -84,7 +84,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
             if let Err(problem) = scenario.check() {
                 return Err(format!("{}; expected {}", problem.message, problem.expected));
             }
-            let divergence = trials.run(|seed| play(&scenario, PARTITION_AT + cut, seed));
+            let divergence = trials.run(|seed| run_trial(&scenario, PARTITION_AT + cut, seed));
             let mean = |count: fn(&Divergence) -> u64| {
                 Cell::Number(
                     divergence.iter().map(count).sum::<u64>() as f64 / divergence.len() as f64,
@@ -141,7 +141,7 @@ struct WriteStatus {
 
 /// Runs until the partition ends and counts the writes that only one side has. Ignores writes
 /// issued before the partition, because a side may lack one only because it was overwritten.
-fn play(scenario: &Scenario, end: Span, seed: u64) -> Divergence {
+fn run_trial(scenario: &Scenario, end: Span, seed: u64) -> Divergence {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let mut writes: BTreeMap<u64, WriteStatus> = BTreeMap::new();
     trial.run(Instant(end.0), |record, _| {

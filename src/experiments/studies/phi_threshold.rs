@@ -105,15 +105,15 @@ const WARM_UP: Span = Span::secs(5);
 /// heartbeat pause, so that the detector has time to notice the crash.
 const INTERVALS_MAX: u64 = 1_000;
 
-/// The monitoring node. `WATCHED` is the node that it monitors.
-const WATCHER: Address = Address::Node(1);
-const WATCHED: Address = Address::Node(2);
+/// The monitoring node. `MONITORED` is the node that it monitors.
+const MONITOR: Address = Address::Node(1);
+const MONITORED: Address = Address::Node(2);
 
 /// The result of one trial: the number of false suspicions, and the time taken to detect the crash.
 #[derive(Clone, Copy, Debug, Default)]
 struct Detection {
     false_suspicions: u64,
-    detected: Option<Span>,
+    detection_time: Option<Span>,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
@@ -122,14 +122,14 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
         for threshold in settings.numbers("threshold") {
             let level = Level::thousandths(libm::round(threshold * 1e3) as u32);
             let scenario = scenario(settings, detector, level)?;
-            let seen = trials.run(|seed| watch(&scenario, seed));
+            let seen = trials.run(|seed| run_trial(&scenario, seed));
             rows.push(row(name, [Some(*threshold), None], settings, &seen));
         }
     }
     for timeout in settings.numbers("timeout_ms") {
         let detector = Detector::Fixed(Span(libm::round(timeout * 1e3) as u64));
         let scenario = scenario(settings, detector, PhiSpec::default().threshold)?;
-        let seen = trials.run(|seed| watch(&scenario, seed));
+        let seen = trials.run(|seed| run_trial(&scenario, seed));
         rows.push(row("fixed", [None, Some(*timeout)], settings, &seen));
     }
     Ok(Measured { rows, published: None })
@@ -153,7 +153,7 @@ fn scenario(settings: &Settings, detector: Detector, threshold: Level) -> Result
         window: settings.whole("window") as u16,
         min_deviation: millis(settings, "min_deviation_ms"),
         acceptable_pause: pause,
-        monitors: vec![WATCHER],
+        monitors: vec![MONITOR],
         ..PhiSpec::default()
     };
     let latency = LatencySpec::Exponential {
@@ -163,7 +163,7 @@ fn scenario(settings: &Settings, detector: Detector, threshold: Level) -> Result
     let loss = Rate::from_share(number(settings, "loss"))?;
     let crash = WARM_UP + Span(libm::round(number(settings, "watch_s") * 1e6) as u64);
     let timeout = Span(heartbeat.0 * INTERVALS_MAX + pause.0 * 2);
-    let fault = FaultSpec::CrashStop { node: Target::Node(WATCHED) };
+    let fault = FaultSpec::CrashStop { node: Target::Node(MONITORED) };
     let scenario = Scenario {
         network: NetworkSpec { latency, loss, ..NetworkSpec::default() },
         workload: WorkloadSpec::Silent,
@@ -179,30 +179,32 @@ fn scenario(settings: &Settings, detector: Detector, threshold: Level) -> Result
 
 /// Runs one trial: counts false suspicions before the crash and measures the detection time after
 /// it.
-fn watch(scenario: &Scenario, seed: u64) -> Detection {
+fn run_trial(scenario: &Scenario, seed: u64) -> Detection {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let mut seen = Detection::default();
     let mut crashed = None;
     let mut suspected = false;
     trial.run(Instant(scenario.until.0), |record, _| {
         match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Suspects(WATCHED)), Some(WATCHER)) => {
+            (EventKind::Noted(ProtocolEvent::Suspects(MONITORED)), Some(MONITOR)) => {
                 suspected = true;
                 if crashed.is_none() && record.at.0 >= WARM_UP.0 {
                     seen.false_suspicions += 1;
                 }
             }
-            (EventKind::Noted(ProtocolEvent::Trusts(WATCHED)), Some(WATCHER)) => suspected = false,
-            (EventKind::Life(ProcessState::Down), Some(WATCHED)) => crashed = Some(record.at),
+            (EventKind::Noted(ProtocolEvent::Trusts(MONITORED)), Some(MONITOR)) => {
+                suspected = false
+            }
+            (EventKind::Life(ProcessState::Down), Some(MONITORED)) => crashed = Some(record.at),
             _ => {}
         }
         // Measure the detection time to the last suspicion. A heartbeat sent before the crash can
         // still arrive and clear an earlier suspicion.
         match crashed {
-            Some(at) if suspected && seen.detected.is_none() => {
-                seen.detected = Some(record.at.since(at));
+            Some(at) if suspected && seen.detection_time.is_none() => {
+                seen.detection_time = Some(record.at.since(at));
             }
-            Some(_) if !suspected => seen.detected = None,
+            Some(_) if !suspected => seen.detection_time = None,
             _ => {}
         }
         ControlFlow::Continue(())
@@ -218,7 +220,7 @@ fn row(
 ) -> Row {
     let mistakes: u64 = seen.iter().map(|seen| seen.false_suspicions).sum();
     let watched_s = number(settings, "watch_s") * seen.len() as f64;
-    let detected = Sample::new(seen.iter().map(|seen| seen.detected));
+    let detected = Sample::new(seen.iter().map(|seen| seen.detection_time));
     let at = |percent| Cell::from(detected.percentile(percent).map(Span::as_millis_f64));
     Row(vec![
         ("form", Cell::Text(form.to_owned())),
@@ -227,7 +229,7 @@ fn row(
         ("trials", Cell::Whole(seen.len() as u64)),
         ("mistakes", Cell::Whole(mistakes)),
         ("mistakes_per_hour", Cell::Number(mistakes as f64 / watched_s * 3_600.0)),
-        ("undetected", Cell::Whole(detected.undecided())),
+        ("undetected", Cell::Whole(detected.unfinished())),
         ("detection_median_ms", at(50)),
         ("detection_p99_ms", at(99)),
     ])

@@ -94,8 +94,8 @@ struct Cluster {
     timeout: SpanRange,
     heartbeat: Span,
     latency: Latency,
-    write: Span,
-    cap: Span,
+    write_latency: Span,
+    time_limit: Span,
 }
 
 /// Id of the setup fault that keeps every server but the first down at the start, so that the first
@@ -120,7 +120,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
         let mut row = Row(vec![
             ("timeout_ms", Cell::Text(format!("{}..{}", range.0, range.1))),
             ("trials", Cell::Whole(trials.count)),
-            ("undecided", Cell::Whole(sample.undecided())),
+            ("undecided", Cell::Whole(sample.unfinished())),
         ]);
         row.0.extend(sample.columns());
         row
@@ -169,8 +169,8 @@ impl Cluster {
             timeout: SpanRange(millis(low)..=millis(high)),
             heartbeat,
             latency,
-            write: millis(number("write_ms")),
-            cap: Span(libm::round(number("cap_s") * 1e6) as u64),
+            write_latency: millis(number("write_ms")),
+            time_limit: Span(libm::round(number("cap_s") * 1e6) as u64),
         })
     }
 
@@ -179,7 +179,7 @@ impl Cluster {
     fn downtime(&self, seed: u64) -> Option<Span> {
         let mut trial = Trial::begin(self, seed);
         let leader = trial.elect()?;
-        trial.settle(leader)?;
+        trial.diverge_logs(leader)?;
         let broadcast = trial.now();
         // Crash the leader at a random point within its heartbeat interval, as in §9.3 of the Raft
         // paper.
@@ -192,7 +192,7 @@ impl Cluster {
         };
         let crashed = broadcast + Span(wait);
         trial.inject(crashed, CRASH, crash);
-        trial.recover(leader, crashed).map(|recovered| recovered.since(crashed))
+        trial.run_until_new_leader(leader, crashed).map(|recovered| recovered.since(crashed))
     }
 }
 
@@ -202,7 +202,7 @@ struct Trial<'a> {
     world: World<Raft, Silent>,
     sink: TraceSink,
     /// The time by which the current phase of the trial (initial setup, or failover) must finish.
-    limit: Instant,
+    phase_deadline: Instant,
 }
 
 impl Trial<'_> {
@@ -222,13 +222,16 @@ impl Trial<'_> {
             monitors: Vec::new(),
             topology: Topology::default(),
             network: Network::plain(cluster.latency.clone()),
-            disk: DiskSpec { sync: Latency::Fixed(cluster.write), mood: CrashDurability::Durable },
+            disk: DiskSpec {
+                sync: Latency::Fixed(cluster.write_latency),
+                mood: CrashDurability::Durable,
+            },
             service: Service::default(),
             seed,
         };
         let world = World::new(setup, &mut sink);
-        let limit = Instant::ZERO + cluster.cap;
-        Trial { cluster, world, sink, limit }
+        let phase_deadline = Instant::ZERO + cluster.time_limit;
+        Trial { cluster, world, sink, phase_deadline }
     }
 
     fn now(&self) -> Instant {
@@ -247,7 +250,7 @@ impl Trial<'_> {
 
     /// Processes the next event. Returns `None` if there is none before the deadline.
     fn step(&mut self) -> Option<()> {
-        self.world.next_at().filter(|at| *at <= self.limit)?;
+        self.world.next_at().filter(|at| *at <= self.phase_deadline)?;
         self.world.advance(&mut self.sink);
         Some(())
     }
@@ -282,7 +285,7 @@ impl Trial<'_> {
     ///
     /// A leader repairs a short log as soon as it learns of it. To prevent that, the servers with
     /// short logs receive every heartbeat, but their responses to this leader are dropped.
-    fn settle(&mut self, leader: Address) -> Option<()> {
+    fn diverge_logs(&mut self, leader: Address) -> Option<()> {
         let short: Vec<Address> =
             self.nodes().skip(usize::from(self.cluster.electable) + 1).collect();
         if !short.is_empty() {
@@ -294,7 +297,7 @@ impl Trial<'_> {
             };
             self.inject(self.now(), SHORT_LOGS, cut);
         }
-        let round_trip = Span(2 * self.cluster.latency.longest().0) + self.cluster.write;
+        let round_trip = Span(2 * self.cluster.latency.longest().0) + self.cluster.write_latency;
         let settled = self.now() + Span(2 * round_trip.0);
         loop {
             let round = self.world.state(leader).round;
@@ -310,8 +313,8 @@ impl Trial<'_> {
     }
 
     /// Runs until a survivor is the leader and all other survivors follow it.
-    fn recover(&mut self, old_leader: Address, crashed: Instant) -> Option<Instant> {
-        self.limit = crashed + self.cluster.cap;
+    fn run_until_new_leader(&mut self, old_leader: Address, crashed: Instant) -> Option<Instant> {
+        self.phase_deadline = crashed + self.cluster.time_limit;
         let survivors: Vec<Address> = self.nodes().filter(|who| *who != old_leader).collect();
         loop {
             self.step()?;

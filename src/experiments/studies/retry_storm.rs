@@ -89,9 +89,9 @@ const DOUBLINGS_MAX: u32 = 4;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Policy {
     /// Retry immediately. The old request stays in the queue.
-    AtOnce,
+    Immediate,
     /// Retry immediately. The old request is dropped when it reaches the head of the queue.
-    Cancel,
+    CancelAndRetry,
     /// Retry after an exponential backoff with jitter.
     Backoff,
 }
@@ -102,14 +102,14 @@ struct Storm {
     servers: u16,
     capacity: u64,
     timeout: Span,
-    refresh: Span,
+    refresh_interval: Span,
     policy: Policy,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let policy = match settings.name("policy") {
-        "at-once" => Policy::AtOnce,
-        "cancel" => Policy::Cancel,
+        "at-once" => Policy::Immediate,
+        "cancel" => Policy::CancelAndRetry,
         "backoff" => Policy::Backoff,
         other => {
             return Err(format!("policy: found `{other}`, expected at-once, cancel or backoff"));
@@ -119,7 +119,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
         servers: settings.whole("servers") as u16,
         capacity: settings.whole("capacity"),
         timeout: Span::secs(settings.whole("timeout_s")),
-        refresh: Span::secs(settings.whole("refresh_s")),
+        refresh_interval: Span::secs(settings.whole("refresh_s")),
         policy,
     };
     let mut rows = Vec::new();
@@ -155,7 +155,7 @@ impl Storm {
         while world.next_at().is_some_and(|at| at <= Instant::ZERO + END) {
             if !applied && world.next_at().is_some_and(|at| at >= Instant::ZERO + BURST_AT) {
                 applied = true;
-                let client = NodeSelector::Only(self.chosen(burst, seed));
+                let client = NodeSelector::Only(self.burst_servers(burst, seed));
                 let steps =
                     vec![(StartCondition::NOW, FaultPrimitive::Burst { client, calls: burst })];
                 let plan = Plan { steps, ..Plan::default() };
@@ -169,7 +169,7 @@ impl Storm {
     }
 
     /// Picks the servers that take part in the burst, based on the seed.
-    fn chosen(self, burst: u32, seed: u64) -> Vec<Address> {
+    fn burst_servers(self, burst: u32, seed: u64) -> Vec<Address> {
         let rng = crate::sim::rng::KeyedRng::new(seed);
         let drawn = |k: u16| {
             let identity = crate::sim::rng::Identity(u64::from(k));
@@ -181,11 +181,11 @@ impl Storm {
     }
 
     fn world(self, seed: u64, sink: &mut TraceSink) -> World<Responder, Server> {
-        let place = |k: u64| Span(self.refresh.0 * k / u64::from(self.servers));
+        let place = |k: u64| Span(self.refresh_interval.0 * k / u64::from(self.servers));
         let clients = (0..self.servers).map(|k| Server {
             me: Address::Client(k + 1),
-            first: place(u64::from(k)),
-            refresh: self.refresh,
+            first_request_at: place(u64::from(k)),
+            refresh_interval: self.refresh_interval,
             timeout: self.timeout,
             backs_off: self.policy == Policy::Backoff,
             latest_request: CallId { client: Address::Client(k + 1), serial: 0, attempt: 0 },
@@ -204,7 +204,7 @@ impl Storm {
             service: Service {
                 call: Span(1_000_000 / self.capacity),
                 room: QUEUE_CAPACITY,
-                deadlines: self.policy == Policy::Cancel,
+                deadlines: self.policy == Policy::CancelAndRetry,
                 patience: self.timeout,
                 ..Service::default()
             },
@@ -218,8 +218,8 @@ impl Storm {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Server {
     me: Address,
-    first: Span,
-    refresh: Span,
+    first_request_at: Span,
+    refresh_interval: Span,
     timeout: Span,
     backs_off: bool,
     /// The latest request. Responses to earlier ones are ignored.
@@ -262,7 +262,7 @@ impl Server {
 
 impl Client for Server {
     fn boot(&mut self, out: &mut ClientOutbox) {
-        out.arm(ClientTimer::Next, self.first..=self.first);
+        out.arm(ClientTimer::Next, self.first_request_at..=self.first_request_at);
     }
 
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
@@ -281,7 +281,7 @@ impl Client for Server {
             ClientEvent::Answer { call, .. } if self.is_waiting && call == self.latest_request => {
                 (self.is_waiting, self.is_unavailable) = (false, false);
                 out.disarm(ClientTimer::Patience { serial: call.serial });
-                out.arm(ClientTimer::Next, self.refresh..=self.refresh);
+                out.arm(ClientTimer::Next, self.refresh_interval..=self.refresh_interval);
             }
             _ => {}
         }

@@ -102,11 +102,11 @@ struct Tally {
     /// Number of times the update was sent.
     sent: u64,
     /// The cycle in which the last site received the update.
-    last: u64,
+    last_cycle: u64,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let word = |name, words: &[&'static str]| one_of(settings, name, words);
+    let word = |name, words: &[&'static str]| choice_index(settings, name, words);
     let rumours = word("by", &["rumour", "anti-entropy"])? == 0;
     let way = [ExchangeDirection::Push, ExchangeDirection::Pull, ExchangeDirection::PushPull]
         [word("way", &["push", "pull", "push-pull"])?];
@@ -136,7 +136,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
             rows.push(if rumours {
                 rumour_row(sites, *k, &tallies, way == ExchangeDirection::Push, feedback)
             } else {
-                exchange_row(sites, &tallies, way)
+                anti_entropy_row(sites, &tallies, way)
             });
             let of_the_tables =
                 rumours && way == ExchangeDirection::Push && sites == 1_000 && cycle;
@@ -149,7 +149,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
 }
 
 /// Returns the index of a setting's value in `words`.
-fn one_of(
+fn choice_index(
     settings: &Settings,
     name: &'static str,
     words: &[&'static str],
@@ -178,18 +178,18 @@ fn rumour_row(sites: u64, k: u64, tallies: &[Tally], pushed: bool, feedback: boo
         ("trials", Cell::Whole(tallies.len() as u64)),
         ("residue", Cell::Number(residue)),
         ("traffic", Cell::Number(traffic)),
-        ("t_last", Cell::Number(mean(tallies, |tally| tally.last))),
+        ("t_last", Cell::Number(mean(tallies, |tally| tally.last_cycle))),
         ("exp_minus_traffic", Cell::from(pushed.then(|| libm::exp(-traffic)))),
         ("differential_equation", Cell::from((pushed && feedback).then(|| published::residue(k)))),
     ])
 }
 
-fn exchange_row(sites: u64, tallies: &[Tally], way: ExchangeDirection) -> Row {
+fn anti_entropy_row(sites: u64, tallies: &[Tally], way: ExchangeDirection) -> Row {
     let push = (way == ExchangeDirection::Push).then(|| published::push_cycles(sites));
     Row(vec![
         ("sites", Cell::Whole(sites)),
         ("trials", Cell::Whole(tallies.len() as u64)),
-        ("cycles", Cell::Number(mean(tallies, |tally| tally.last))),
+        ("cycles", Cell::Number(mean(tallies, |tally| tally.last_cycle))),
         ("residue", Cell::Number(mean(tallies, |tally| tally.unreached) / sites as f64)),
         ("log2_plus_ln", Cell::from(push)),
     ])
@@ -227,11 +227,11 @@ impl Epidemic {
                 break;
             }
         }
-        let mut tally = Tally { unreached: 0, sent: 0, last: 0 };
+        let mut tally = Tally { unreached: 0, sent: 0, last_cycle: 0 };
         for site in (1..=self.sites).map(|k| world.state(Address::Node(k))) {
             tally.sent += site.told;
             match site.items.get(&KEY) {
-                Some(item) => tally.last = tally.last.max(item.learnt.0 / CYCLE.0),
+                Some(item) => tally.last_cycle = tally.last_cycle.max(item.learnt.0 / CYCLE.0),
                 None => tally.unreached += 1,
             }
         }

@@ -73,7 +73,7 @@ struct Election {
 struct Tally {
     split: bool,
     /// When the first server became a candidate, relative to the minimum timeout.
-    first: Span,
+    first_candidacy: Span,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
@@ -88,7 +88,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let tallies = trials.run(|seed| vote.run_trial(seed));
     let split = tallies.iter().filter(|tally| tally.split).count() as u64;
     let (p_split, p_split_stderr) = share(split, trials.count);
-    let first: u64 = tallies.iter().map(|tally| tally.first.0).sum();
+    let first: u64 = tallies.iter().map(|tally| tally.first_candidacy.0).sum();
     let formula = (latency.0 >= latency.1).then(|| published::chance(servers, failed, latency.0));
     let row = Row(vec![
         ("servers", Cell::Whole(servers)),
@@ -127,21 +127,22 @@ impl Election {
             world.apply(Instant::ZERO, &Input::Inject(FaultId(1), plan), &mut sink);
         }
         let up: Vec<Address> = (1..=self.servers - self.failed).map(Address::Node).collect();
-        let mut first = None;
+        let mut first_candidacy = None;
         loop {
             let has_advanced = world.advance(&mut sink);
             assert!(has_advanced, "a server that is up has a timer or a message to come");
             let at = world.now();
             let has_timed_out = |who: &Address| world.state(*who).term > 0;
-            if first.is_none() && up.iter().any(has_timed_out) {
-                first = Some(at.since(Instant::ZERO + TIMEOUT_MIN));
+            if first_candidacy.is_none() && up.iter().any(has_timed_out) {
+                first_candidacy = Some(at.since(Instant::ZERO + TIMEOUT_MIN));
             }
             let led = |who: &Address| world.state(*who).role == Role::Leader;
             let over = |who: &Address| world.state(*who).term > 1;
             let elected = up.iter().any(led);
             if elected || up.iter().any(over) {
-                let first = first.expect("every election starts with a timeout");
-                return Tally { split: !elected, first };
+                let first_candidacy =
+                    first_candidacy.expect("every election starts with a timeout");
+                return Tally { split: !elected, first_candidacy };
             }
         }
     }

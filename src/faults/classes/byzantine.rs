@@ -11,13 +11,13 @@ use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{FaultPrimitive, Lie, LieKind, NodeSelector, Plan, Rate};
 
-const SOURCE: &str = "L. Lamport, R. Shostak and M. Pease, The Byzantine generals problem, ACM \
+const CITATION: &str = "L. Lamport, R. Shostak and M. Pease, The Byzantine generals problem, ACM \
                       TOPLAS 4(3), 1982";
 const LOST: &str =
     "The integrity of its messages. Its own data is correct, but peers cannot rely on it.";
 const INTACT: &str =
     "The signatures of correct nodes: it can sign only for itself and colluding nodes.";
-const HEALS: &str =
+const HEAL_TEXT: &str =
     "When you heal it, the node behaves correctly again. Messages already sent stand.";
 
 /// Default fraction of a node's messages that are followed by a replay of an old one.
@@ -41,9 +41,9 @@ pub const EQUIVOCATE: Variant = Variant {
     kept: INTACT,
     observed: "Nothing within either group. The conflict shows only when signed messages from both \
                groups are compared.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::Equivocate { nodes: target.clone(), second: None },
 };
 
@@ -56,9 +56,9 @@ pub const CONTRARY: Variant = Variant {
     lost: LOST,
     kept: INTACT,
     observed: "Votes and replies that no correct node in its state would send.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| lie(target, LieKind::Contrary),
 };
 
@@ -70,9 +70,9 @@ pub const FALSE_VALUE: Variant = Variant {
     lost: LOST,
     kept: INTACT,
     observed: "A value that no client wrote. If requests are signed, signature checks detect it.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| lie(target, LieKind::Value),
 };
 
@@ -85,9 +85,9 @@ pub const DENIAL: Variant = Variant {
     lost: LOST,
     kept: INTACT,
     observed: "Nothing, until another node relies on its vote or ack.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| lie(target, LieKind::Denial),
 };
 
@@ -99,9 +99,9 @@ pub const WITHHOLD: Variant = Variant {
     lost: "Every message from it to those nodes.",
     kept: "Its messages to all other nodes are correct.",
     observed: "It looks crashed to some peers and healthy to the rest.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::Withhold { nodes: target.clone(), from: None },
 };
 
@@ -113,9 +113,9 @@ pub const REPLAY: Variant = Variant {
     lost: "Nothing: old messages are sent in addition to the new ones.",
     kept: INTACT,
     observed: "Messages from old terms, views and ballots, correctly signed.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::Replay { nodes: target.clone(), rate: REPLAYS },
 };
 
@@ -131,12 +131,12 @@ fn plan(nodes: &Target, lie: Lie) -> Plan {
 
 /// Selects the peers that a Byzantine node misbehaves towards: those given, or by default half of
 /// the other nodes.
-fn audience(some: Option<&Target>) -> NodeSelector {
+fn target_peers(some: Option<&Target>) -> NodeSelector {
     some.map_or(NodeSelector::OtherHalf, node_selector)
 }
 
 pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
-    plan(nodes, Lie::Equivocate { second: audience(second) })
+    plan(nodes, Lie::Equivocate { second: target_peers(second) })
 }
 
 pub(crate) fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) -> Plan {
@@ -148,7 +148,7 @@ pub(crate) fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Targ
 }
 
 pub(crate) fn withhold(nodes: &Target, from: Option<&Target>) -> Plan {
-    plan(nodes, Lie::Withhold { from: audience(from) })
+    plan(nodes, Lie::Withhold { from: target_peers(from) })
 }
 
 pub(crate) fn replay(nodes: &Target, rate: Rate) -> Plan {

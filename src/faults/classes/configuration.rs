@@ -19,7 +19,7 @@ pub const FLUSH_AFTER: Span = Span::secs(5);
 /// specifies no interval.
 pub const WATCHED: Span = Span::secs(1);
 
-const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
+const CITATION: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       operational faults";
 const INTACT: &str = "Every component: each works as configured.";
 
@@ -41,8 +41,8 @@ pub const DROP_PEERS: Variant = Variant {
     observed: "Its peers receive nothing from it. Clients can reach it, but it knows of no leader.",
     heals: "When the change is rolled back.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
-    make: |target, _| make(target, Change::DropPeers),
+    source: CITATION,
+    make: |target, _| fault_spec(target, Change::DropPeers),
 };
 
 /// Fsync is disabled for speed.
@@ -56,7 +56,7 @@ pub const NO_SYNC: Variant = Variant {
     heals: "When the change is rolled back. Buffered writes are flushed soon after.",
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "T. S. Pillai et al., All file systems are not created equal, OSDI 2014",
-    make: |target, _| make(target, Change::NoSync),
+    make: |target, _| fault_spec(target, Change::NoSync),
 };
 
 /// Timers are set many times too long.
@@ -69,8 +69,8 @@ pub const SLOW_TIMERS: Variant = Variant {
     observed: "A healthy leader that is repeatedly replaced, or a follower that is slow to react.",
     heals: "When the change is rolled back, starting with the next timer.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
-    make: |target, _| make(target, Change::SlowTimers(TIMERS_FACTOR)),
+    source: CITATION,
+    make: |target, _| fault_spec(target, Change::SlowTimers(TIMERS_FACTOR)),
 };
 
 /// A release that crashes on any input.
@@ -83,8 +83,8 @@ pub const BAD_VERSION: Variant = Variant {
     observed: "A crash loop.",
     heals: "When the change is rolled back, the node restarts and stays up.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
-    make: |target, _| make(target, Change::BadVersion),
+    source: CITATION,
+    make: |target, _| fault_spec(target, Change::BadVersion),
 };
 
 /// A setting differs between nodes, as in an unfinished migration.
@@ -98,7 +98,7 @@ pub const MIXED: Variant = Variant {
     observed: "Nothing, until the missing mechanism is needed.",
     heals: "When the change is rolled back, all nodes have the same settings again.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::OwnSetting { nodes: target.clone(), switch: None, on: None },
 };
 
@@ -122,7 +122,7 @@ pub(crate) fn own_setting_plan(nodes: &Target, switch: Option<String>, on: Optio
     Plan { steps, ..Plan::default() }
 }
 
-fn make(target: &Target, change: Change) -> FaultSpec {
+fn fault_spec(target: &Target, change: Change) -> FaultSpec {
     FaultSpec::Config { change, nodes: target.clone(), every: None, guarded: false }
 }
 

@@ -12,7 +12,7 @@ use crate::sim::{
     ProcessState, Setting,
 };
 
-const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
+const CITATION: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       related faults";
 
 /// The catalogue entry for the correlated failure class.
@@ -33,8 +33,8 @@ pub const RACK: Variant = Variant {
     observed: "Several nodes crash at the same instant.",
     heals: "When you heal it, power returns and they restart from their disks.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
-    make: |target, _| make(target, Domain::Rack, Effect::PowerLoss),
+    source: CITATION,
+    make: |target, _| fault_spec(target, Domain::Rack, Effect::PowerLoss),
 };
 
 /// A zone (data centre) loses power.
@@ -42,7 +42,7 @@ pub const ZONE: Variant = Variant {
     letter: 'z',
     name: "zone",
     summary: "The selected node's zone loses power: every node in it crashes at once.",
-    make: |target, _| make(target, Domain::Zone, Effect::PowerLoss),
+    make: |target, _| fault_spec(target, Domain::Zone, Effect::PowerLoss),
     ..RACK
 };
 
@@ -55,7 +55,7 @@ pub const REGION: Variant = Variant {
     kept: "Every node with its state, and the links within the region.",
     observed: "To each side, the other side looks crashed.",
     heals: "When you heal it. Messages dropped in the meantime are not recovered.",
-    make: |target, _| make(target, Domain::Region, Effect::CutOff),
+    make: |target, _| fault_spec(target, Domain::Region, Effect::CutOff),
     ..RACK
 };
 
@@ -68,11 +68,11 @@ pub const VERSION: Variant = Variant {
     kept: "Their disks, and every node that runs another version.",
     observed: "Crash loops that follow the software version, not the rack or zone.",
     heals: "When you heal it, the bug is fixed: they restart and stay up.",
-    make: |target, _| make(target, Domain::Version, Effect::Poison),
+    make: |target, _| fault_spec(target, Domain::Version, Effect::Poison),
     ..RACK
 };
 
-fn make(target: &Target, domain: Domain, effect: Effect) -> FaultSpec {
+fn fault_spec(target: &Target, domain: Domain, effect: Effect) -> FaultSpec {
     FaultSpec::Correlated { domain, name: None, of: Some(target.clone()), effect, disk: None }
 }
 

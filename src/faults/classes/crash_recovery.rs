@@ -5,14 +5,14 @@
 
 use super::configuration::FLUSH_AFTER;
 use crate::faults::spec::{FaultSpec, Target};
-use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
+use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{CrashDurability, FaultPrimitive, Plan, ProcessState, Setting, Span};
 
 /// Default downtime of a crashed node.
 pub const DOWN: Span = Span::secs(2);
 
-const VOLATILE: &str =
+const LOST_ON_CRASH: &str =
     "Its memory, its message queue, and outgoing messages that were waiting for fsync.";
 const SILENCE_THEN_RESTART: &str =
     "Silence, then the node responds again. Peers learn of the restart only if it tells them.";
@@ -32,13 +32,13 @@ pub const DISK_KEPT: Variant = Variant {
     letter: 'k',
     name: "disk kept",
     summary: "The process crashes and restarts. The machine stays up, so no write is lost.",
-    lost: VOLATILE,
+    lost: LOST_ON_CRASH,
     kept: "Every write, synced or not.",
     observed: SILENCE_THEN_RESTART,
     heals: BY_ITSELF,
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
-    make: |target, _| recovery(target, CrashDurability::Durable),
+    source: CRISTIAN_CITATION,
+    make: |target, _| crash_recovery_spec(target, CrashDurability::Durable),
 };
 
 /// A power loss: memory and unsynced writes are lost, but synced writes survive.
@@ -52,7 +52,7 @@ pub const UNSYNCED_LOST: Variant = Variant {
     heals: BY_ITSELF,
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "T. S. Pillai et al., All file systems are not created equal, OSDI 2014",
-    make: |target, _| recovery(target, CrashDurability::UnsyncedLost),
+    make: |target, _| crash_recovery_spec(target, CrashDurability::UnsyncedLost),
 };
 
 /// An amnesia crash: the node restarts in its initial state.
@@ -66,8 +66,8 @@ pub const WIPED: Variant = Variant {
                fault can produce this.",
     heals: "The node restarts automatically, but the lost state is not restored.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
-    make: |target, _| recovery(target, CrashDurability::Wiped),
+    source: CRISTIAN_CITATION,
+    make: |target, _| crash_recovery_spec(target, CrashDurability::Wiped),
 };
 
 /// A disk that confirms fsyncs without persisting the data. The fault is latent until the node
@@ -94,7 +94,7 @@ pub const FULL_DISK: Variant = Variant {
     name: "full disk",
     summary: "The disk is full: the process crashes at its next write, restarts, and crashes \
               again.",
-    lost: VOLATILE,
+    lost: LOST_ON_CRASH,
     kept: "Every write already on the disk.",
     observed: "A crash loop. Unlike a disk stall, it triggers failover quickly.",
     heals: "When you heal it, space is freed and the node restarts.",
@@ -103,7 +103,7 @@ pub const FULL_DISK: Variant = Variant {
     make: |target, _| FaultSpec::FullDisk { node: target.clone() },
 };
 
-fn recovery(target: &Target, disk: CrashDurability) -> FaultSpec {
+fn crash_recovery_spec(target: &Target, disk: CrashDurability) -> FaultSpec {
     FaultSpec::CrashRecovery { node: target.clone(), disk, down: DOWN }
 }
 
@@ -132,7 +132,7 @@ fn set_durability(node: &Target, durability: CrashDurability) -> Plan {
 /// Plans a fault in which the next crash loses writes that the disk had confirmed. If `durability`
 /// is `UnsyncedLost`, the plan also makes the disk confirm an fsync while the data is still in its
 /// volatile cache. Without that step, no confirmed write could be lost.
-pub(crate) fn forgetful(node: &Target, durability: CrashDurability) -> Plan {
+pub(crate) fn plan_lost_writes(node: &Target, durability: CrashDurability) -> Plan {
     let mut plan = set_durability(node, durability);
     if durability == CrashDurability::UnsyncedLost {
         let setting = Setting::Flush { after: FLUSH_AFTER };

@@ -1,7 +1,7 @@
 //! Crash-stop faults: a node halts and never restarts on its own (Cristian's halting crash).
 
 use crate::faults::spec::{FaultSpec, Target};
-use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
+use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{FaultPrimitive, Plan, ProcessState};
 
@@ -25,7 +25,7 @@ pub const HALTING: Variant = Variant {
     heals: "Never by itself. If you heal it, it restarts from its disk, which makes it \
             crash-recovery.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::CrashStop { node: target.clone() },
 };
 

@@ -4,7 +4,7 @@
 
 use super::{crash_recovery, crash_stop, gray};
 use crate::faults::spec::{FaultSpec, Target};
-use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
+use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{FaultPrimitive, Plan, ProcessState, Rate, Rejection, Span};
 
@@ -24,7 +24,7 @@ pub(crate) const KILLED: Variant = Variant {
     observed: "Connections are reset or refused within a round trip, so no caller times out.",
     heals: "When you heal it, the process starts again.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::Kill { node: target.clone(), down: None },
 };
 

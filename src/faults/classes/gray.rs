@@ -34,7 +34,7 @@ const FIRST_LOSSY_STAGE: u64 = 4;
 /// has started to drop requests.
 const LOSS_STEP: Rate = Rate::ppm(150_000);
 
-const SOURCE: &str =
+const CITATION: &str =
     "P. Huang et al., Gray failure: the Achilles' heel of cloud-scale systems, HotOS 2017";
 const OBSERVED_HEALTHY: &str = "Peers and health checks see a healthy node while clients see \
     failures. A synthetic probe detects it.";
@@ -58,7 +58,7 @@ pub const NODE: Variant = Variant {
     observed: OBSERVED_HEALTHY,
     heals: "When you heal it. Dropped requests are not recovered.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::Gray { node: target.clone(), rate: RATE, delay: None },
 };
 
@@ -74,7 +74,7 @@ pub const LEAK: Variant = Variant {
                the crash.",
     heals: "When you heal it, the node restarts from its disk.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::Leak {
         node: target.clone(),
         latent: LATENT,
@@ -93,15 +93,15 @@ pub const LINK: Variant = Variant {
     observed: OBSERVED_HEALTHY,
     heals: "When you heal it. Lost messages are not recovered.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::GrayLink { node: target.clone(), rate: LINK_RATE },
 };
 
 /// Describes what the stale-read and wrong-read faults leave intact.
-const CONTENT_INTACT: &str = "Its log and its disk, its messages to other nodes, all other keys, \
+const BAD_READ_INTACT: &str = "Its log and its disk, its messages to other nodes, all other keys, \
     and its health check, which keeps passing.";
 /// Describes the symptoms of the stale-read and wrong-read faults.
-const CONTENT_OBSERVED: &str = "Nothing, unless a client compares responses: each is on time and \
+const BAD_READ_SYMPTOMS: &str = "Nothing, unless a client compares responses: each is on time and \
                       well-formed. The health check reads other keys.";
 
 /// A node that returns overwritten values for some keys.
@@ -110,11 +110,11 @@ pub const STALE: Variant = Variant {
     name: "stale answers",
     summary: "The node serves stale values for some keys, like a cache that is never invalidated.",
     lost: "Every newer write to those keys, for clients that read from this node.",
-    kept: CONTENT_INTACT,
-    observed: CONTENT_OBSERVED,
+    kept: BAD_READ_INTACT,
+    observed: BAD_READ_SYMPTOMS,
     heals: "When you heal it, the node serves current values again.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::GrayContent {
         node: target.clone(),
         keys: KEYS,
@@ -128,11 +128,11 @@ pub const WRONG: Variant = Variant {
     name: "wrong answers",
     summary: "The node serves values that no client wrote for some keys.",
     lost: "The values of those keys, for clients that read from this node.",
-    kept: CONTENT_INTACT,
-    observed: CONTENT_OBSERVED,
+    kept: BAD_READ_INTACT,
+    observed: BAD_READ_SYMPTOMS,
     heals: "When you heal it, the node serves correct values again.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::GrayContent {
         node: target.clone(),
         keys: KEYS,
@@ -140,7 +140,7 @@ pub const WRONG: Variant = Variant {
     },
 };
 
-pub(crate) fn content(node: &Target, keys: Rate, content: Content) -> Plan {
+pub(crate) fn plan_bad_reads(node: &Target, keys: Rate, content: Content) -> Plan {
     let steps = vec![(
         start_condition(node),
         FaultPrimitive::Content { node: node_selector(node), keys, content },
@@ -160,7 +160,7 @@ pub(crate) fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
 /// Plans a memory leak. The target node is chosen immediately, but is unaffected for the duration
 /// `latent`. It then delays and drops more and more client requests for `lasts`, and finally
 /// crashes.
-pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Plan {
+pub(crate) fn plan_memory_leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Plan {
     let gray = |rate, delay| FaultPrimitive::Gray { node: node_selector(node), rate, delay };
     let mut then = Vec::new();
     for step in 0..LEAK_STAGES {
@@ -180,7 +180,7 @@ pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Pla
     Plan { steps, then, ..Plan::default() }
 }
 
-pub(crate) fn link(node: &Target, loss: Rate) -> Plan {
+pub(crate) fn plan_client_loss(node: &Target, loss: Rate) -> Plan {
     let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
     let there = FaultPrimitive::Link {
         from: NodeSelector::Clients,

@@ -11,7 +11,7 @@ use crate::sim::{Address, Direction, FaultPrimitive, LinkImpairment, Plan, Rate}
 /// Default drop rate. High enough to be visible, but too low to look like a crash.
 pub const RATE: Rate = Rate::ppm(500_000);
 
-const SOURCE: &str =
+const CITATION: &str =
     "V. Hadzilacos and S. Toueg, A modular approach to fault-tolerant broadcasts, 1994";
 
 /// The catalogue entry for the omission failure class.
@@ -32,7 +32,7 @@ pub const SEND: Variant = Variant {
     observed: "Missing messages. The node itself sees only that its requests time out.",
     heals: "When you heal it. Lost messages are not recovered.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::SendOmission { node: target.clone(), rate: RATE },
 };
 
@@ -46,7 +46,7 @@ pub const RECEIVE: Variant = Variant {
     observed: "A node that sends messages but does not react to some that it is sent.",
     heals: "When you heal it. Lost messages are not recovered.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: SOURCE,
+    source: CITATION,
     make: |target, _| FaultSpec::ReceiveOmission { node: target.clone(), rate: RATE },
 };
 
@@ -60,7 +60,7 @@ pub const CHANNEL: Variant = Variant {
     observed: "One of the two nodes may suspect the other. To all other nodes, both look healthy.",
     heals: "When you heal it. Lost messages are not recovered.",
     takes: &[TargetKind::Link],
-    source: SOURCE,
+    source: CITATION,
     make: |target, nodes| FaultSpec::ChannelOmission {
         from: target.clone(),
         to: default_receiver(target, nodes),
@@ -86,7 +86,7 @@ pub(crate) fn plan(node: &Target, way: Direction, rate: Rate) -> Plan {
     Plan { steps, ..Plan::default() }
 }
 
-pub(crate) fn channel(from: &Target, to: &Target, loss: Rate) -> Plan {
+pub(crate) fn plan_link_loss(from: &Target, to: &Target, loss: Rate) -> Plan {
     let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
     let primitive =
         FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };

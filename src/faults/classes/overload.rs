@@ -13,7 +13,7 @@ pub const FACTOR: u32 = 10;
 /// Default number of requests in a burst.
 pub const BURST: u32 = 200;
 
-const SOURCE: &str = "N. Bronson et al., Metastable failures in distributed systems, HotOS 2021";
+const CITATION: &str = "N. Bronson et al., Metastable failures in distributed systems, HotOS 2021";
 
 /// The catalogue entry for the overload failure class.
 pub static OVERLOAD: Class = Class {
@@ -34,7 +34,7 @@ pub const SURGE: Variant = Variant {
     heals: "When you heal it, the load returns to normal. Whether the queues drain depends on how \
             often clients retry.",
     takes: &[TargetKind::Clients],
-    source: SOURCE,
+    source: CITATION,
     make: |_, _| FaultSpec::Surge { factor: FACTOR },
 };
 
@@ -49,7 +49,7 @@ pub const BURSTS: Variant = Variant {
     observed: "A latency spike, or a metastable failure if retries sustain the overload.",
     heals: "The burst itself is over at once.",
     takes: &[TargetKind::Clients],
-    source: SOURCE,
+    source: CITATION,
     make: |_, _| FaultSpec::Burst { calls: BURST },
 };
 

@@ -9,7 +9,7 @@ use crate::faults::to_primitives::{listed_addresses, node_selector, start_condit
 use crate::sim::{Address, FaultPrimitive, LinkImpairment, NodeSelector, Plan};
 
 const INTACT: &str = "Every node with its state, and the links within each side.";
-const HEALS: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
+const HEAL_TEXT: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
 
 /// The catalogue entry for network partitions.
 pub static PARTITION: Class = Class {
@@ -27,10 +27,10 @@ pub const COMPLETE: Variant = Variant {
     lost: "Every message between the sides.",
     kept: INTACT,
     observed: "To each side, the other side looks crashed.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "S. Gilbert and N. Lynch, Brewer's conjecture, SIGACT News 33(2), 2002",
-    make: |target, _| make(target, Cut::Complete),
+    make: |target, _| fault_spec(target, Cut::Complete),
 };
 
 /// A partition in which one bridge node reaches both sides.
@@ -41,10 +41,10 @@ pub const PARTIAL: Variant = Variant {
     lost: "Every message between the sides, except to and from the bridge.",
     kept: INTACT,
     observed: "Nodes disagree on which peers are up, and each is right about its own links.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
-    make: |target, _| make(target, Cut::Partial),
+    make: |target, _| fault_spec(target, Cut::Partial),
 };
 
 /// An asymmetric partition that drops the isolated side's outbound messages.
@@ -56,10 +56,10 @@ pub const CANNOT_SEND: Variant = Variant {
     kept: INTACT,
     observed: "To the others it looks crashed. It receives their messages, but its own requests \
                time out.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
-    make: |target, _| make(target, Cut::CannotSend),
+    make: |target, _| fault_spec(target, Cut::CannotSend),
 };
 
 /// An asymmetric partition that drops the isolated side's inbound messages.
@@ -71,20 +71,20 @@ pub const CANNOT_RECEIVE: Variant = Variant {
     kept: INTACT,
     observed: "The others still receive its heartbeats, so an isolated leader keeps its followers \
                but commits nothing.",
-    heals: HEALS,
+    heals: HEAL_TEXT,
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
-    make: |target, _| make(target, Cut::CannotReceive),
+    make: |target, _| fault_spec(target, Cut::CannotReceive),
 };
 
-fn make(target: &Target, kind: Cut) -> FaultSpec {
+fn fault_spec(target: &Target, kind: Cut) -> FaultSpec {
     FaultSpec::Partition { kind, isolate: target.clone() }
 }
 
 pub(crate) fn plan(kind: Cut, isolate: &Target, nodes: u16) -> Plan {
     let (here, there) = sides(kind, isolate, nodes);
-    let out = (start_condition(isolate), cut(&here, &there));
-    let back = (start_condition(isolate), cut(&there, &here));
+    let out = (start_condition(isolate), drop_link(&here, &there));
+    let back = (start_condition(isolate), drop_link(&there, &here));
     let steps = match kind {
         Cut::Complete | Cut::Partial => vec![out, back],
         Cut::CannotSend => vec![out],
@@ -114,7 +114,7 @@ fn sides(kind: Cut, isolate: &Target, nodes: u16) -> (NodeSelector, NodeSelector
     (NodeSelector::Only(here), NodeSelector::Only(there))
 }
 
-fn cut(from: &NodeSelector, to: &NodeSelector) -> FaultPrimitive {
+fn drop_link(from: &NodeSelector, to: &NodeSelector) -> FaultPrimitive {
     FaultPrimitive::Link { from: from.clone(), to: to.clone(), fate: LinkImpairment::CUT }
 }
 
@@ -145,17 +145,17 @@ mod tests {
     fn a_one_way_partition_cuts_one_direction() {
         let node = Target::Node(Address::Node(2));
         let outbound = plan(Cut::CannotSend, &node, 3);
-        assert_eq!(outbound.steps, [(StartCondition::NOW, cut(&only(&[2]), &only(&[1, 3])))]);
+        assert_eq!(outbound.steps, [(StartCondition::NOW, drop_link(&only(&[2]), &only(&[1, 3])))]);
         let inbound = plan(Cut::CannotReceive, &node, 3);
-        assert_eq!(inbound.steps, [(StartCondition::NOW, cut(&only(&[1, 3]), &only(&[2])))]);
+        assert_eq!(inbound.steps, [(StartCondition::NOW, drop_link(&only(&[1, 3]), &only(&[2])))]);
     }
 
     #[test]
     fn partitioning_the_next_leader_defers_both_directions() {
         let plan = plan(Cut::Partial, &Target::NextLeader, 5);
         let (out, back) = (
-            cut(&NodeSelector::Leader, &NodeSelector::BeyondBridge),
-            cut(&NodeSelector::BeyondBridge, &NodeSelector::Leader),
+            drop_link(&NodeSelector::Leader, &NodeSelector::BeyondBridge),
+            drop_link(&NodeSelector::BeyondBridge, &NodeSelector::Leader),
         );
         assert_eq!(plan.steps, [(StartCondition::OnLeader, out), (StartCondition::OnLeader, back)]);
     }

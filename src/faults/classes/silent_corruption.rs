@@ -36,7 +36,7 @@ pub const MEMORY: Variant = Variant {
     heals: "Not by itself. A restart reloads the correct value from disk.",
     takes: &[TargetKind::Node, TargetKind::Group],
     source: HOCHSCHILD,
-    make: |target, _| flip(target, CorruptionSite::Memory),
+    make: |target, _| bit_flip_spec(target, CorruptionSite::Memory),
 };
 
 /// A bit flip on disk.
@@ -50,7 +50,7 @@ pub const DISK: Variant = Variant {
     heals: "When you heal it, the disk is repaired from its mirror.",
     takes: &[TargetKind::Node, TargetKind::Group],
     source: BAIRAVASUNDARAM,
-    make: |target, _| flip(target, CorruptionSite::Disk),
+    make: |target, _| bit_flip_spec(target, CorruptionSite::Disk),
 };
 
 /// Bit flips in messages on the network.
@@ -64,7 +64,7 @@ pub const TRANSIT: Variant = Variant {
     heals: "When you heal it. Corrupt messages already delivered are not corrected.",
     takes: &[TargetKind::Node, TargetKind::Group],
     source: "J. Stone and C. Partridge, When the CRC and TCP checksum disagree, SIGCOMM 2000",
-    make: |target, _| flip(target, CorruptionSite::Transit),
+    make: |target, _| bit_flip_spec(target, CorruptionSite::Transit),
 };
 
 /// A CPU core that computes wrong results.
@@ -82,7 +82,7 @@ pub const CORE: Variant = Variant {
     make: |target, _| FaultSpec::WrongCore { node: target.clone(), rate: FLIPS },
 };
 
-fn flip(target: &Target, place: CorruptionSite) -> FaultSpec {
+fn bit_flip_spec(target: &Target, place: CorruptionSite) -> FaultSpec {
     FaultSpec::FlipBit { node: target.clone(), place, rate: FLIPS }
 }
 

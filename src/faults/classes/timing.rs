@@ -5,7 +5,7 @@
 
 use super::omission::default_receiver;
 use crate::faults::spec::{FaultSpec, Shift, Target};
-use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
+use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
 use crate::sim::{DiskFault, FaultPrimitive, Latency, LinkImpairment, Plan, ProcessState, Span};
 
@@ -41,7 +41,7 @@ pub const SLOW: Variant = Variant {
     observed: "Late responses: a timing failure if they exceed the SLO.",
     heals: "When you heal it. The node then drains its queue.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::Slow { node: target.clone(), by: SLOW_BY },
 };
 
@@ -56,7 +56,7 @@ pub const PAUSED: Variant = Variant {
     observed: "Silence, exactly as in a crash. Then the node acts on stale state.",
     heals: "Automatically, when the pause ends. The node then drains its queue.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::Pause { node: target.clone(), lasts: Some(PAUSE) },
 };
 
@@ -70,7 +70,7 @@ pub const STEPPED: Variant = Variant {
     observed: "Nothing, unless timestamps from different nodes are compared.",
     heals: "Healing does not reset the clock: the offset remains.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::ClockStep { node: target.clone(), by: Shift::forwards(STEP) },
 };
 
@@ -84,7 +84,7 @@ pub const DRIFTING: Variant = Variant {
     observed: "The node's timeouts fire too early, or its heartbeats come too late.",
     heals: "When you heal it, the clock runs at the right rate again. The offset remains.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::ClockDrift { node: target.clone(), ppm: DRIFT_PPM },
 };
 
@@ -120,7 +120,7 @@ pub const EARLY: Variant = Variant {
                power.",
     heals: "When you heal it, the node waits for fsync again.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: CRISTIAN,
+    source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::EarlyAnswer { node: target.clone() },
 };
 
@@ -128,10 +128,10 @@ pub const EARLY: Variant = Variant {
 const DISK_FAULT_INTACT: &str = "Its process, its memory, its links, and its heartbeats: they \
     don't wait for the disk.";
 /// Describes the symptoms of the slow-disk and disk-stall faults.
-const DISK_OBSERVED: &str = "A node that sends heartbeats but completes no writes. A leader stays \
+const DISK_SYMPTOMS: &str = "A node that sends heartbeats but completes no writes. A leader stays \
     leader, so every write waits for it.";
 /// Literature reference for the slow-disk and disk-stall faults.
-const DISK_SOURCE: &str = "H. S. Gunawi et al., Fail-slow at scale: evidence of hardware \
+const DISK_CITATION: &str = "H. S. Gunawi et al., Fail-slow at scale: evidence of hardware \
     performance faults in large production systems, FAST 2018";
 
 /// A disk on which every write is slow (a performance failure).
@@ -141,10 +141,10 @@ pub const SLOW_DISK: Variant = Variant {
     summary: "Each disk write takes longer, which delays the messages that depend on it.",
     lost: "Only time.",
     kept: DISK_FAULT_INTACT,
-    observed: DISK_OBSERVED,
+    observed: DISK_SYMPTOMS,
     heals: "When you heal it. Writes in progress still finish late.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: DISK_SOURCE,
+    source: DISK_CITATION,
     make: |target, _| FaultSpec::SlowDisk { node: target.clone(), by: DISK_BY },
 };
 
@@ -155,14 +155,14 @@ pub const FROZEN_DISK: Variant = Variant {
     summary: "The node's disk hangs: writes neither complete nor return an error.",
     lost: "Nothing, while the node runs.",
     kept: DISK_FAULT_INTACT,
-    observed: DISK_OBSERVED,
+    observed: DISK_SYMPTOMS,
     heals: "When you heal it, the pending writes complete.",
     takes: &[TargetKind::Node, TargetKind::Group],
-    source: DISK_SOURCE,
+    source: DISK_CITATION,
     make: |target, _| FaultSpec::FrozenDisk { node: target.clone() },
 };
 
-pub(crate) fn disk(node: &Target, disk_fault: DiskFault) -> Plan {
+pub(crate) fn plan_disk_fault(node: &Target, disk_fault: DiskFault) -> Plan {
     let steps = vec![(
         start_condition(node),
         FaultPrimitive::Write { node: node_selector(node), trouble: disk_fault },
@@ -170,12 +170,12 @@ pub(crate) fn disk(node: &Target, disk_fault: DiskFault) -> Plan {
     Plan { steps, ..Plan::default() }
 }
 
-pub(crate) fn early(node: &Target) -> Plan {
+pub(crate) fn plan_reply_before_fsync(node: &Target) -> Plan {
     let steps = vec![(start_condition(node), FaultPrimitive::Early { node: node_selector(node) })];
     Plan { steps, ..Plan::default() }
 }
 
-pub(crate) fn slow(node: &Target, time: Span) -> Plan {
+pub(crate) fn plan_slow_node(node: &Target, time: Span) -> Plan {
     let steps =
         vec![(start_condition(node), FaultPrimitive::Service { node: node_selector(node), time })];
     Plan { steps, ..Plan::default() }
@@ -189,7 +189,7 @@ pub(crate) fn pause(node: &Target, lasts: Option<Span>) -> Plan {
     Plan { steps, holds_for: lasts, ..Plan::default() }
 }
 
-pub(crate) fn clock(node: &Target, step_us: i64, drift_ppm: i32) -> Plan {
+pub(crate) fn plan_clock_fault(node: &Target, step_us: i64, drift_ppm: i32) -> Plan {
     let steps = vec![(
         start_condition(node),
         FaultPrimitive::Clock { node: node_selector(node), step_us, drift_ppm },

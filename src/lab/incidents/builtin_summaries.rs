@@ -83,7 +83,7 @@ impl Incident {
         if let Some(file) = incidents::find(&self.scenario) {
             return file.clock.time((at.0 / 1_000_000) as usize).of_day().to_string();
         }
-        let minute = minutes(&self.starts) + at.0 / 1_000_000;
+        let minute = parse_minutes(&self.starts) + at.0 / 1_000_000;
         format!("{:02}:{:02}", minute / 60 % 24, minute % 60)
     }
 
@@ -92,7 +92,7 @@ impl Incident {
         let file = incidents::find(&self.scenario);
         let now = file.map(|file| file.clock.time((at.0 / 1_000_000) as usize).to_string());
         let now = now.unwrap_or_else(|| self.clock(at));
-        self.entries.iter().rev().find(|entry| minutes(&entry.at) <= minutes(&now))
+        self.entries.iter().rev().find(|entry| parse_minutes(&entry.at) <= parse_minutes(&now))
     }
 }
 
@@ -109,7 +109,7 @@ impl Entry {
 }
 
 /// Parses a time such as `15:30` or `00:41+1` into minutes since the first midnight.
-fn minutes(clock: &str) -> u64 {
+fn parse_minutes(clock: &str) -> u64 {
     clock.parse().map_or(0, Time::minutes)
 }
 
@@ -128,7 +128,7 @@ fn summarise(name: &str) -> Option<Incident> {
     let starts = file.clock.starts.to_string();
     let first = Entry { at: starts.clone(), says: file.summary.clone(), documented: None };
     let mut entries: Vec<Entry> = std::iter::once(first).chain(entries).collect();
-    entries.sort_by_key(|entry| minutes(&entry.at));
+    entries.sort_by_key(|entry| parse_minutes(&entry.at));
     let sources = file.sources.iter().map(|s| Source { by: s.by.clone(), title: s.title.clone() });
     let changes = file.variations().into_iter().map(|(name, indices)| {
         let settings: Vec<&str> = indices.iter().map(|k| file.what_ifs[*k].set.as_str()).collect();

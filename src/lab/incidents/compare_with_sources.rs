@@ -1,10 +1,10 @@
 //! Checks that a simulated incident reproduces the times and facts that its sources document.
 
-use super::{Day, Test};
+use super::{IncidentRun, Test};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 
-impl Day {
+impl IncidentRun {
     /// Lists the documented times and facts that the run fails to reproduce. The run must be
     /// complete.
     pub fn source_mismatches(&self) -> Vec<Problem> {
@@ -56,21 +56,22 @@ impl Day {
         match test {
             Test::Point { gauge, at, is, within } => {
                 let sample = incident.clock.sample(*at);
-                let [is_text, within_text] = [is, within].map(|v| incident.format(gauge, *v));
+                let [is_text, within_text] = [is, within].map(|v| incident.format_gauge(gauge, *v));
                 ((self.value(gauge, sample) - is).abs() > *within).then(|| {
-                    let found = format!("{} at {at}", self.reading(gauge, sample));
+                    let found = format!("{} at {at}", self.describe_gauge(gauge, sample));
                     (found, format!("{is_text} ± {within_text}"))
                 })
             }
             Test::Holds { at, when } => {
                 let sample = incident.clock.sample(*at);
                 (!self.holds(when, sample)).then(|| {
-                    let found = format!("{} at {at}", self.readings(when, sample).join(", "));
+                    let found =
+                        format!("{} at {at}", self.describe_gauges(when, sample).join(", "));
                     (found, "the condition to hold at that time".to_owned())
                 })
             }
             Test::Figure { name, is, within } => {
-                let value = self.figure(&incident.figures.get(name)?.is);
+                let value = self.statistic(&incident.figures.get(name)?.is);
                 ((value - is).abs() > *within)
                     .then(|| (format!("`{name}` is {value}"), format!("{is} ± {within}")))
             }

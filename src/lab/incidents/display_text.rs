@@ -1,16 +1,16 @@
 //! Formats an incident's values, times and source attributions, for both the screen and the command
 //! line.
 
-use super::Day;
+use super::IncidentRun;
 use super::format::{
     Class, Condition, Fact, Incident, Measure, Role, Statistic, Step, Test, WhatIf,
 };
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Instant;
-use crate::sim::display_names::thousands;
+use crate::sim::display_names::format_thousands;
 
 /// A segment of a text template: literal text or a placeholder.
-pub(super) enum Piece<'a> {
+pub(super) enum TemplateSegment<'a> {
     Text(&'a str),
     /// A placeholder such as `{gauge.total}`: the gauge's name, and the field after the dot (empty
     /// if there is none).
@@ -18,7 +18,7 @@ pub(super) enum Piece<'a> {
 }
 
 /// Splits a template at its placeholders. A doubled brace is a literal one, as in lessons.
-pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
+pub(super) fn split_template(text: &str) -> Vec<TemplateSegment<'_>> {
     let (mut pieces, mut rest) = (Vec::new(), text);
     while let Some(at) = rest.find(['{', '}']) {
         let (before, from) = rest.split_at(at);
@@ -26,14 +26,14 @@ pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
         let (piece, after) = match (after.strip_prefix(brace), after.split_once('}')) {
             (None, Some((inside, after))) if brace == "{" => {
                 let (gauge, field) = inside.split_once('.').unwrap_or((inside, ""));
-                (Piece::Value(gauge, field), after)
+                (TemplateSegment::Value(gauge, field), after)
             }
-            (after_pair, _) => (Piece::Text(brace), after_pair.unwrap_or(after)),
+            (after_pair, _) => (TemplateSegment::Text(brace), after_pair.unwrap_or(after)),
         };
-        pieces.extend([Piece::Text(before), piece]);
+        pieces.extend([TemplateSegment::Text(before), piece]);
         rest = after;
     }
-    pieces.push(Piece::Text(rest));
+    pieces.push(TemplateSegment::Text(rest));
     pieces
 }
 
@@ -84,7 +84,7 @@ impl Step {
 
     /// Returns the label of this event in the timeline, followed by `*` if the scenario scripts the
     /// event.
-    pub fn listed(&self, is_short: bool) -> String {
+    pub fn timeline_label(&self, is_short: bool) -> String {
         let text = self.short.as_ref().filter(|_| is_short).unwrap_or(&self.says);
         format!("{text}{}", if self.scripted { "*" } else { "" })
     }
@@ -108,7 +108,7 @@ impl Incident {
 
     /// Formats a value of a gauge. Load factors are noisy, so those above ten are rounded to a
     /// multiple of five.
-    pub(super) fn format(&self, gauge: &str, value: f64) -> String {
+    pub(super) fn format_gauge(&self, gauge: &str, value: f64) -> String {
         match self.gauges.get(gauge).map(|gauge| &gauge.is) {
             Some(measure) if measure.is_fraction() => format!("{:.0}%", value * 100.0),
             Some(Measure::Load(..)) if value > 10.0 => {
@@ -116,18 +116,18 @@ impl Incident {
             }
             Some(Measure::Load(..)) => format!("{value:.0}×"),
             _ if value >= 1e6 => format!("{} million", libm::round(value / 1e5) / 10.0),
-            _ => thousands(libm::round(value) as u64),
+            _ => format_thousands(libm::round(value) as u64),
         }
     }
 
-    pub fn format_figure(&self, statistic: &Statistic, value: f64) -> String {
+    pub fn format_statistic(&self, statistic: &Statistic, value: f64) -> String {
         match statistic {
             Statistic::Lost(_) | Statistic::LostWhile(..) => format!("{value}%"),
-            Statistic::Peak(gauge) => self.format(gauge, value),
-            Statistic::Minutes(_) | Statistic::Between(..) => duration(value as u64 * 60),
+            Statistic::Peak(gauge) => self.format_gauge(gauge, value),
+            Statistic::Minutes(_) | Statistic::Between(..) => format_duration(value as u64 * 60),
             Statistic::Median(gauge, _) => match self.gauges.get(gauge).map(|gauge| &gauge.is) {
                 Some(Measure::Load(..)) => format!("{value}×"),
-                _ => self.format(gauge, value),
+                _ => self.format_gauge(gauge, value),
             },
             Statistic::Occurs(_) => if value > 0.0 { "yes" } else { "no" }.to_owned(),
         }
@@ -136,18 +136,18 @@ impl Incident {
     /// Converts `micros` simulated microseconds to a duration in the real incident, and formats it.
     /// It uses the time scale in effect at `now`.
     pub fn real_duration(&self, micros: u64, now: Instant) -> String {
-        let scale = self.clock.seconds((now.0 / PERIOD.0) as usize);
-        duration((u128::from(micros) * u128::from(scale)).div_ceil(1_000_000) as u64)
+        let scale = self.clock.seconds_per_sample((now.0 / PERIOD.0) as usize);
+        format_duration((u128::from(micros) * u128::from(scale)).div_ceil(1_000_000) as u64)
     }
 
     /// Formats the value that the sources document for the named statistic, with its source.
     /// Returns `None` if none is documented.
-    pub fn documented(&self, figure: &str) -> Option<String> {
+    pub fn documented_value(&self, figure: &str) -> Option<String> {
         let statistic = &self.figures.get(figure)?.is;
         self.facts.iter().find_map(|Fact { test, by, fitted, .. }| match test {
             Test::Figure { name, is, .. } if name == figure => {
                 let fitted = if *fitted { "; fitted" } else { "" };
-                Some(format!("{} ({by}{fitted})", self.format_figure(statistic, *is)))
+                Some(format!("{} ({by}{fitted})", self.format_statistic(statistic, *is)))
             }
             _ => None,
         })
@@ -155,7 +155,7 @@ impl Incident {
 }
 
 /// Formats a number of seconds: `30 s`, `5 h 30 min`.
-fn duration(seconds: u64) -> String {
+fn format_duration(seconds: u64) -> String {
     match (seconds / 3_600, seconds / 60 % 60) {
         (0, 0) if seconds > 0 => format!("{seconds} s"),
         (0, minutes) => format!("{minutes} min"),
@@ -165,10 +165,10 @@ fn duration(seconds: u64) -> String {
     }
 }
 
-impl Day {
+impl IncidentRun {
     /// Fills the placeholders in a text with the current values of the gauges.
-    pub fn fill(&self, text: &str) -> String {
-        self.fill_with(text, |gauge| self.value(gauge, self.now()))
+    pub fn fill_template(&self, text: &str) -> String {
+        self.fill_with(text, |gauge| self.value(gauge, self.current_sample()))
     }
 
     /// Fills the placeholders in a text with the widest likely values, so that the layout can
@@ -183,25 +183,27 @@ impl Day {
 
     fn fill_with(&self, text: &str, value: impl Fn(&str) -> f64) -> String {
         let fill = |piece| match piece {
-            Piece::Text(text) => text.to_owned(),
-            Piece::Value(gauge, "total") => self.total(gauge).unwrap_or_default().to_string(),
-            Piece::Value(gauge, "squares") => {
+            TemplateSegment::Text(text) => text.to_owned(),
+            TemplateSegment::Value(gauge, "total") => {
+                self.total(gauge).unwrap_or_default().to_string()
+            }
+            TemplateSegment::Value(gauge, "squares") => {
                 let (full, all) = (value(gauge) as u16, self.total(gauge).unwrap_or_default());
                 (0..all).map(|square| if square < full { '■' } else { '□' }).collect()
             }
-            Piece::Value(gauge, _) => self.incident.format(gauge, value(gauge)),
+            TemplateSegment::Value(gauge, _) => self.incident.format_gauge(gauge, value(gauge)),
         };
-        pieces(text).into_iter().map(fill).collect()
+        split_template(text).into_iter().map(fill).collect()
     }
 
     /// Formats a summary statistic. Until the incident is over, a median is shown as the gauge's
     /// current value instead, so that the number agrees with the system diagram.
-    pub fn figure_text(&self, statistic: &Statistic) -> String {
+    pub fn statistic_text(&self, statistic: &Statistic) -> String {
         match statistic {
             Statistic::Median(gauge, _) if !self.is_over() => {
-                self.incident.format(gauge, self.value(gauge, self.now())) + " now"
+                self.incident.format_gauge(gauge, self.value(gauge, self.current_sample())) + " now"
             }
-            _ => self.incident.format_figure(statistic, self.figure(statistic)),
+            _ => self.incident.format_statistic(statistic, self.statistic(statistic)),
         }
     }
 
@@ -243,17 +245,21 @@ impl Day {
     }
 
     /// Describes the value, at the given sample, of each gauge that a condition refers to.
-    pub fn readings(&self, condition: &Condition, at: usize) -> Vec<String> {
+    pub fn describe_gauges(&self, condition: &Condition, at: usize) -> Vec<String> {
         let (Condition::Above(name, _) | Condition::Below(name, _)) = condition else {
-            return condition.parts().iter().flat_map(|part| self.readings(part, at)).collect();
+            return condition
+                .parts()
+                .iter()
+                .flat_map(|part| self.describe_gauges(part, at))
+                .collect();
         };
-        vec![self.reading(name, at)]
+        vec![self.describe_gauge(name, at)]
     }
 
     /// Describes a gauge at a sample: `data centres reachable: 0 of 4`.
-    pub fn reading(&self, name: &str, at: usize) -> String {
+    pub fn describe_gauge(&self, name: &str, at: usize) -> String {
         let label = self.incident.gauges.get(name).map_or(name, |gauge| &gauge.label);
         let total = self.total(name).map(|total| format!(" of {total}")).unwrap_or_default();
-        format!("{label}: {}{total}", self.incident.format(name, self.value(name, at)))
+        format!("{label}: {}{total}", self.incident.format_gauge(name, self.value(name, at)))
     }
 }

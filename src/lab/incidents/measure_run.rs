@@ -11,7 +11,7 @@ use crate::sim::FaultId;
 /// The measurements of one run of an incident, sampled at regular intervals. The latest sample
 /// counts as the current time.
 #[derive(Clone, Debug)]
-pub struct Day {
+pub struct IncidentRun {
     pub incident: &'static Incident,
     samples: Samples,
     /// The ids of the scenario's faults, in order.
@@ -29,23 +29,35 @@ pub struct Day {
     occurred_at: Vec<Option<usize>>,
 }
 
-impl Day {
+impl IncidentRun {
     /// Evaluates the samples of a run of `scenario`. The scenario must contain every service that
     /// the incident's gauges measure.
-    pub fn new(incident: &'static Incident, scenario: &Scenario, mut samples: Samples) -> Day {
+    pub fn new(
+        incident: &'static Incident,
+        scenario: &Scenario,
+        mut samples: Samples,
+    ) -> IncidentRun {
         let ProtocolSpec::Mesh(graph) = &scenario.protocol else {
             unreachable!("incidents are service graphs")
         };
         samples.truncate(samples.len().min(incident.last_sample() + 1));
         let gauges = || incident.gauges.iter().map(|(_, gauge)| gauge);
         let values = gauges().map(|gauge| series(gauge, graph, &samples)).collect();
-        let totals =
-            gauges().map(|gauge| total(&gauge.is, graph).filter(|_| gauge.each == 1)).collect();
+        let totals = gauges()
+            .map(|gauge| instance_total(&gauge.is, graph).filter(|_| gauge.each == 1))
+            .collect();
         let faults = scenario.faults.iter().map(|fault| fault.id.clone()).collect();
         let actions =
             actions(graph).map(|(id, team, index)| (id.to_owned(), team, index)).collect();
-        let mut day =
-            Day { incident, samples, faults, actions, values, totals, occurred_at: Vec::new() };
+        let mut day = IncidentRun {
+            incident,
+            samples,
+            faults,
+            actions,
+            values,
+            totals,
+            occurred_at: Vec::new(),
+        };
         for step in incident.steps() {
             let first = (0..day.samples.len()).find(|at| day.holds(&step.when, *at));
             day.occurred_at.push(first);
@@ -54,13 +66,13 @@ impl Day {
     }
 
     /// Evaluates a session's run, up to the session's current position.
-    pub fn from_session(incident: &'static Incident, session: &Session) -> Day {
-        Day::new(incident, session.scenario(), session.samples())
+    pub fn from_session(incident: &'static Incident, session: &Session) -> IncidentRun {
+        IncidentRun::new(incident, session.scenario(), session.samples())
     }
 
     /// Rewinds these measurements, so that they end at the sample with index `now`.
     #[must_use]
-    pub fn until(mut self, now: usize) -> Day {
+    pub fn until(mut self, now: usize) -> IncidentRun {
         self.samples.truncate(self.samples.len().min(now + 1));
         for at in &mut self.occurred_at {
             at.take_if(|at| *at > now);
@@ -68,24 +80,24 @@ impl Day {
         self
     }
 
-    pub fn now(&self) -> usize {
+    pub fn current_sample(&self) -> usize {
         self.samples.len() - 1
     }
 
     pub fn is_over(&self) -> bool {
-        self.now() == self.incident.last_sample()
+        self.current_sample() == self.incident.last_sample()
     }
 
-    fn gauge(&self, name: &str) -> usize {
+    fn gauge_index(&self, name: &str) -> usize {
         self.incident.gauges.place(name).expect("gauge names are validated")
     }
 
     pub fn value(&self, gauge: &str, at: usize) -> f64 {
-        self.values[self.gauge(gauge)][at]
+        self.values[self.gauge_index(gauge)][at]
     }
 
     pub(super) fn total(&self, gauge: &str) -> Option<u16> {
-        self.totals[self.gauge(gauge)]
+        self.totals[self.gauge_index(gauge)]
     }
 
     pub fn occurred_at(&self, step: usize) -> Option<usize> {
@@ -127,7 +139,7 @@ impl Day {
     }
 
     pub fn holds_now(&self, condition: &Condition) -> bool {
-        self.holds(condition, self.now())
+        self.holds(condition, self.current_sample())
     }
 
     pub fn case_at<'a>(&self, cases: &'a [Case], at: usize) -> Option<&'a Case> {
@@ -135,31 +147,37 @@ impl Day {
     }
 
     pub fn case<'a>(&self, cases: &'a [Case]) -> Option<&'a Case> {
-        self.case_at(cases, self.now())
+        self.case_at(cases, self.current_sample())
     }
 
     /// Returns an indicator's current state and, if it ever changed, the sample of the last change.
-    pub fn state<'a>(&self, indicator: &'a Indicator) -> Option<(&'a Case, Option<usize>)> {
+    pub fn indicator_state<'a>(
+        &self,
+        indicator: &'a Indicator,
+    ) -> Option<(&'a Case, Option<usize>)> {
         let state = self.case(&indicator.states)?;
         let differs =
             |at: &usize| self.case_at(&indicator.states, *at).is_none_or(|s| s.says != state.says);
-        Some((state, (0..self.now()).rev().find(differs).map(|before| before + 1)))
+        Some((state, (0..self.current_sample()).rev().find(differs).map(|before| before + 1)))
     }
 
     /// Computes a summary statistic of the run so far. The result is rounded here, so that every
     /// view and report shows the same number.
-    pub fn figure(&self, statistic: &Statistic) -> f64 {
+    pub fn statistic(&self, statistic: &Statistic) -> f64 {
         let (clock, samples) = (&self.incident.clock, 0..self.samples.len());
         let value = match statistic {
             Statistic::Lost(gauge) => self.percent_lost(gauge, &Condition::Always),
             Statistic::LostWhile(gauge, when) => self.percent_lost(gauge, when),
             Statistic::Peak(gauge) => samples.map(|at| self.value(gauge, at)).fold(0.0, f64::max),
             Statistic::Minutes(when) => {
-                let holding = (0..self.now()).filter(|at| self.holds(when, *at));
-                holding.map(|at| clock.minutes(at, at + 1)).sum()
+                let holding = (0..self.current_sample()).filter(|at| self.holds(when, *at));
+                holding.map(|at| clock.minutes_between(at, at + 1)).sum()
             }
             Statistic::Between(from, to) => self.occurred_at_by_id(from).map_or(0.0, |from| {
-                clock.minutes(from, self.occurred_at_by_id(to).unwrap_or(self.now()).max(from))
+                clock.minutes_between(
+                    from,
+                    self.occurred_at_by_id(to).unwrap_or(self.current_sample()).max(from),
+                )
             }),
             Statistic::Median(gauge, when) => {
                 let ever = samples.clone().any(|at| self.holds(when, at));
@@ -180,7 +198,7 @@ impl Day {
     fn percent_lost(&self, gauge: &str, when: &Condition) -> f64 {
         let (mut lost, mut total) = (0.0, 0.0);
         for at in (0..self.samples.len()).filter(|at| self.holds(when, *at)) {
-            let minutes = self.incident.clock.minutes(at, at + 1);
+            let minutes = self.incident.clock.minutes_between(at, at + 1);
             lost += minutes * (1.0 - self.value(gauge, at));
             total += minutes;
         }
@@ -198,11 +216,15 @@ pub(super) fn actions(graph: &MeshSpec) -> impl Iterator<Item = (&str, usize, u3
 }
 
 /// Returns the index of a service, and the index of `dependency` among its dependencies.
-pub(super) fn locate(graph: &MeshSpec, service: &str, dependency: &str) -> Option<(usize, usize)> {
+pub(super) fn dependency_indices(
+    graph: &MeshSpec,
+    service: &str,
+    dependency: &str,
+) -> Option<(usize, usize)> {
     Some((graph.parts.place(service)?, graph.parts.get(service)?.needs.place(dependency)?))
 }
 
-fn total(measure: &Measure, graph: &MeshSpec) -> Option<u16> {
+fn instance_total(measure: &Measure, graph: &MeshSpec) -> Option<u16> {
     match measure {
         Measure::Instances(name, _)
         | Measure::InRotation(_, name)
@@ -214,7 +236,7 @@ fn total(measure: &Measure, graph: &MeshSpec) -> Option<u16> {
 /// Computes the value of a gauge at every sample of the run.
 fn series(gauge: &Gauge, graph: &MeshSpec, samples: &Samples) -> Vec<f64> {
     let service = |name| graph.parts.place(name).expect("service names are validated");
-    let edge = |from, to| locate(graph, from, to).expect("dependencies are validated");
+    let edge = |from, to| dependency_indices(graph, from, to).expect("dependencies are validated");
     let count = |of: &dyn Fn(&Sample) -> u32| {
         samples.iter().map(|sample| f64::from(of(sample)) * gauge.each as f64).collect()
     };
@@ -250,10 +272,10 @@ fn series(gauge: &Gauge, graph: &MeshSpec, samples: &Samples) -> Vec<f64> {
             let needs: Vec<Vec<usize>> =
                 needs.map(|needs| needs.map(|(name, _)| service(name)).collect()).collect();
             let (from, to) = (service(from), service(to));
-            count(&|sample| reachable(sample, &needs, from)[to].into())
+            count(&|sample| reachable_instances(sample, &needs, from)[to].into())
         }
         Measure::Timely(client) => ratio(service(client), &|it| {
-            (it.timely, it.dependencies.iter().map(|calls| calls.attempts).sum())
+            (it.within_slo, it.dependencies.iter().map(|calls| calls.attempts).sum())
         }),
         Measure::Fresh(client) => {
             ratio(service(client), &|it| (it.responses.0 - it.responses.1, it.responses.0))
@@ -263,8 +285,10 @@ fn series(gauge: &Gauge, graph: &MeshSpec, samples: &Samples) -> Vec<f64> {
             ratio(service(name), &|it| (it.instances(*state).into(), all.into()))
         }
         Measure::Backlog(queue) => count_at(service(queue), &|it| it.totals.backlog),
-        Measure::Dropped(queue) => count_at(service(queue), &|it| it.totals.dropped),
-        Measure::Stranded(primary) => count_at(service(primary), &|it| it.totals.stranded),
+        Measure::Dropped(queue) => count_at(service(queue), &|it| it.totals.dead_lettered),
+        Measure::Stranded(primary) => {
+            count_at(service(primary), &|it| it.totals.unreplicated_writes)
+        }
     }
 }
 
@@ -285,7 +309,7 @@ fn moving_ratio(counts: &[(u32, u32)], window: usize) -> Vec<f64> {
 
 /// Returns, for each service, how many of its instances the service `from` can reach, directly or
 /// through other services. Only instances that are connected and in rotation count.
-fn reachable(sample: &Sample, needs: &[Vec<usize>], from: usize) -> Vec<u16> {
+fn reachable_instances(sample: &Sample, needs: &[Vec<usize>], from: usize) -> Vec<u16> {
     let (mut reached, mut next) = (vec![0; needs.len()], vec![from]);
     while let Some(caller) = next.pop() {
         for (dependency, callee) in sample.services[caller].dependencies.iter().zip(&needs[caller])

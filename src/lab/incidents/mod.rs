@@ -22,7 +22,7 @@ mod what_if_run;
 use std::sync::OnceLock;
 
 pub use format::{Case, Class, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone};
-pub use measure_run::Day;
+pub use measure_run::IncidentRun;
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};
@@ -47,7 +47,7 @@ pub const TEMPLATE: &str = include_str!("../../../assets/start/incident.ron");
 pub fn read(name: &str, text: &str) -> Result<&'static Incident, Report> {
     let mut incident: Incident = read_ron(name, text)?;
     let resolved = incident.scenario.put_in_place(&[Field("scenario"), Item(0)]);
-    let valid = resolved.and_then(|()| validate::incident(&incident));
+    let valid = resolved.and_then(|()| validate::check_incident(&incident));
     valid.map_err(|problem| problem.report(name, text))?;
     Ok(Box::leak(Box::new(incident)))
 }

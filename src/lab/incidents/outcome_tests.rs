@@ -1,11 +1,11 @@
 //! Tests that the qualitative outcome of each built-in incident holds for most seeds, not only for
 //! the seed in its file.
 
-use super::{Day, Rerun, find};
+use super::{IncidentRun, Rerun, find};
 
 /// Simulates the whole incident `name`. `what_if` optionally names a hypothetical change to apply
 /// to its scenario.
-fn day(name: &str, what_if: Option<&str>, seed: u64) -> Day {
+fn day(name: &str, what_if: Option<&str>, seed: u64) -> IncidentRun {
     let incident = find(name).expect("it is built in");
     let index = |name| incident.what_ifs.iter().position(|it| it.name == name).expect("it exists");
     let scenario =
@@ -13,17 +13,17 @@ fn day(name: &str, what_if: Option<&str>, seed: u64) -> Day {
     Rerun::new(incident, scenario, seed).finish()
 }
 
-fn figure(day: &Day, name: &str) -> f64 {
-    day.figure(&day.incident.figures.get(name).expect("the figure exists").is)
+fn figure(day: &IncidentRun, name: &str) -> f64 {
+    day.statistic(&day.incident.figures.get(name).expect("the figure exists").is)
 }
 
 /// Returns a gauge's value at a UTC time.
-fn at(day: &Day, gauge: &str, time: &str) -> f64 {
+fn at(day: &IncidentRun, gauge: &str, time: &str) -> f64 {
     day.value(gauge, day.incident.clock.sample(time.parse().expect("a valid time")))
 }
 
 #[track_caller]
-fn in_nine_of_ten_seeds(name: &str, what_if: Option<&str>, holds: impl Fn(&Day) -> bool) {
+fn in_nine_of_ten_seeds(name: &str, what_if: Option<&str>, holds: impl Fn(&IncidentRun) -> bool) {
     let missed: Vec<u64> = (1..=10).filter(|seed| !holds(&day(name, what_if, *seed))).collect();
     assert!(missed.len() <= 1, "{name} with {what_if:?} differs for the seeds {missed:?}");
 }

@@ -36,13 +36,14 @@ impl World {
         let scenario = match self {
             World::Named(name) => {
                 let valid_names = builtin::SCENARIOS.iter().map(|(valid_names, _)| *valid_names);
-                let text = builtin::find(name)
-                    .ok_or_else(|| unknown(path, name, "a built-in scenario", valid_names))?;
+                let text = builtin::find(name).ok_or_else(|| {
+                    unknown_name_error(path, name, "a built-in scenario", valid_names)
+                })?;
                 read_scenario(name, text).expect("built-in scenarios are valid")
             }
             World::WhatIf(name, what_ifs) => {
                 let incident = incidents::find(name).ok_or_else(|| {
-                    unknown(path, name, "a built-in incident", incidents::names())
+                    unknown_name_error(path, name, "a built-in incident", incidents::names())
                 })?;
                 let chosen = incident.what_ifs_named(what_ifs, path)?;
                 incident.scenario_with(&chosen).map_err(|wrong| {
@@ -85,7 +86,7 @@ impl World {
 }
 
 /// Builds the error for a `name` that is not in `valid_names`, suggesting the closest match.
-pub(crate) fn unknown<'a>(
+pub(crate) fn unknown_name_error<'a>(
     path: &[Step],
     name: &str,
     what: &str,

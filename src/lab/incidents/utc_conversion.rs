@@ -122,7 +122,7 @@ impl Clock {
     }
 
     /// Lists the indices of the samples at which the ratio of real to simulated time changes.
-    pub fn changes(&self) -> impl Iterator<Item = usize> {
+    pub fn scale_changes(&self) -> impl Iterator<Item = usize> {
         self.scales().skip(1).map(|(sample, ..)| sample)
     }
 
@@ -136,7 +136,7 @@ impl Clock {
     }
 
     /// Returns how many seconds of the real incident pass between this sample and the next.
-    pub fn seconds(&self, sample: usize) -> u64 {
+    pub fn seconds_per_sample(&self, sample: usize) -> u64 {
         self.scale(|scale| scale.0 <= sample).2
     }
 
@@ -153,7 +153,7 @@ impl Clock {
     }
 
     /// Returns the real minutes from one sample to a later one.
-    pub fn minutes(&self, from: usize, to: usize) -> f64 {
+    pub fn minutes_between(&self, from: usize, to: usize) -> f64 {
         (self.time(to).0 - self.time(from).0) as f64 / 60.0
     }
 
@@ -188,16 +188,19 @@ impl super::Incident {
     }
 
     /// Parses a UTC time entered by the user, such as `20:50`, and converts it to simulated time.
-    pub fn instant(&self, text: &str) -> Result<Instant, String> {
+    pub fn parse_instant(&self, text: &str) -> Result<Instant, String> {
         let sample = self.clock.sample(text.parse()?);
         if sample > self.last_sample() {
-            return Err(format!("`{text}` is outside the incident; expected {}", self.period()));
+            return Err(format!(
+                "`{text}` is outside the incident; expected {}",
+                self.describe_period()
+            ));
         }
         Ok(Instant(sample as u64 * PERIOD.0))
     }
 
     /// Describes the period that the incident covers: `15:30 to 23:00 UTC`.
-    pub fn period(&self) -> String {
+    pub fn describe_period(&self) -> String {
         format!("{} to {} UTC", self.clock.starts, self.clock.time(self.last_sample()))
     }
 }
@@ -230,7 +233,10 @@ mod tests {
         {
             assert_eq!((clock.time(sample), clock.sample(time(text))), (time(text), sample));
         }
-        assert_eq!((clock.minutes(0, 93) as u64, clock.first_misaligned_period()), (152, None));
+        assert_eq!(
+            (clock.minutes_between(0, 93) as u64, clock.first_misaligned_period()),
+            (152, None)
+        );
         clock.then[1].from = time("00:30:10");
         assert_eq!(clock.first_misaligned_period(), Some(1));
     }

@@ -1,9 +1,9 @@
 //! Checks that every name in an incident file refers to something, and that values are in range.
 
-use super::display_text::{Piece, pieces};
+use super::display_text::{TemplateSegment, split_template};
 use super::format::{Case, Condition, Element, Incident, Measure, Statistic, Test};
 use super::measure_run::actions;
-use super::scenario_reference::unknown;
+use super::scenario_reference::unknown_name_error;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
@@ -33,17 +33,21 @@ fn require_known<'a>(
     names: impl IntoIterator<Item = &'a str>,
 ) -> Checked {
     let names: Vec<&str> = names.into_iter().collect();
-    if names.contains(&name) { Ok(()) } else { Err(unknown(path, name, what, names)) }
+    if names.contains(&name) { Ok(()) } else { Err(unknown_name_error(path, name, what, names)) }
 }
 
 /// Checks each item of a list, and reports a problem at the item's path.
-fn each<T>(path: &[Step], items: &[T], check: impl Fn(&T) -> Checked) -> Checked {
+fn check_each<T>(path: &[Step], items: &[T], check: impl Fn(&T) -> Checked) -> Checked {
     let at = |(index, item)| check(item).map_err(|p| p.under(&[Item(index)]).under(path));
     items.iter().enumerate().try_for_each(at)
 }
 
 /// Checks each entry of a map, and that no name is used twice.
-fn entries<T>(field: &'static str, map: &[(String, T)], check: impl Fn(&T) -> Checked) -> Checked {
+fn check_entries<T>(
+    field: &'static str,
+    map: &[(String, T)],
+    check: impl Fn(&T) -> Checked,
+) -> Checked {
     map.iter().enumerate().try_for_each(|(index, (name, value))| {
         let path = [Field(field), Entry(index)];
         let is_new = map[..index].iter().all(|(other, _)| other != name);
@@ -52,47 +56,47 @@ fn entries<T>(field: &'static str, map: &[(String, T)], check: impl Fn(&T) -> Ch
     })
 }
 
-fn count(path: &[Step], found: usize, most: usize, what: &str) -> Checked {
+fn check_count(path: &[Step], found: usize, most: usize, what: &str) -> Checked {
     let message = format!("the number of {what}, {found}, is out of range");
     require((1..=most).contains(&found), path, message, &format!("1 to {most}"))
 }
 
-pub(super) fn incident(incident: &Incident) -> Checked {
+pub(super) fn check_incident(incident: &Incident) -> Checked {
     let (scenario, path) = (incident.scenario(), [Field("scenario"), Item(0)]);
     scenario.check().map_err(|problem| problem.under(&path))?;
     let ProtocolSpec::Mesh(graph) = &scenario.protocol else {
         let expected = "a scenario with `protocol: Mesh(…)`";
         return require(false, &path[..1], "an incident needs a service graph", expected);
     };
-    clock(&incident.clock).map_err(|problem| problem.under(&[Field("clock")]))?;
+    check_clock(&incident.clock).map_err(|problem| problem.under(&[Field("clock")]))?;
     require(!incident.sources.is_empty(), &[Field("sources")], "no source is cited", "a source")?;
-    entries("terms", &incident.terms.0, |_| Ok(()))?;
-    entries("gauges", &incident.gauges.0, |gauge| {
-        count(&[Field("over")], gauge.over, 3_600, "seconds")?;
-        count(&[Field("each")], gauge.each, 1_000_000_000, "real items")?;
+    check_entries("terms", &incident.terms.0, |_| Ok(()))?;
+    check_entries("gauges", &incident.gauges.0, |gauge| {
+        check_count(&[Field("over")], gauge.over, 3_600, "seconds")?;
+        check_count(&[Field("each")], gauge.each, 1_000_000_000, "real items")?;
         let is_count = !gauge.is.is_fraction() && !matches!(gauge.is, Measure::Load(..));
         require(is_count || gauge.each == 1, &[Field("each")], "this is a ratio", "a count")?;
-        measure(&gauge.is, graph).map_err(|problem| problem.under(&[Field("is")]))
+        check_measure(&gauge.is, graph).map_err(|problem| problem.under(&[Field("is")]))
     })?;
-    let names = NameChecker { incident, steps: incident.steps().count() };
+    let names = NameChecker { incident, visible_steps: incident.steps().count() };
     names.cascade()?;
     names.display()?;
-    entries("figures", &incident.figures.0, |figure| names.statistic(&figure.is))?;
-    each(&[Field("facts")], &incident.facts, |fact| {
+    check_entries("figures", &incident.figures.0, |figure| names.statistic(&figure.is))?;
+    check_each(&[Field("facts")], &incident.facts, |fact| {
         names.source(&[Field("by")], &fact.by)?;
         names.test(&fact.test).map_err(|problem| problem.under(&[Field("test")]))
     })?;
     names.what_ifs()
 }
 
-fn clock(clock: &Clock) -> Checked {
+fn check_clock(clock: &Clock) -> Checked {
     let scale = |second: Span| {
         let is_whole = second > Span::ZERO && second.0.is_multiple_of(Span::secs(1).0);
         let expected = "a whole number of seconds, such as \"1m\"";
         require(is_whole, &[Field("second_is")], format!("`{second}` is invalid"), expected)
     };
     scale(clock.second_is)?;
-    each(&[Field("then")], &clock.then, |stretch| scale(stretch.second_is))?;
+    check_each(&[Field("then")], &clock.then, |stretch| scale(stretch.second_is))?;
     let Some(index) = clock.first_misaligned_period() else { return Ok(()) };
     let message = format!("no sample is taken at {}", clock.then[index].from);
     let expected = "a whole number of simulated seconds after the start of the previous stretch";
@@ -103,11 +107,11 @@ impl Incident {
     /// Returns whether a scenario has all the services that the gauges measure.
     pub fn can_measure(&self, scenario: &Scenario) -> bool {
         let ProtocolSpec::Mesh(graph) = &scenario.protocol else { return false };
-        self.gauges.iter().all(|(_, gauge)| measure(&gauge.is, graph).is_ok())
+        self.gauges.iter().all(|(_, gauge)| check_measure(&gauge.is, graph).is_ok())
     }
 }
 
-fn measure(measure: &Measure, graph: &MeshSpec) -> Checked {
+fn check_measure(measure: &Measure, graph: &MeshSpec) -> Checked {
     let service = |item, name| require_known(&[Item(item)], name, "a service", graph.parts.names());
     let client = |name| {
         let clients = graph.parts.iter().filter(|(_, part)| part.calls.is_some());
@@ -139,7 +143,7 @@ struct NameChecker<'a> {
     incident: &'a Incident,
     /// The number of timeline events, from the start of the list, that the section being checked
     /// may refer to. An event may refer only to the events before it.
-    steps: usize,
+    visible_steps: usize,
 }
 
 impl NameChecker<'_> {
@@ -147,21 +151,21 @@ impl NameChecker<'_> {
         require_known(path, name, "a gauge", self.incident.gauges.names())
     }
 
-    fn fraction(self, path: &[Step], name: &str) -> Checked {
+    fn fraction_gauge(self, path: &[Step], name: &str) -> Checked {
         let gauges = self.incident.gauges.iter();
         let fractions = gauges.filter(|(_, g)| g.is.is_fraction());
         require_known(path, name, "a gauge of a fraction", fractions.map(|(name, _)| name))
     }
 
-    fn number(self, path: &[Step], name: &str) -> Checked {
+    fn numeric_gauge(self, path: &[Step], name: &str) -> Checked {
         let expected = "a load or a count; use `Lost` for a fraction";
-        let is_fraction = self.fraction(path, name).is_ok();
+        let is_fraction = self.fraction_gauge(path, name).is_ok();
         require(!is_fraction, path, format!("`{name}` is a fraction"), expected)?;
         self.gauge(path, name)
     }
 
     fn step(self, path: &[Step], id: &str) -> Checked {
-        let earlier = self.incident.steps().take(self.steps);
+        let earlier = self.incident.steps().take(self.visible_steps);
         require_known(path, id, "an earlier step", earlier.map(|step| step.id.as_str()))
     }
 
@@ -176,7 +180,12 @@ impl NameChecker<'_> {
 
     fn time(self, path: &[Step], time: Time) -> Checked {
         let is_inside = self.incident.clock.sample(time) <= self.incident.last_sample();
-        require(is_inside, path, format!("{time} is outside the incident"), &self.incident.period())
+        require(
+            is_inside,
+            path,
+            format!("{time} is outside the incident"),
+            &self.incident.describe_period(),
+        )
     }
 
     fn condition(self, path: &[Step], condition: &Condition) -> Checked {
@@ -201,14 +210,14 @@ impl NameChecker<'_> {
             }
             Condition::After(id) => self.step(&first, id),
             Condition::All(parts) | Condition::Any(parts) => {
-                each(&first, parts, |part| self.condition(&[], part))
+                check_each(&first, parts, |part| self.condition(&[], part))
             }
             Condition::Not(part) => self.condition(&first, part),
         }
     }
 
     fn cases(self, path: &[Step], cases: &[Case]) -> Checked {
-        each(path, cases, |case| {
+        check_each(path, cases, |case| {
             self.condition(&[Field("when")], &case.when)?;
             self.template(&[Field("says")], &case.says)?;
             self.template(&[Field("short")], case.short.as_deref().unwrap_or_default())
@@ -225,8 +234,8 @@ impl NameChecker<'_> {
     }
 
     fn template(self, path: &[Step], text: &str) -> Checked {
-        pieces(text).into_iter().try_for_each(|piece| {
-            let Piece::Value(gauge, field) = piece else { return Ok(()) };
+        split_template(text).into_iter().try_for_each(|piece| {
+            let TemplateSegment::Value(gauge, field) = piece else { return Ok(()) };
             self.gauge(path, gauge)?;
             if field.is_empty() {
                 return Ok(());
@@ -244,7 +253,7 @@ impl NameChecker<'_> {
 
     fn cascade(self) -> Checked {
         let incident = self.incident;
-        count(&[Field("cascade")], incident.cascade.len(), STEPS_MAX, "steps")?;
+        check_count(&[Field("cascade")], incident.cascade.len(), STEPS_MAX, "steps")?;
         incident.steps().enumerate().try_for_each(|(index, step)| {
             let later = index.checked_sub(incident.cascade.len());
             let path =
@@ -255,19 +264,19 @@ impl NameChecker<'_> {
                 Some(_) => ("a recovery step is classified", "no `class` or `role`"),
             };
             require(has == [later.is_none(); 2], &path, message, expected)?;
-            NameChecker { steps: index, ..self }
-                .fields(step)
+            NameChecker { visible_steps: index, ..self }
+                .step_fields(step)
                 .map_err(|problem| problem.under(&path))
         })
     }
 
-    fn fields(self, step: &super::Step) -> Checked {
-        let is_new = self.incident.step_index(&step.id) == Some(self.steps);
+    fn step_fields(self, step: &super::Step) -> Checked {
+        let is_new = self.incident.step_index(&step.id) == Some(self.visible_steps);
         require(is_new, &[Field("id")], format!("`{}` is used twice", step.id), "a unique id")?;
         self.condition(&[Field("when")], &step.when)?;
-        each(&[Field("because")], &step.because, |id| self.step(&[], id))?;
+        check_each(&[Field("because")], &step.because, |id| self.step(&[], id))?;
         let terms = self.incident.terms.names();
-        each(&[Field("terms")], &step.terms, |term| {
+        check_each(&[Field("terms")], &step.terms, |term| {
             require_known(&[], term, "a term", terms.clone())
         })?;
         step.source.iter().try_for_each(|by| self.source(&[Field("source")], by))?;
@@ -281,38 +290,40 @@ impl NameChecker<'_> {
     /// and the system diagram.
     fn display(self) -> Checked {
         let incident = self.incident;
-        count(&[Field("indicators")], incident.indicators.len(), 3, "indicators")?;
-        each(&[Field("indicators")], &incident.indicators, |indicator| {
-            self.fraction(&[Field("gauge")], &indicator.gauge)?;
+        check_count(&[Field("indicators")], incident.indicators.len(), 3, "indicators")?;
+        check_each(&[Field("indicators")], &incident.indicators, |indicator| {
+            self.fraction_gauge(&[Field("gauge")], &indicator.gauge)?;
             self.cases_with_default("states", &indicator.states)
         })?;
         self.cases_with_default("headlines", &incident.headlines)?;
-        count(&[Field("map")], incident.map.len(), 15, "places and links")?;
-        each(&[Field("map")], &incident.map, |element| match element {
+        check_count(&[Field("map")], incident.map.len(), 15, "places and links")?;
+        check_each(&[Field("map")], &incident.map, |element| match element {
             Element::Place { lines, .. } => {
-                count(&[Field("lines")], lines.len(), LINES_MAX, "lines")?;
-                each(&[Field("lines")], lines, |line| self.cases(&[], line))
+                check_count(&[Field("lines")], lines.len(), LINES_MAX, "lines")?;
+                check_each(&[Field("lines")], lines, |line| self.cases(&[], line))
             }
             Element::Link { broken, status, .. } => {
                 broken.iter().try_for_each(|when| self.condition(&[Field("broken")], when))?;
                 self.cases(&[Field("status")], status)
             }
         })?;
-        entries("below_map", &incident.below_map.0, |row| each(&[], row, |c| self.cases(&[], c)))
+        check_entries("below_map", &incident.below_map.0, |row| {
+            check_each(&[], row, |c| self.cases(&[], c))
+        })
     }
 
     fn statistic(self, statistic: &Statistic) -> Checked {
         let [first, second] = [0, 1].map(|item| [Field("is"), Item(item)]);
         match statistic {
-            Statistic::Lost(gauge) => self.fraction(&first, gauge),
+            Statistic::Lost(gauge) => self.fraction_gauge(&first, gauge),
             Statistic::LostWhile(gauge, when) => {
-                self.fraction(&first, gauge).and(self.condition(&second, when))
+                self.fraction_gauge(&first, gauge).and(self.condition(&second, when))
             }
-            Statistic::Peak(gauge) => self.number(&first, gauge),
+            Statistic::Peak(gauge) => self.numeric_gauge(&first, gauge),
             Statistic::Minutes(when) => self.condition(&first, when),
             Statistic::Between(from, to) => self.step(&first, from).and(self.step(&second, to)),
             Statistic::Median(gauge, when) => {
-                self.number(&first, gauge).and(self.condition(&second, when))
+                self.numeric_gauge(&first, gauge).and(self.condition(&second, when))
             }
             Statistic::Occurs(step) => self.step(&first, step),
         }
@@ -334,7 +345,7 @@ impl NameChecker<'_> {
 
     fn what_ifs(self) -> Checked {
         let (incident, path) = (self.incident, [Field("what_ifs")]);
-        count(&path, incident.what_ifs.len().max(1), WHAT_IFS_MAX, "what-ifs")?;
+        check_count(&path, incident.what_ifs.len().max(1), WHAT_IFS_MAX, "what-ifs")?;
         let applies = |indices: &[usize], path: &[Step]| {
             let scenario = incident.scenario_with(indices).map_err(|wrong| {
                 let problem = Problem::at(path, wrong.wording.message, wrong.wording.expected);
@@ -350,7 +361,7 @@ impl NameChecker<'_> {
             what_if.proposed_by.iter().try_for_each(|by| self.source(&at("proposed_by"), by))?;
             applies(&[index], &at("set"))?;
         }
-        each(&[Field("combinations")], &incident.combinations, |names| {
+        check_each(&[Field("combinations")], &incident.combinations, |names| {
             applies(&incident.what_ifs_named(names, &[])?, &[])
         })
     }

@@ -4,8 +4,8 @@
 use std::ops::ControlFlow;
 
 use super::format::Measure;
-use super::scenario_reference::unknown;
-use super::{Day, Incident};
+use super::scenario_reference::unknown_name_error;
+use super::{Incident, IncidentRun};
 use crate::lab::parse::source_map::Step;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::OverrideError;
@@ -49,29 +49,29 @@ impl Rerun {
 
     fn samples(&mut self) -> Samples {
         while !self.advance() {}
-        self.meter.until(self.now)
+        self.meter.samples_until(self.now)
     }
 
     /// Simulates the rest of the incident and returns its measurements.
-    pub fn finish(mut self) -> Day {
+    pub fn finish(mut self) -> IncidentRun {
         let samples = self.samples();
-        Day::new(self.incident, &self.scenario, samples)
+        IncidentRun::new(self.incident, &self.scenario, samples)
     }
 }
 
 impl Incident {
     /// Returns the complete run that models the actual outage: no what-ifs, and the seed from the
     /// incident file.
-    pub fn actual_run(&'static self) -> Day {
+    pub fn actual_run(&'static self) -> IncidentRun {
         let run = || Rerun::new(self, self.scenario().clone(), self.seed).samples();
-        Day::new(self, self.scenario(), self.samples.get_or_init(run).clone())
+        IncidentRun::new(self, self.scenario(), self.samples.get_or_init(run).clone())
     }
 
     /// Returns whether a session replays the actual outage: the incident's own scenario and seed,
     /// with no user commands.
     pub fn is_actual_run(&self, session: &Session) -> bool {
         session.seed() == self.seed
-            && session.acts().is_empty()
+            && session.commands().is_empty()
             && session.scenario() == self.scenario()
     }
 
@@ -83,7 +83,7 @@ impl Incident {
 
     /// Returns the indices of the what-ifs that were applied to the incident's scenario to produce
     /// `scenario`. Returns `None` if what-ifs alone do not account for the differences.
-    pub fn applied_in(&self, scenario: &Scenario) -> Option<Vec<usize>> {
+    pub fn applied_what_ifs(&self, scenario: &Scenario) -> Option<Vec<usize>> {
         if scenario == self.scenario() {
             return Some(Vec::new());
         }
@@ -112,7 +112,7 @@ impl Incident {
         let find = |name: &String| {
             let index = self.what_ifs.iter().position(|w| w.name == *name || w.title() == name);
             let known = self.what_ifs.iter().map(|what_if| what_if.name.as_str());
-            index.ok_or_else(|| unknown(path, name, "a what-if of this incident", known))
+            index.ok_or_else(|| unknown_name_error(path, name, "a what-if of this incident", known))
         };
         names.iter().map(find).collect()
     }

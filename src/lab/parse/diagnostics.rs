@@ -4,7 +4,7 @@ use ron::Error;
 
 use crate::protocols::mesh::renamed_fields;
 use crate::sim::Address;
-use crate::sim::display_names::list;
+use crate::sim::display_names::join_with_and;
 
 /// The "expected …" part of the error message for a value that should have been a string.
 pub(crate) const EXPECTED_STRING: &str = "text in quotes";
@@ -53,21 +53,21 @@ pub fn is_about_what_was_read(error: &Error) -> bool {
 pub fn word(error: &Error) -> Wording {
     match error {
         Error::NoSuchEnumVariant { expected, found, outer } => {
-            no_such("choice", found, outer.as_deref(), expected)
+            unknown_name("choice", found, outer.as_deref(), expected)
         }
         Error::NoSuchStructField { expected, found, outer } => {
-            no_such("field", found, outer.as_deref(), expected)
+            unknown_name("field", found, outer.as_deref(), expected)
         }
-        Error::NoSuchExtension(found) => no_such("RON extension", found, None, &EXTENSIONS),
+        Error::NoSuchExtension(found) => unknown_name("RON extension", found, None, &EXTENSIONS),
         Error::MissingStructField { field, outer } => {
-            let place = outer.as_deref().map_or("this".into(), name);
+            let place = outer.as_deref().map_or("this".into(), quoted_type_name);
             Wording::new(format!("{place} is missing the field `{field}`"), format!("`{field}: …`"))
         }
         Error::DuplicateStructField { field, .. } => {
             Wording::new(format!("the field `{field}` is given twice"), "each field once")
         }
         Error::ExpectedDifferentStructName { expected, found } => {
-            let known = name(expected);
+            let known = quoted_type_name(expected);
             if known == format!("`{expected}`") {
                 return Wording::new(format!("`{found}` is not {known}"), known);
             }
@@ -89,7 +89,7 @@ pub fn word(error: &Error) -> Wording {
             Some((message, expected)) => Wording::new(message, expected),
             None => Wording::new(text.clone(), "another value"),
         },
-        _ => syntax(error),
+        _ => syntax_diagnostic(error),
     }
 }
 
@@ -99,7 +99,7 @@ pub(super) fn malformed_header() -> Wording {
 }
 
 /// Converts a syntax error to a diagnostic.
-fn syntax(error: &Error) -> Wording {
+fn syntax_diagnostic(error: &Error) -> Wording {
     let (message, expected): (&str, &str) = match error {
         Error::Eof => ("unexpected end of file", "a value or a closing bracket"),
         Error::TrailingCharacters => {
@@ -140,18 +140,19 @@ fn syntax(error: &Error) -> Wording {
     Wording::new(message, expected)
 }
 
-fn no_such(what: &str, found: &str, outer: Option<&str>, known: &[&str]) -> Wording {
-    let place = outer.map_or(String::new(), |outer| format!(" of {}", name(outer)));
+fn unknown_name(what: &str, found: &str, outer: Option<&str>, known: &[&str]) -> Wording {
+    let place = outer.map_or(String::new(), |outer| format!(" of {}", quoted_type_name(outer)));
     // List `what_if` among the valid fields: a scenario file accepts it, although it is not a field
     // of `Scenario`.
     let beside: &[&str] = if outer == Some("Scenario") { &["what_if"] } else { &[] };
     let mut known = [known, beside].concat();
-    known.retain(|field| !outer.is_some_and(|outer| renamed_fields::is_former(outer, field)));
+    known.retain(|field| !outer.is_some_and(|outer| renamed_fields::is_former_name(outer, field)));
     let known = &known[..];
     let mut wording = Wording::new(format!("`{found}` isn't {}{place}", a(what)), one_of(known));
     let elsewhere = outer.filter(|outer| *outer == "Mechanism");
     let elsewhere = elsewhere.and_then(|_| mechanism_hint(found));
-    let elsewhere = elsewhere.or_else(|| renamed_fields::hint(outer?, found)).map(str::to_owned);
+    let elsewhere =
+        elsewhere.or_else(|| renamed_fields::foreign_field_hint(outer?, found)).map(str::to_owned);
     let node = outer.filter(|outer| *outer == "Target" && found.parse::<Address>().is_ok());
     let node = node.map(|_| format!("write `Node(\"{found}\")`"));
     wording.help = elsewhere.or(node).or_else(|| did_you_mean(found, known));
@@ -171,7 +172,7 @@ pub(super) fn type_name(of_type: &str) -> &str {
     if plain == "PlannedFault" { "Fault" } else { renamed_fields::display_name(plain) }
 }
 
-fn name(of_type: &str) -> String {
+fn quoted_type_name(of_type: &str) -> String {
     format!("`{}`", type_name(of_type))
 }
 
@@ -187,12 +188,12 @@ pub fn same_name(one: &str, other: &str) -> bool {
 /// Joins names for an error message, as in `` `a`, `b` or `c` ``.
 pub fn one_of(names: &[&str]) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
-    if quoted.is_empty() { "nothing".into() } else { list(&quoted, "or") }
+    if quoted.is_empty() { "nothing".into() } else { join_with_and(&quoted, "or") }
 }
 
 /// Suggests the closest known name, if it is close enough to be a likely typo.
 pub fn did_you_mean(found: &str, known: &[&str]) -> Option<String> {
-    nearest(found, known).map(|name| format!("did you mean `{name}`?"))
+    closest_name(found, known).map(|name| format!("did you mean `{name}`?"))
 }
 
 /// Maximum length of an unknown name for which a spelling correction is suggested.
@@ -200,7 +201,7 @@ const NAME_CHARS_MAX: usize = 40;
 
 /// Returns the known name with the smallest edit distance from `found`, if that distance is at most
 /// a third of the name's length.
-fn nearest<'a>(found: &str, known: &[&'a str]) -> Option<&'a str> {
+fn closest_name<'a>(found: &str, known: &[&'a str]) -> Option<&'a str> {
     if found.chars().count() > NAME_CHARS_MAX {
         return None;
     }
@@ -251,11 +252,11 @@ mod tests {
     #[test]
     fn suggests_only_close_names() {
         let known = ["Leader", "NextLeader", "Node", "Nodes"];
-        assert_eq!(nearest("Leeder", &known), Some("Leader"));
-        assert_eq!(nearest("leader", &known), Some("Leader"));
-        assert_eq!(nearest("Noed", &known), Some("Node"));
-        assert_eq!(nearest("Everybody", &known), None);
-        assert_eq!(nearest("", &known), None);
+        assert_eq!(closest_name("Leeder", &known), Some("Leader"));
+        assert_eq!(closest_name("leader", &known), Some("Leader"));
+        assert_eq!(closest_name("Noed", &known), Some("Node"));
+        assert_eq!(closest_name("Everybody", &known), None);
+        assert_eq!(closest_name("", &known), None);
     }
 
     #[test]

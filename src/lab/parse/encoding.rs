@@ -26,19 +26,19 @@ pub fn decode(name: &str, bytes: &[u8]) -> Result<String, Report> {
 /// own limit.
 pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report> {
     let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(name, rest, u16::from_le_bytes)?,
-        [0xfe, 0xff, rest @ ..] => utf16(name, rest, u16::from_be_bytes)?,
+        [0xff, 0xfe, rest @ ..] => decode_utf16(name, rest, u16::from_le_bytes)?,
+        [0xfe, 0xff, rest @ ..] => decode_utf16(name, rest, u16::from_be_bytes)?,
         // Detect UTF-16 without a byte order mark. faultlab's files start with an ASCII character,
         // so in UTF-16 one of the first two bytes is zero.
-        [1..=0xff, 0, ..] => utf16(name, bytes, u16::from_le_bytes)?,
-        [0, 1..=0xff, ..] => utf16(name, bytes, u16::from_be_bytes)?,
+        [1..=0xff, 0, ..] => decode_utf16(name, bytes, u16::from_le_bytes)?,
+        [0, 1..=0xff, ..] => decode_utf16(name, bytes, u16::from_be_bytes)?,
         _ => read_text(name, bytes)?.to_owned(),
     };
     // Strip any remaining byte order mark: converting a file's encoding can leave it with two.
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-fn utf16(name: &str, bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Report> {
+fn decode_utf16(name: &str, bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Report> {
     let (pairs, left) = bytes.as_chunks::<2>();
     let units = pairs.iter().map(|pair| unit(*pair));
     let text: String = char::decode_utf16(units).map_while(Result::ok).collect();

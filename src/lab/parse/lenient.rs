@@ -51,7 +51,7 @@ struct ErrorLocation {
     /// the file.
     piece: usize,
     /// Whether the parse error is in the middle of a token, rather than at its boundary.
-    within: bool,
+    is_mid_token: bool,
 }
 
 impl LenientParser<'_> {
@@ -109,11 +109,11 @@ impl LenientParser<'_> {
         for (number, piece) in self.pieces.iter().enumerate() {
             let end = start + piece.corrected.len();
             if piece.kind.is_some() && end > offset {
-                return ErrorLocation { piece: number, within: start < offset };
+                return ErrorLocation { piece: number, is_mid_token: start < offset };
             }
             start = end;
         }
-        ErrorLocation { piece: self.pieces.len(), within: false }
+        ErrorLocation { piece: self.pieces.len(), is_mid_token: false }
     }
 
     /// Handles an error where a name was expected but another token, such as `"n1"`, was found.
@@ -152,7 +152,7 @@ impl LenientParser<'_> {
         let Piece { kind, corrected, .. } = self.pieces.get(site.piece)?;
         let here = |correction: String| vec![(site.piece, correction)];
         let around = |open: &str, close: &str| {
-            let end = self.closing(site.piece)?;
+            let end = self.closing_bracket(site.piece)?;
             Some(vec![(site.piece, open.to_owned()), (end, close.to_owned())])
         };
         let correction = match error {
@@ -195,7 +195,7 @@ impl LenientParser<'_> {
             }
             Error::ExpectedBoolean => here(unique_match(unquoted(corrected), &["true", "false"])?),
             Error::ExpectedInteger | Error::ExpectedFloat if *kind == Some(Kind::Quoted) => {
-                let number = number(unquoted(corrected).trim()).into_owned();
+                let number = normalize_number(unquoted(corrected).trim()).into_owned();
                 here(number.parse::<f64>().is_ok().then_some(number)?)
             }
             Error::ExpectedIdentifier if corrected == "(" && self.is_only_argument(site.piece) => {
@@ -203,7 +203,7 @@ impl LenientParser<'_> {
             }
             // Rewrite an integer such as `0x1f` in decimal. Some integer fields are parsed as
             // floats, and the float parser accepts only decimal notation.
-            _ if *kind == Some(Kind::Number) => here(integer(corrected)?.to_string()),
+            _ if *kind == Some(Kind::Number) => here(parse_integer(corrected)?.to_string()),
             _ => return None,
         };
         // Give up if the correction would leave a token's text unchanged, because parsing again
@@ -215,7 +215,7 @@ impl LenientParser<'_> {
     }
 
     /// Returns the index of the bracket that closes the one at `open`.
-    fn closing(&self, open: usize) -> Option<usize> {
+    fn closing_bracket(&self, open: usize) -> Option<usize> {
         let mut depth = 0_usize;
         let closes = |piece: &Piece| {
             match piece.kind {
@@ -232,7 +232,8 @@ impl LenientParser<'_> {
     /// variant, like the inner parentheses in `Raft((pre_vote: true))`.
     fn is_only_argument(&self, open: usize) -> bool {
         let before = self.pieces[..open].iter().rev().filter_map(|piece| piece.kind);
-        let after = self.closing(open).map(|close| &self.pieces[close + 1..]).unwrap_or_default();
+        let after =
+            self.closing_bracket(open).map(|close| &self.pieces[close + 1..]).unwrap_or_default();
         before.take(2).eq([Kind::Punctuation('('), Kind::Word])
             && after.iter().find_map(|piece| piece.kind) == Some(Kind::Punctuation(')'))
     }
@@ -268,7 +269,7 @@ impl LenientParser<'_> {
                 Wording::new("a header must be at the start of the file", "no header here")
             }
             _ if first == '#' => Wording::new("`#` doesn't start a comment in RON", "`//`"),
-            Error::ExpectedComma if site.within && piece.kind == Some(Kind::Number) => {
+            Error::ExpectedComma if site.is_mid_token && piece.kind == Some(Kind::Number) => {
                 Wording::new("this isn't a whole number", "a whole number")
             }
             Error::ExpectedIdentifier if found == "(" && before == Some(Kind::Punctuation('(')) => {
@@ -350,7 +351,7 @@ fn normalize_token(found: &str, kind: Kind) -> Cow<'_, str> {
         {
             double_quoted(unquoted(found)).into()
         }
-        Kind::Number => number(found),
+        Kind::Number => normalize_number(found),
         Kind::Punctuation(mark) if !found.starts_with(mark) => mark.to_string().into(),
         _ => found.into(),
     }
@@ -370,7 +371,7 @@ fn double_quoted(body: &str) -> String {
 }
 
 /// Parses an integer in any of RON's notations: `0x1f`, `0o17`, `0b11`, `1_000` or `3u8`.
-fn integer(found: &str) -> Option<i64> {
+fn parse_integer(found: &str) -> Option<i64> {
     let untyped = match found.split_once(['u', 'i']) {
         Some((digits, "8" | "16" | "32" | "64" | "128")) => digits,
         _ => found,
@@ -379,7 +380,7 @@ fn integer(found: &str) -> Option<i64> {
 }
 
 /// Normalizes a number's sign to ASCII, and converts a percentage to a fraction.
-fn number(found: &str) -> Cow<'_, str> {
+fn normalize_number(found: &str) -> Cow<'_, str> {
     let plain: Cow<str> = match found.chars().next() {
         Some(sign) if !sign.is_ascii() => {
             format!("{}{}", source_map::to_ascii(sign), &found[sign.len_utf8()..]).into()

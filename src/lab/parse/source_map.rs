@@ -50,13 +50,13 @@ pub(crate) struct Token {
 
 /// Splits RON text into tokens, skipping any leading attributes such as `#![enable(…)]`.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token> {
-    Tokens { text, at: header_length(text) }
+    Tokenizer { text, at: header_length(text) }
 }
 
 /// Returns the length of the attributes, such as `#![enable(implicit_some)]`, that precede the
 /// value. An attribute that is never closed does not count.
 pub(super) fn header_length(text: &str) -> usize {
-    let (mut tokens, mut length) = (Tokens { text, at: 0 }, 0);
+    let (mut tokens, mut length) = (Tokenizer { text, at: 0 }, 0);
     while tokens.by_ref().take(3).map(|token| token.kind).eq(['#', '!', '['].map(Kind::Punctuation))
     {
         match tokens.find(|token| matches!(token.kind, Kind::Punctuation('[' | ']' | ':'))) {
@@ -70,7 +70,7 @@ pub(super) fn header_length(text: &str) -> usize {
 /// Returns the range of the token at or after `offset`. Unlike `token_at`, it also searches leading
 /// attributes such as `#![enable(…)]`.
 pub(super) fn header_token_at(text: &str, offset: usize) -> Range<usize> {
-    let found = Tokens { text, at: 0 }.find(|token| token.range.end > offset);
+    let found = Tokenizer { text, at: 0 }.find(|token| token.range.end > offset);
     found.map_or(text.len()..text.len(), |token| token.range)
 }
 
@@ -121,7 +121,7 @@ pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
 /// Returns the range of the value at `path`, or of its closest ancestor that exists in the text.
 pub fn locate(text: &str, path: &[Step]) -> Range<usize> {
     let tokens: Vec<Token> = tokens(text).collect();
-    let mut finder = Finder { text, tokens: &tokens, at: 0 };
+    let mut finder = PathCursor { text, tokens: &tokens, at: 0 };
     let mut place = finder.value_head();
     for step in path {
         let Some(found) = finder.enter(*step) else { break };
@@ -133,14 +133,14 @@ pub fn locate(text: &str, path: &[Step]) -> Range<usize> {
 /// Returns whether the top-level value has a field called `name`.
 pub fn has_field(text: &str, name: &'static str) -> bool {
     let tokens: Vec<Token> = tokens(text).collect();
-    Finder { text, tokens: &tokens, at: 0 }.enter(Step::Field(name)).is_some()
+    PathCursor { text, tokens: &tokens, at: 0 }.enter(Step::Field(name)).is_some()
 }
 
 /// Locates the field `name` of the top-level RON value. Returns two byte ranges: the whole field
 /// with its name and trailing comma, and the field's value alone.
-pub(crate) fn field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]> {
+pub(crate) fn locate_field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]> {
     let tokens: Vec<Token> = tokens(text).collect();
-    let mut finder = Finder { text, tokens: &tokens, at: 0 };
+    let mut finder = PathCursor { text, tokens: &tokens, at: 0 };
     finder.enter(Step::Field(name))?;
     let (value, after) = (finder.at, finder.skip_value(finder.at));
     // The field's name and its colon are the two tokens before its value.
@@ -151,14 +151,14 @@ pub(crate) fn field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]>
 }
 
 /// A cursor that follows a path through the tokens.
-struct Finder<'a> {
+struct PathCursor<'a> {
     text: &'a str,
     tokens: &'a [Token],
     /// Index of the first token of the current value.
     at: usize,
 }
 
-impl Finder<'_> {
+impl PathCursor<'_> {
     fn kind(&self, at: usize) -> Option<Kind> {
         self.tokens.get(at).map(|token| token.kind)
     }
@@ -191,7 +191,7 @@ impl Finder<'_> {
                 Step::Field(name) => {
                     let found = &self.text[self.tokens[at].range.clone()];
                     let is_it = |name| same_name(found.trim_start_matches(RAW_PREFIX), name);
-                    named && (is_it(name) || renamed_fields::current(name).any(is_it))
+                    named && (is_it(name) || renamed_fields::current_names(name).any(is_it))
                 }
                 Step::Item(wanted) => !named && number == wanted,
                 // Match a map entry by its index, without requiring a key. A file may write a map
@@ -240,12 +240,12 @@ impl Finder<'_> {
 }
 
 /// The tokenizer. It skips comments and whitespace.
-struct Tokens<'a> {
+struct Tokenizer<'a> {
     text: &'a str,
     at: usize,
 }
 
-impl Tokens<'_> {
+impl Tokenizer<'_> {
     fn rest(&self) -> &str {
         &self.text[self.at..]
     }
@@ -271,7 +271,7 @@ impl Tokens<'_> {
     }
 }
 
-impl Iterator for Tokens<'_> {
+impl Iterator for Tokenizer<'_> {
     type Item = Token;
 
     fn next(&mut self) -> Option<Token> {

@@ -19,7 +19,7 @@ use crate::sim::{
 const WINDOW_MAX: u32 = 20_000;
 /// Maximum number of trace records read after a time window, to find out whether the messages sent
 /// in it were delivered or dropped.
-const AFTER_MAX: u32 = 5_000;
+const LOOKAHEAD_MAX: u32 = 5_000;
 
 /// The journey of one message, from when it is sent until it is delivered or dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +127,7 @@ impl MessagePath {
 
     /// Creates the `MessagePath` of an in-flight message from the trace record of its send. Returns
     /// `None` for any other record.
-    fn begin(record: &Record) -> Option<MessagePath> {
+    fn from_send(record: &Record) -> Option<MessagePath> {
         let EventKind::Sent { to, detail } = record.what else { return None };
         let end = End::Open { due: None };
         let (sent, sent_at) = (record.id, record.at);
@@ -140,17 +140,18 @@ impl MessagePath {
 /// flight.
 pub fn between(session: &Session, window: &RangeInclusive<Instant>) -> Vec<MessagePath> {
     let next = session.next_record().0;
-    let until = first_at(session, |at| at > *window.end());
-    let from = first_at(session, |at| at >= *window.start());
+    let until = first_record_where(session, |at| at > *window.end());
+    let from = first_record_where(session, |at| at >= *window.start());
     let from = from.max(until.saturating_sub(WINDOW_MAX));
     let record = |id: u32| session.record(EventId(id));
     let mut paths = read((from..until).filter_map(record), |id| session.record(id));
     let mut open = paths.iter().filter(|path| path.ended().is_none()).count();
-    for record in (until..next.min(until + AFTER_MAX)).filter_map(record) {
+    for record in (until..next.min(until + LOOKAHEAD_MAX)).filter_map(record) {
         if open == 0 {
             break;
         }
-        open -= usize::from(end(&mut paths, record, |id| session.record(id)) == Some(true));
+        open -=
+            usize::from(record_outcome(&mut paths, record, |id| session.record(id)) == Some(true));
     }
     paths
 }
@@ -183,7 +184,7 @@ pub fn due(paths: &mut Vec<MessagePath>, flights: &[Flight]) {
 
 /// Binary-searches the retained records, which are in time order, for the first whose time
 /// satisfies `fits`.
-fn first_at(session: &Session, fits: impl Fn(Instant) -> bool) -> u32 {
+fn first_record_where(session: &Session, fits: impl Fn(Instant) -> bool) -> u32 {
     let (mut low, mut high) = (session.memory_begins().0, session.next_record().0);
     while low < high {
         let middle = low + (high - low) / 2;
@@ -204,15 +205,16 @@ pub fn read<'a>(
     let mut paths: Vec<MessagePath> = Vec::new();
     let mut earlier: Vec<MessagePath> = Vec::new();
     for record in records {
-        if let Some(path) = MessagePath::begin(record) {
+        if let Some(path) = MessagePath::from_send(record) {
             paths.push(path);
-        } else if end(&mut paths, record, &lookup).is_none()
-            && end(&mut earlier, record, &lookup).is_none()
-            && let Some(path) = sent(record).and_then(&lookup).and_then(MessagePath::begin)
+        } else if record_outcome(&mut paths, record, &lookup).is_none()
+            && record_outcome(&mut earlier, record, &lookup).is_none()
+            && let Some(path) =
+                send_record_id(record).and_then(&lookup).and_then(MessagePath::from_send)
         {
             let place = earlier.partition_point(|other| other.sent < path.sent);
             earlier.insert(place, path);
-            end(&mut earlier, record, &lookup);
+            record_outcome(&mut earlier, record, &lookup);
         }
     }
     earlier.extend(paths);
@@ -220,7 +222,7 @@ pub fn read<'a>(
 }
 
 /// Returns the id of the send record that a delivery or drop record belongs to.
-fn sent(record: &Record) -> Option<EventId> {
+fn send_record_id(record: &Record) -> Option<EventId> {
     let is_end = matches!(record.what, EventKind::Delivered { .. } | EventKind::Withheld { .. });
     record.because.first().filter(|_| is_end).map(|because| because.id())
 }
@@ -228,12 +230,12 @@ fn sent(record: &Record) -> Option<EventId> {
 /// Stores the delivery or drop in `record` as the outcome of the matching message in `paths`.
 /// Returns `Some(false)` if the message already has an outcome, as a duplicated one may, and `None`
 /// if it is not in `paths`.
-fn end<'a>(
+fn record_outcome<'a>(
     paths: &mut [MessagePath],
     record: &Record,
     lookup: impl Fn(EventId) -> Option<&'a Record>,
 ) -> Option<bool> {
-    let sent = sent(record)?;
+    let sent = send_record_id(record)?;
     let place = paths.binary_search_by_key(&sent, |path| path.sent).ok()?;
     let path = &mut paths[place];
     if path.ended().is_some() {

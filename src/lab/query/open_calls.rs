@@ -7,7 +7,7 @@ use crate::protocols::mesh::Layout;
 use crate::sim::{Address, Instant, Span};
 
 /// Maximum number of timed-out calls that are remembered.
-const ABANDONED_MAX: usize = 100_000;
+const TIMED_OUT_MAX: usize = 100_000;
 /// Each instance's share of its service's traffic is measured over a window of this many calls.
 const SHARE_WINDOW: u64 = 200;
 
@@ -39,7 +39,7 @@ pub(crate) struct OpenCalls {
     /// between two instances is easy to find.
     by_age: BTreeSet<(Address, Address, Instant, u64)>,
     /// The calls that have timed out, and may still be answered.
-    abandoned: BTreeMap<CallKey, Call>,
+    timed_out: BTreeMap<CallKey, Call>,
     /// The number of unanswered calls, keyed by the calling instance and the index of the called
     /// service.
     outbound: BTreeMap<(Address, usize), u32>,
@@ -55,8 +55,8 @@ pub(crate) struct OpenCalls {
 
 impl OpenCalls {
     pub fn new(layout: Layout) -> OpenCalls {
-        let (open, by_age, abandoned, outbound, inbound, window, shares) = Default::default();
-        OpenCalls { layout, open, by_age, abandoned, outbound, inbound, window, shares }
+        let (open, by_age, timed_out, outbound, inbound, window, shares) = Default::default();
+        OpenCalls { layout, open, by_age, timed_out, outbound, inbound, window, shares }
     }
 
     pub fn send(&mut self, key: CallKey, callee: Address, sent: Instant) {
@@ -96,7 +96,7 @@ impl OpenCalls {
 
     pub fn respond(&mut self, key: CallKey, from: Address) -> Option<Response> {
         let is_awaited = self.open.get(&key).is_some_and(|call| call.callee == from);
-        let call = if is_awaited { self.close(key) } else { self.abandoned.remove(&key) }?;
+        let call = if is_awaited { self.close(key) } else { self.timed_out.remove(&key) }?;
         Some(Response { call, is_late: !is_awaited })
     }
 
@@ -105,7 +105,12 @@ impl OpenCalls {
     }
 
     /// Marks the oldest open call from `caller` to `callee` as timed out at `now`, and returns it.
-    pub fn abandon(&mut self, caller: Address, callee: Address, now: Instant) -> Option<Call> {
+    pub fn time_out_oldest(
+        &mut self,
+        caller: Address,
+        callee: Address,
+        now: Instant,
+    ) -> Option<Call> {
         let oldest = self.by_age.range((caller, callee, Instant::ZERO, 0)..).next();
         let key = (caller, oldest.filter(|it| (it.0, it.1) == (caller, callee))?.3);
         let mut call = self.close(key)?;
@@ -116,14 +121,14 @@ impl OpenCalls {
         });
         let elapsed = now.since(call.sent);
         call.timeout = probes.filter(|timeout| *timeout == elapsed).fold(call.timeout, Span::min);
-        if self.abandoned.len() < ABANDONED_MAX {
-            self.abandoned.insert(key, call);
+        if self.timed_out.len() < TIMED_OUT_MAX {
+            self.timed_out.insert(key, call);
         }
         Some(call)
     }
 
     /// Removes all open calls made by `caller`, an instance whose process has ended.
-    pub fn forget(&mut self, caller: Address) {
+    pub fn remove_caller(&mut self, caller: Address) {
         for key in self.calls_from(caller).map(|(key, _)| *key).collect::<Vec<_>>() {
             self.close(key);
         }
@@ -132,7 +137,7 @@ impl OpenCalls {
     /// Returns the oldest open call made by `node`, if waiting for that call explains why `node`
     /// did not respond within `timeout`. If `node` has queued requests, they may be the cause
     /// instead, so the call counts only after a quarter of `timeout`.
-    pub fn blocking(&self, node: Address, timeout: Span, now: Instant) -> Option<Call> {
+    pub fn blocking_call(&self, node: Address, timeout: Span, now: Instant) -> Option<Call> {
         let oldest = *self.calls_from(node).next()?.1;
         (now.since(oldest.sent).0 * 4 >= timeout.0 || self.queued(node) == 0).then_some(oldest)
     }
@@ -143,7 +148,7 @@ impl OpenCalls {
     /// The pool is exhausted if all workers are blocked on calls, and most of those go to the same
     /// service as `ending`. If so, returns the number of workers and the time since which they have
     /// been blocked.
-    pub fn blocked_by(&self, ending: Call, now: Instant) -> Option<(u32, Instant)> {
+    pub fn pool_exhaustion(&self, ending: Call, now: Instant) -> Option<(u32, Instant)> {
         let waiting = self.count(ending.caller, ending.callee) + 1;
         let workers = self.blocked_workers(ending.caller).filter(|it| waiting * 2 > *it)?;
         // Find when the last worker became blocked. Ignore calls sent at `now`, because the worker

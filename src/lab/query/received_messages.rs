@@ -38,7 +38,7 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, L
         let EventKind::Delivered { from, detail } = &record.what else { continue };
         let Some(by) = record.who.filter(|who| members.contains(who)) else { continue };
         if from.is_node() && !members.contains(from) {
-            let label = || message_label::without_value(detail, None);
+            let label = || message_label::name_without_value(detail, None);
             latest.entry(*from).or_insert_with(|| LatestMessage {
                 by,
                 says: label(),
@@ -51,7 +51,7 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, L
 
 /// Returns the earliest time that [`last_words`] can see, since it scans only the most recent trace
 /// records. Returns `None` if those records cover the whole run.
-pub(crate) fn horizon(session: &Session) -> Option<Instant> {
+pub(crate) fn earliest_scanned(session: &Session) -> Option<Instant> {
     let limit = EventId(session.next_record().0.saturating_sub(RECORDS_MAX as u32));
     let first = limit.max(session.memory_begins());
     (first.0 > 0).then(|| session.record(first).map_or(session.clock(), |record| record.at))

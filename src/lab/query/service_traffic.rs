@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 #[doc(hidden)]
 pub use crate::compat::types::lab_query_service_traffic::*;
 use crate::lab::session::Session;
-use crate::lab::session::recent_calls::{Calls, Instance};
+use crate::lab::session::recent_calls::{CallStats, Instance};
 use crate::protocols::mesh::{Layout, ResolvedService};
 use crate::sim::{Address, CallFailure};
 
@@ -58,10 +58,10 @@ pub struct Flow {
     pub visits: BTreeMap<usize, Visits>,
     /// The number of call attempts with each outcome, keyed by caller and callee. The per-second
     /// rates in the `ways` field are computed from these counts.
-    pub(crate) calls: BTreeMap<(usize, usize), Calls>,
+    pub(crate) calls: BTreeMap<(usize, usize), CallStats>,
     /// The number of requests with each outcome, for each group of external clients. The per-second
     /// rates in the `visits` field are computed from these counts.
-    pub(crate) requests: BTreeMap<usize, Calls>,
+    pub(crate) requests: BTreeMap<usize, CallStats>,
     instances: BTreeMap<Address, Instance>,
 }
 
@@ -81,14 +81,14 @@ impl Flow {
                 requests.insert(caller, meter.source(caller, now));
             }
         }
-        let way = |calls: &Calls| {
+        let way = |calls: &CallStats| {
             let count = |why| calls.counts.failed.get(&why).copied().unwrap_or(0);
             let timeouts = count(CallFailure::Timeout) + count(CallFailure::Deadline);
             let counts = [calls.counts.sent, timeouts, calls.counts.failures() - timeouts];
             let [calls, timeouts, errors] = counts.map(|count| calls.per_second(count));
             EdgeTraffic { calls, timeouts, errors }
         };
-        let visits = |calls: &Calls| {
+        let visits = |calls: &CallStats| {
             let counts = [calls.counts.sent, calls.counts.succeeded, calls.counts.failures()];
             let [begun, served, lost] = counts.map(|count| calls.per_second(count));
             Visits { begun, served, lost }

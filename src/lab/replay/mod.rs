@@ -249,7 +249,7 @@ impl Replay {
             version: VERSION,
             scenario: Source::of(session.scenario()),
             seed: session.seed(),
-            acts: session.acts().to_vec(),
+            acts: session.commands().to_vec(),
             reached: session.frontier().moves,
             moves: session.position().moves,
             clock: session.clock(),
@@ -409,7 +409,7 @@ mod tests {
         assert_eq!(opened.position(), kept.position());
         assert_eq!(opened.frontier().moves, kept.frontier().moves);
         assert_eq!(opened.clock(), kept.clock());
-        assert_eq!(opened.acts(), kept.acts());
+        assert_eq!(opened.commands(), kept.commands());
         assert_eq!(opened.verdicts(), kept.verdicts());
     }
 
@@ -438,9 +438,9 @@ mod tests {
     fn a_run_can_be_played_to_another_instant() {
         let replay = Replay::of(&played(steady()));
         let shorter = replay.play_to(Instant(1_500_000)).expect("the same run");
-        assert_eq!((shorter.acts().len(), shorter.clock()), (1, Instant(1_500_000)));
+        assert_eq!((shorter.commands().len(), shorter.clock()), (1, Instant(1_500_000)));
         let longer = replay.play_to(Instant(4_000_000)).expect("the same run");
-        assert_eq!((longer.acts().len(), longer.clock()), (3, Instant(4_000_000)));
+        assert_eq!((longer.commands().len(), longer.clock()), (3, Instant(4_000_000)));
     }
 
     #[test]

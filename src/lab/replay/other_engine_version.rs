@@ -46,7 +46,7 @@ impl Replay {
             Ok(session) => Ok(Reopened { session, parted: None }),
             Err(ReplayError::NotDeterministic { .. } | ReplayError::Ended { .. }) => {
                 let parted = Some(ReplayDivergence { by: self.clock });
-                Ok(Reopened { session: self.by_time()?, parted })
+                Ok(Reopened { session: self.replay_by_time()?, parted })
             }
             Err(error) => Err(error),
         }
@@ -54,7 +54,7 @@ impl Replay {
 
     /// Replays the run up to its saved simulated time instead of its saved step count, because step
     /// counts depend on the engine version.
-    fn by_time(&self) -> Result<Session, ReplayError> {
+    fn replay_by_time(&self) -> Result<Session, ReplayError> {
         let mut session = self.apply_commands(Instant(u64::MAX))?;
         session.advance_to(self.clock, MOVES_MAX);
         if self.moves < self.reached {
@@ -99,7 +99,10 @@ mod tests {
                     Replay { reached, moves, ..saved.clone() }.reopen().expect("it opens");
                 assert_eq!(parted, Some(ReplayDivergence { by: session.clock() }));
                 assert_eq!((opened.clock(), opened.in_past()), (session.clock(), in_past));
-                assert_eq!((opened.acts(), opened.digest()), (session.acts(), session.digest()));
+                assert_eq!(
+                    (opened.commands(), opened.digest()),
+                    (session.commands(), session.digest())
+                );
             }
         }
     }

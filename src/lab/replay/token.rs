@@ -24,7 +24,7 @@ pub const DATA_BYTES_MAX: usize = 1 << 20;
 
 const PREFIX: &str = "FL";
 /// Size of the token's header: 3 bytes for the length of the deflated data, and 4 for its checksum.
-const HEAD_BYTES: usize = 7;
+const HEADER_BYTES: usize = 7;
 /// Number of leading characters of a token that are needed to read its length field.
 #[cfg(feature = "terminal")]
 pub(crate) const LENGTH_PREFIX_CHARS: usize = 8;
@@ -133,7 +133,7 @@ pub(crate) fn declared_length(start: &str) -> Option<usize> {
 /// token's header, as big-endian bytes.
 fn encoded_chars(length: &[u8]) -> usize {
     let length = length.iter().fold(0, |length, byte| length << 8 | usize::from(*byte));
-    (HEAD_BYTES + length).saturating_mul(4).div_ceil(3)
+    (HEADER_BYTES + length).saturating_mul(4).div_ceil(3)
 }
 
 /// Encodes data as a replay token.
@@ -171,7 +171,7 @@ pub fn unwrap(text: &str) -> Result<Vec<u8>, BadToken> {
     // a damaged token has one, and the length check below reports it.
     let whole = if rest.len() % 4 == 1 { &rest[..rest.len() - 1] } else { rest };
     let bytes = decode_leniently(whole);
-    let Some((head, deflated)) = bytes.split_at_checked(HEAD_BYTES) else {
+    let Some((head, deflated)) = bytes.split_at_checked(HEADER_BYTES) else {
         return Err(BadToken::Cut);
     };
     let chars = encoded_chars(&head[..3]);

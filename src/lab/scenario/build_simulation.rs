@@ -7,7 +7,7 @@ use super::{
 };
 use crate::faults;
 use crate::faults::FaultSpec;
-use crate::mechanisms::switch_id;
+use crate::mechanisms::setting_id;
 use crate::oracles::{Bounds, OF_LOAD, OF_MONITORS, OracleSet};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::generals::Generals;
@@ -147,9 +147,9 @@ fn world_with_clients<P: Protocol>(
         disks: vec![None; usize::from(scenario.nodes)],
         clients,
         monitors: monitors.collect(),
-        topology: Topology::new(places(scenario)),
+        topology: Topology::new(locations_and_versions(scenario)),
         network: network(&scenario.network),
-        service: service(scenario),
+        service: service_model(scenario),
         disk: SimDisk { sync: latency(&scenario.disk.sync), mood: scenario.disk.mood },
         protocol,
         seed,
@@ -166,7 +166,7 @@ fn world_with_clients<P: Protocol>(
 }
 
 /// Returns the nodes' service times, queue capacity and overload protections.
-fn service(scenario: &Scenario) -> Service {
+fn service_model(scenario: &Scenario) -> Service {
     let Some(spec) = &scenario.service else { return Service::default() };
     let on = |mechanism| scenario.mechanisms.contains(&mechanism);
     Service {
@@ -199,7 +199,7 @@ pub fn panel(scenario: &Scenario) -> OracleSet {
         ProtocolSpec::ThreePhaseCommit(_) | ProtocolSpec::PrimaryBackup(_) => 0,
         _ => scenario.bound().down,
     };
-    OracleSet::new(&bounds(scenario), scenario.nodes, &judged(scenario)).tolerating(tolerated)
+    OracleSet::new(&bounds(scenario), scenario.nodes, &judged(scenario)).with_tolerance(tolerated)
 }
 
 impl Scenario {
@@ -312,7 +312,7 @@ pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) ->
         faults::plan(&service_graph_support::resolve_targets(scenario, fault), scenario.nodes);
     for (_, primitive) in &mut plan.steps {
         if let FaultPrimitive::Turn { switch: Some(switch), .. } = primitive {
-            *switch = switch_id(switch).to_owned();
+            *switch = setting_id(switch).to_owned();
         }
     }
     plan.heal_after = heal_after.or(plan.heal_after);
@@ -356,7 +356,7 @@ fn network(spec: &NetworkSpec) -> Network {
 }
 
 /// Returns each node's location and software version.
-pub(crate) fn places(scenario: &Scenario) -> Vec<NodeLocation> {
+pub(crate) fn locations_and_versions(scenario: &Scenario) -> Vec<NodeLocation> {
     let mut places = node_locations(scenario);
     if let Some(versions) = &scenario.versions {
         for (k, place) in places.iter_mut().enumerate() {

@@ -82,7 +82,7 @@ impl CustomProtocol {
 
     /// Lists the oracles for a run. First come those added with `with_oracle`, then the scenario's
     /// protocol-independent ones, such as availability and latency.
-    fn kinds(&self, scenario: &Scenario) -> Vec<&'static Kind> {
+    fn oracle_kinds(&self, scenario: &Scenario) -> Vec<&'static Kind> {
         let of_clients = [available::KIND.property, latency_slo::KIND.property];
         let general = [&of_clients[..], OF_LOAD, &OF_MONITORS].concat();
         let inherited = build_simulation::judged(scenario)
@@ -109,7 +109,8 @@ pub(crate) fn world_and_oracles(
     let Some(custom) = custom else {
         return (build_simulation::world(scenario, seed, sink), build_simulation::panel(scenario));
     };
-    let kinds = custom.kinds(scenario);
-    let oracles = OracleSet::of_kinds(&build_simulation::bounds(scenario), scenario.nodes, &kinds);
-    ((custom.world)(scenario, seed, sink), oracles.tolerating(scenario.bound().down))
+    let kinds = custom.oracle_kinds(scenario);
+    let oracles =
+        OracleSet::from_kinds(&build_simulation::bounds(scenario), scenario.nodes, &kinds);
+    ((custom.world)(scenario, seed, sink), oracles.with_tolerance(scenario.bound().down))
 }

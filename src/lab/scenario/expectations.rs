@@ -10,7 +10,7 @@ use crate::lab::parse::diagnostics::same_name;
 use crate::lab::parse::source_map;
 use crate::lab::{WhatIf, read_ron};
 use crate::oracles;
-use crate::oracles::display_names::{self, Names};
+use crate::oracles::display_names::{self, PropertyNames};
 use crate::oracles::{Severity, State, Verdict};
 use crate::protocols::mesh::value_types::Named;
 
@@ -33,8 +33,8 @@ impl From<Written> for Expectation {
     fn from(written: Written) -> Expectation {
         // Look up each property by the name that its variant uses. `Held`, `Violated` and `Stalled`
         // name a guarantee, and the other variants name a violation of one.
-        let guarantee = |name| id(name, |names| names.guarantee);
-        let violation = |name| id(name, |names| names.violation);
+        let guarantee = |name| property_id(name, |names| names.guarantee);
+        let violation = |name| property_id(name, |names| names.violation);
         match written {
             Written::Held(name) => Expectation::Held(guarantee(name)),
             Written::Violated(name) => Expectation::Violated(guarantee(name)),
@@ -57,7 +57,7 @@ impl From<Written> for Expectation {
 
 /// Returns the id of the property that `name` refers to, either by id or by standard name. If
 /// `name` is unknown or matches several properties, it is returned unchanged.
-fn id(name: String, standard: fn(&Names) -> &'static str) -> String {
+fn property_id(name: String, standard: fn(&PropertyNames) -> &'static str) -> String {
     let by_id = display_names::all().find(|names| same_name(names.id, &name));
     let mut by_name = display_names::all().filter(|names| same_name(standard(names), &name));
     let unique = by_name.next().filter(|_| by_name.next().is_none());
@@ -97,8 +97,8 @@ impl Spelling {
 /// A scenario file's expectations exactly as they are written in it, for quoting in error messages.
 #[derive(Debug)]
 pub(crate) struct Spellings {
-    expect: Vec<Spelling>,
-    what_if: Option<Named<Spelling>>,
+    quote_expectation: Vec<Spelling>,
+    quote_what_if: Option<Named<Spelling>>,
 }
 
 impl Spellings {
@@ -106,23 +106,23 @@ impl Spellings {
     /// empty if the text is not a scenario.
     pub(crate) fn read(text: &str) -> Spellings {
         fn field<T: DeserializeOwned>(text: &str, name: &'static str) -> Option<T> {
-            let [_, value] = source_map::field(text, name)?;
+            let [_, value] = source_map::locate_field(text, name)?;
             read_ron(name, text.get(value)?).ok()
         }
-        let expect = field(text, "expect").unwrap_or_default();
-        Spellings { expect, what_if: field(text, "what_if") }
+        let quote_expectation = field(text, "expect").unwrap_or_default();
+        Spellings { quote_expectation, quote_what_if: field(text, "what_if") }
     }
 
     /// Formats entry `index` of the scenario file's `expect` list, exactly as it is written in the
     /// file.
-    pub(crate) fn expect(&self, index: usize, expectation: &Expectation) -> String {
-        Spelling::quote(self.expect.get(index), expectation)
+    pub(crate) fn quote_expectation(&self, index: usize, expectation: &Expectation) -> String {
+        Spelling::quote(self.quote_expectation.get(index), expectation)
     }
 
-    /// Formats an entry of the scenario file's `what_if` map, quoting its expectation exactly as it
+    /// Formats an entry of the scenario file's `quote_what_if` map, quoting its expectation exactly as it
     /// is written in the file.
-    pub(crate) fn what_if(&self, entry: &WhatIf) -> String {
-        let mut entries = self.what_if.iter().flat_map(Named::iter);
+    pub(crate) fn quote_what_if(&self, entry: &WhatIf) -> String {
+        let mut entries = self.quote_what_if.iter().flat_map(Named::iter);
         let spelling = entries.find(|(change, _)| *change == entry.change).map(|(_, found)| found);
         format!("{:?}: {}", entry.change, Spelling::quote(spelling, entry.expect()))
     }

@@ -15,7 +15,7 @@ use crate::sim::{Instant, TraceLevel};
 
 /// The name of the one top-level field of a scenario file that is not a field of `Scenario` and is
 /// parsed separately.
-const FIELD: &str = "what_if";
+const WHAT_IF_FIELD: &str = "what_if";
 
 /// The contents of a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,17 +65,22 @@ impl fmt::Display for WhatIf {
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and
 /// what was expected.
 pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
-    let Some([field, value]) = source_map::field(text, FIELD) else {
+    let Some([field, value]) = source_map::locate_field(text, WHAT_IF_FIELD) else {
         return Ok(ScenarioFile { scenario: read(name, text, text)?, what_if: Vec::new() });
     };
-    let rest = blank(text, |at| field.contains(&at));
-    if let Some([again, _]) = source_map::field(&rest, FIELD) {
+    let rest = blank_out(text, |at| field.contains(&at));
+    if let Some([again, _]) = source_map::locate_field(&rest, WHAT_IF_FIELD) {
         let wording =
-            Wording::new(format!("the field `{FIELD}` is given twice"), "each field once");
-        return Err(parse::report(name, text, again.start..again.start + FIELD.len(), &wording));
+            Wording::new(format!("the field `{WHAT_IF_FIELD}` is given twice"), "each field once");
+        return Err(parse::report(
+            name,
+            text,
+            again.start..again.start + WHAT_IF_FIELD.len(),
+            &wording,
+        ));
     }
     let scenario = read(name, text, &rest)?;
-    let part = blank(text, |at| !value.contains(&at));
+    let part = blank_out(text, |at| !value.contains(&at));
     let changes: Named<Expectation> = parse::read_part(name, text, &part)?;
     let what_if =
         build_what_ifs(&scenario, &changes).map_err(|problem| problem.report(name, text))?;
@@ -91,7 +96,7 @@ fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
 }
 
 /// Replaces the bytes selected by `is_out` with spaces, preserving offsets and line numbers.
-fn blank(text: &str, is_out: impl Fn(usize) -> bool) -> String {
+fn blank_out(text: &str, is_out: impl Fn(usize) -> bool) -> String {
     let mut left = String::with_capacity(text.len());
     for (at, c) in text.char_indices() {
         if is_out(at) && c != '\n' {
@@ -111,17 +116,17 @@ fn build_what_ifs(
 ) -> Result<Vec<WhatIf>, Problem> {
     let found = changes.0.len();
     let (message, most) = (format!("too many changes: {found}"), EXPECTATIONS_MAX);
-    require(found <= most, &[Field(FIELD)], message, format!("at most {most} changes"))?;
+    require(found <= most, &[Field(WHAT_IF_FIELD)], message, format!("at most {most} changes"))?;
     let changes = changes.iter().enumerate();
-    changes.map(|(place, change)| changed(scenario, place, change)).collect()
+    changes.map(|(place, change)| build_what_if(scenario, place, change)).collect()
 }
 
-fn changed(
+fn build_what_if(
     scenario: &Scenario,
     place: usize,
     (change, expect): (&str, &Expectation),
 ) -> Result<WhatIf, Problem> {
-    let path = [Field(FIELD), Entry(place), Item(0)];
+    let path = [Field(WHAT_IF_FIELD), Entry(place), Item(0)];
     // Drop the base scenario's expectations and its place in the `faultlab matrix` table, which no
     // longer apply once its settings change.
     let plain = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };

@@ -27,7 +27,7 @@ use crate::protocols::ProtocolSpec;
 use crate::protocols::common::fault_bounds;
 use crate::protocols::common::fault_bounds::Bound;
 pub(crate) use crate::protocols::common::protocol_characteristics::{
-    Characteristics, Detection, OnSilence, QuorumRule, Rotation,
+    Characteristics, FailureDetection, LeaderRotation, QuorumRule, TimeoutReaction,
 };
 pub(crate) use crate::protocols::mesh::Layout;
 use crate::sim::{Address, CrashDurability, Rate, Span, SpanRange};
@@ -438,7 +438,7 @@ impl Scenario {
     /// # Errors
     /// Fails with the path to the invalid value.
     pub fn check(&self) -> Result<(), Problem> {
-        validate::scenario(self)
+        validate::check_scenario(self)
     }
 
     /// Returns a warning about a setting that is valid but probably unintended.

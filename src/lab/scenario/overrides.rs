@@ -15,7 +15,7 @@ use crate::lab::parse;
 use crate::lab::parse::diagnostics::{EXPECTED_STRING, Wording, did_you_mean, one_of, same_name};
 use crate::lab::parse::source_map;
 use crate::lab::parse::source_map::{Kind, Token};
-use crate::mechanisms::switch_id;
+use crate::mechanisms::setting_id;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::renamed_fields;
 
@@ -163,7 +163,7 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
 /// it.
 fn is_single_value(value: &str) -> bool {
     let written = TokenizedScenario { text: value, tokens: source_map::tokens(value).collect() };
-    written.after(0) == written.tokens.len()
+    written.skip_value(0) == written.tokens.len()
 }
 
 /// The RON text of a scenario and its tokens, used to find the value that a path such as
@@ -214,7 +214,7 @@ impl TokenizedScenario<'_> {
                 break;
             };
             fields.push((name, value));
-            next = self.after(value);
+            next = self.skip_value(value);
             next += usize::from(self.kind(next) == Some(Kind::Punctuation(',')));
         }
         fields
@@ -246,8 +246,9 @@ impl TokenizedScenario<'_> {
         };
         // Try the name as written first, and only then as a field's new name. For example, `cache`
         // selects a dependency called `cache` if there is one, and otherwise the `keeps` field.
-        let found = find(&|known| same_name(known, name) || known == switch_id(name));
-        let renamed = |known: &str| renamed_fields::current(known).any(|it| same_name(it, name));
+        let found = find(&|known| same_name(known, name) || known == setting_id(name));
+        let renamed =
+            |known: &str| renamed_fields::current_names(known).any(|it| same_name(it, name));
         if let Some(value) = found.or_else(|| find(&renamed).filter(|_| at > 0)) {
             return Ok(value);
         }
@@ -255,7 +256,7 @@ impl TokenizedScenario<'_> {
         let mut all: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
         let omitted: Vec<&str> = accepted.iter().copied().filter(|it| !all.contains(it)).collect();
         all.extend(omitted);
-        all.retain(|name| !renamed_fields::is_former(&owner, name));
+        all.retain(|name| !renamed_fields::is_former_name(&owner, name));
         let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
         let expected = match (&first[..], &all[..]) {
             ([], []) => "a value: this setting has no fields".to_owned(),
@@ -263,7 +264,7 @@ impl TokenizedScenario<'_> {
             (first, _) => format!("{}, or a field of the scenario", one_of(first)),
         };
         let mut wording = Wording::new(format!("there is no setting `{name}`"), expected);
-        let hint = renamed_fields::hint(&owner, name).map(str::to_owned);
+        let hint = renamed_fields::foreign_field_hint(&owner, name).map(str::to_owned);
         wording.help = hint.or_else(|| did_you_mean(name, &all));
         Err(wording)
     }
@@ -290,13 +291,13 @@ impl TokenizedScenario<'_> {
         let protocol = self.fields(at).into_iter().find(|(name, _)| at == 0 && name == "protocol");
         protocol.map(|(_, protocol)| protocol).into_iter().chain([at]).find_map(|at| {
             let mut fields = self.accepted_fields(at)?.1.iter();
-            let field = fields.find(|it| same_name(it, name) || **it == switch_id(name))?;
+            let field = fields.find(|it| same_name(it, name) || **it == setting_id(name))?;
             Some((*field, self.first_field(at)?))
         })
     }
 
     /// Returns the index of the first token after the value that starts at `at`.
-    fn after(&self, mut at: usize) -> usize {
+    fn skip_value(&self, mut at: usize) -> usize {
         let mut depth = 0_usize;
         loop {
             match self.kind(at) {
@@ -311,7 +312,7 @@ impl TokenizedScenario<'_> {
     }
 
     fn range(&self, at: usize) -> Range<usize> {
-        self.tokens[at].range.start..self.tokens[self.after(at) - 1].range.end
+        self.tokens[at].range.start..self.tokens[self.skip_value(at) - 1].range.end
     }
 }
 

@@ -23,7 +23,7 @@ use crate::workloads::{CalledService, Users};
 pub struct Names {
     members: Vec<(Address, String)>,
     /// Names of the request types (such as `checkout`) that the service graph declares.
-    kinds: Vec<String>,
+    request_types: Vec<String>,
 }
 
 impl Names {
@@ -31,7 +31,7 @@ impl Names {
     pub fn of(scenario: &Scenario) -> Names {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return Names::default() };
         let layout = Layout::new(spec);
-        Names { members: layout.members().collect(), kinds: layout.kinds.clone() }
+        Names { members: layout.members().collect(), request_types: layout.kinds.clone() }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -73,7 +73,7 @@ impl Names {
             let after = rest[digits..].trim_start_matches(|c: char| c.is_ascii_digit());
             if let Ok(key) = rest[digits..rest.len() - after.len()].parse() {
                 let kind = usize::from(Kind::of(Op::Read { key }).0).checked_sub(1);
-                let kind = kind.and_then(|kind| self.kinds.get(kind));
+                let kind = kind.and_then(|kind| self.request_types.get(kind));
                 named.push_str(&rest[..start]);
                 named.extend(kind.map(|kind| format!("{kind} ")));
                 named.push_str("request");
@@ -237,7 +237,7 @@ pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
                 tries.push(format!("{name}.{need}.attempts = 1"));
             }
         }
-        tried.extend(amplifiers(spec, name, part));
+        tried.extend(amplification_fixes(spec, name, part));
         if part.workers < DEFAULT_WORKERS {
             tried.push(format!("{name}.workers = {}", part.workers * 2));
             tried.extend((part.queue > 20).then(|| format!("{name}.queue = 20")));
@@ -257,7 +257,7 @@ pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
 
 /// Lists overrides that turn off or reduce the service's risky settings: those known to amplify a
 /// small fault into an outage.
-fn amplifiers(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
+fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
     let (check, liveness) = (&part.check, part.liveness.as_ref());
     let mut probes = Vec::new();
     for (field, depends_on, uses_worker) in [("health_check", &check.asks, check.uses_worker)]

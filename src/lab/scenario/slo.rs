@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::validate::{Checked, RUN_MAX, require, span};
+use super::validate::{Checked, RUN_MAX, check_span, require};
 use super::{Layout, Scenario};
 use crate::lab::parse::Problem;
 use crate::lab::parse::diagnostics::{did_you_mean, one_of};
@@ -36,28 +36,30 @@ pub struct Objectives {
 
 /// A set of requests that is measured together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Group {
+pub(crate) enum RequestGroup {
     All,
     Kind(Kind),
     /// The requests sent by one traffic source, identified by its index in the service graph.
     Source(usize),
 }
 
-impl Group {
+impl RequestGroup {
     /// Lists the request groups of a service graph, each with its key in the scenario's `slo` map.
-    pub(crate) fn list(layout: &Layout) -> Vec<(Group, &str)> {
+    pub(crate) fn list(layout: &Layout) -> Vec<(RequestGroup, &str)> {
         let kinds = std::iter::once("default").chain(layout.kinds.iter().map(String::as_str));
-        let kinds = kinds.enumerate().map(|(kind, name)| (Group::Kind(Kind(kind as u8)), name));
+        let kinds =
+            kinds.enumerate().map(|(kind, name)| (RequestGroup::Kind(Kind(kind as u8)), name));
         let sources = layout.parts.iter().enumerate().filter(|(_, part)| part.is_outside());
-        let sources = sources.map(|(index, part)| (Group::Source(index), part.name.as_str()));
-        [(Group::All, "all")].into_iter().chain(kinds).chain(sources).collect()
+        let sources =
+            sources.map(|(index, part)| (RequestGroup::Source(index), part.name.as_str()));
+        [(RequestGroup::All, "all")].into_iter().chain(kinds).chain(sources).collect()
     }
 
     pub(crate) fn contains(self, source: usize, kind: Kind) -> bool {
         match self {
-            Group::All => true,
-            Group::Kind(own) => own == kind,
-            Group::Source(own) => own == source,
+            RequestGroup::All => true,
+            RequestGroup::Kind(own) => own == kind,
+            RequestGroup::Source(own) => own == source,
         }
     }
 }
@@ -72,7 +74,7 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
         let message = "`slo` applies only to a service graph (`Mesh`)";
         return Err(Problem::at(&[Field("slo")], message, "`bounds.on_time` and `expect`"));
     };
-    let known: Vec<&str> = Group::list(&layout).into_iter().map(|(_, name)| name).collect();
+    let known: Vec<&str> = RequestGroup::list(&layout).into_iter().map(|(_, name)| name).collect();
     for (index, (name, objectives)) in scenario.slo.iter().enumerate() {
         let path = [Field("slo"), Entry(index)];
         let meanings = known.iter().filter(|known| **known == name).count();
@@ -94,7 +96,7 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
             [("p50", p50, Span(1)), ("p99", p99, Span(1)), ("recovery", recovery, Span(0))];
         for (field, limit, least) in limits {
             let path = [path[0], path[1], Field(field)];
-            limit.map_or(Ok(()), |limit| span(&path, limit, least, RUN_MAX))?;
+            limit.map_or(Ok(()), |limit| check_span(&path, limit, least, RUN_MAX))?;
         }
     }
     Ok(())

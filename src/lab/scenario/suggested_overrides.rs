@@ -14,11 +14,11 @@ fn scaled(span: Span, percent: u64) -> Span {
     Span::millis(millis / unit * unit)
 }
 
-fn durations(name: &str, span: Span, percents: &[u64]) -> Vec<String> {
+fn duration_overrides(name: &str, span: Span, percents: &[u64]) -> Vec<String> {
     percents.iter().map(|percent| format!("{name} = {}", scaled(span, *percent))).collect()
 }
 
-fn ranges(name: &str, range: &SpanRange, percents: &[u64]) -> Vec<String> {
+fn range_overrides(name: &str, range: &SpanRange, percents: &[u64]) -> Vec<String> {
     let (low, high) = (*range.0.start(), *range.0.end());
     let setting = |it: &u64| format!("{name} = {}..{}", scaled(low, *it), scaled(high, *it));
     percents.iter().map(setting).collect()
@@ -28,11 +28,11 @@ fn ranges(name: &str, range: &SpanRange, percents: &[u64]) -> Vec<String> {
 /// `faulty` nodes. None of them weakens a guarantee.
 pub(crate) fn settings(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
-        return of_services(&Layout::new(spec), faulty);
+        return graph_overrides(&Layout::new(spec), faulty);
     }
-    let mut settings = of_protocol(&scenario.protocol);
+    let mut settings = protocol_overrides(&scenario.protocol);
     if let WorkloadSpec::Register(spec) = &scenario.workload {
-        settings.extend(durations("workload.timeout", spec.timeout, &[50, 400]));
+        settings.extend(duration_overrides("workload.timeout", spec.timeout, &[50, 400]));
     }
     if let Some(service) = &scenario.service {
         settings.push(format!("service.queue = {}", (service.queue / 10).max(1)));
@@ -40,18 +40,26 @@ pub(crate) fn settings(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     settings
 }
 
-fn of_protocol(protocol: &ProtocolSpec) -> Vec<String> {
+fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
     match protocol {
-        ProtocolSpec::Raft(spec) => ranges("election_timeout", &spec.election_timeout, &[50, 400]),
-        ProtocolSpec::MultiPaxos(spec) => {
-            ranges("election_timeout", &spec.election_timeout, &[50, 400])
+        ProtocolSpec::Raft(spec) => {
+            range_overrides("election_timeout", &spec.election_timeout, &[50, 400])
         }
-        ProtocolSpec::Paxos(spec) => ranges("protocol.timeout", &spec.timeout, &[50, 400]),
-        ProtocolSpec::Pbft(spec) => durations("view_timeout", spec.view_timeout, &[30, 400]),
-        ProtocolSpec::HotStuff(spec) => durations("protocol.timeout", spec.timeout, &[30, 400]),
-        ProtocolSpec::Tendermint(spec) => durations("protocol.timeout", spec.timeout, &[30, 400]),
+        ProtocolSpec::MultiPaxos(spec) => {
+            range_overrides("election_timeout", &spec.election_timeout, &[50, 400])
+        }
+        ProtocolSpec::Paxos(spec) => range_overrides("protocol.timeout", &spec.timeout, &[50, 400]),
+        ProtocolSpec::Pbft(spec) => {
+            duration_overrides("view_timeout", spec.view_timeout, &[30, 400])
+        }
+        ProtocolSpec::HotStuff(spec) => {
+            duration_overrides("protocol.timeout", spec.timeout, &[30, 400])
+        }
+        ProtocolSpec::Tendermint(spec) => {
+            duration_overrides("protocol.timeout", spec.timeout, &[30, 400])
+        }
         ProtocolSpec::TwoPhaseCommit(spec) => {
-            ranges("vote_timeout", &spec.vote_timeout, &[50, 400])
+            range_overrides("vote_timeout", &spec.vote_timeout, &[50, 400])
         }
         // Suggest one change, which raises all three timeouts tenfold. Three-phase commit is safe
         // only if every timeout exceeds the longest message delay.
@@ -61,26 +69,33 @@ fn of_protocol(protocol: &ProtocolSpec) -> Vec<String> {
                 ("reply_timeout", &spec.reply_timeout),
                 ("decision_timeout", &spec.decision_timeout),
             ];
-            vec![timeouts.map(|(name, range)| ranges(name, range, &[1_000]).concat()).join(", ")]
+            vec![
+                timeouts
+                    .map(|(name, range)| range_overrides(name, range, &[1_000]).concat())
+                    .join(", "),
+            ]
         }
-        ProtocolSpec::PrimaryBackup(spec) => durations("lease", spec.lease, &[50, 400]),
-        ProtocolSpec::Generals(spec) => ranges("round", &spec.round, &[400]),
+        ProtocolSpec::PrimaryBackup(spec) => duration_overrides("lease", spec.lease, &[50, 400]),
+        ProtocolSpec::Generals(spec) => range_overrides("round", &spec.round, &[400]),
         ProtocolSpec::Gossip(spec) => {
-            let mut settings = durations("certificate_life", spec.certificate_life, &[1_000]);
+            let mut settings =
+                duration_overrides("certificate_life", spec.certificate_life, &[1_000]);
             settings.push(format!("k = {}", spec.k.saturating_mul(2)));
             settings
         }
         ProtocolSpec::Swim(spec) => {
             vec![format!("suspicion_rounds = {}", spec.suspicion_rounds.max(2).saturating_mul(5))]
         }
-        ProtocolSpec::PhiAccrual(spec) => {
-            durations("acceptable_pause", spec.acceptable_pause.max(Span::millis(250)), &[400])
-        }
+        ProtocolSpec::PhiAccrual(spec) => duration_overrides(
+            "acceptable_pause",
+            spec.acceptable_pause.max(Span::millis(250)),
+            &[400],
+        ),
         ProtocolSpec::QuorumStore(_) | ProtocolSpec::Mesh(_) => Vec::new(),
     }
 }
 
-fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
+fn graph_overrides(layout: &Layout, faulty: &[Address]) -> Vec<String> {
     // Compute, for each service, the number of dependency hops to the nearest faulty service.
     let is_faulty = |part: &ResolvedService| part.copies().any(|node| faulty.contains(&node));
     let far = layout.parts.len();
@@ -95,16 +110,20 @@ fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
     let mut settings: Vec<(usize, String)> = Vec::new();
     for (index, part) in layout.parts.iter().enumerate() {
         for (place, callee) in part.needs.iter().enumerate() {
-            let of_call = of_dependency(part, place, &layout.parts[*callee]);
+            let of_call = dependency_overrides(part, place, &layout.parts[*callee]);
             settings.extend(of_call.into_iter().map(|setting| (hops[*callee], setting)));
         }
-        settings.extend(of_service(part).into_iter().map(|setting| (hops[index], setting)));
+        settings.extend(service_overrides(part).into_iter().map(|setting| (hops[index], setting)));
     }
     settings.sort_by_key(|(hops, _)| *hops);
     settings.into_iter().map(|(_, setting)| setting).collect()
 }
 
-fn of_dependency(caller: &ResolvedService, place: usize, callee: &ResolvedService) -> Vec<String> {
+fn dependency_overrides(
+    caller: &ResolvedService,
+    place: usize,
+    callee: &ResolvedService,
+) -> Vec<String> {
     let (need, path) = (caller.need(place), format!("{}.{}", caller.name, callee.name));
     // Choose the timeouts to suggest, as percentages of the current one. External clients get none,
     // because an operator cannot control how long users wait.
@@ -113,7 +132,7 @@ fn of_dependency(caller: &ResolvedService, place: usize, callee: &ResolvedServic
         (false, true) => &[1, 5, 25, 400],
         (false, false) => &[5, 25, 400],
     };
-    let mut settings = durations(&format!("{path}.timeout"), need.timeout, percents);
+    let mut settings = duration_overrides(&format!("{path}.timeout"), need.timeout, percents);
     settings.push(format!("{path}.attempts = {}", if need.tries > 1 { 1 } else { 2 }));
     if need.tries > 1 && need.budget.is_none() {
         settings.push(format!("{path}.retry_budget = 0.1"));
@@ -134,14 +153,14 @@ fn of_dependency(caller: &ResolvedService, place: usize, callee: &ResolvedServic
     settings
 }
 
-fn of_service(part: &ResolvedService) -> Vec<String> {
+fn service_overrides(part: &ResolvedService) -> Vec<String> {
     if part.is_outside() {
         return Vec::new();
     }
     let (name, spec) = (&part.name, &part.spec);
     let mut settings = vec![format!("{name}.replicas = {}", part.min_instances.saturating_mul(2))];
     if spec.copies > 1 {
-        settings.extend(durations(
+        settings.extend(duration_overrides(
             &format!("{name}.health_check.interval"),
             spec.check.every,
             &[10],

@@ -12,7 +12,7 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::oracles::{ORACLES, Severity};
 use crate::protocols::{ProtocolSpec, TIMER_MIN};
-use crate::sim::display_names::thousands;
+use crate::sim::display_names::format_thousands;
 use crate::sim::{Span, SpanRange};
 use crate::workloads::health_monitor::MONITORS_MAX;
 use crate::workloads::{RegisterSpec, RetrySpec, WorkloadSpec};
@@ -25,7 +25,7 @@ pub const FAULTS_MAX: usize = 1_000;
 /// Maximum number of scheduled changes to feature toggles in a scenario's `switches` list.
 pub const SWITCHES_MAX: usize = 1_000;
 /// Maximum number of random faults that a scenario's `cell.storm` field may request.
-pub const STRIKES_MAX: u64 = 20;
+pub const RANDOM_FAULTS_MAX: u64 = 20;
 /// Maximum number of expectations.
 pub const EXPECTATIONS_MAX: usize = 100;
 /// Maximum length of a title, which must fit on one line.
@@ -45,7 +45,7 @@ pub const KEYS_MAX: u64 = 1_000_000;
 /// Maximum number of attempts per request.
 pub const ATTEMPTS_MAX: u16 = 100;
 /// Maximum number of consecutive probes that a monitor may require to change a node's status.
-pub const MISSES_MAX: u16 = 100;
+pub const PROBE_THRESHOLD_MAX: u16 = 100;
 /// Maximum duration of a run, which bounds the number of trace records.
 pub const RUN_MAX: Span = Span::secs(3_600);
 /// Maximum message latency, disk latency, service time or timeout.
@@ -54,39 +54,39 @@ pub const WAIT_MAX: Span = Span::secs(60);
 pub(crate) type Checked = Result<(), Problem>;
 
 /// Validates a scenario.
-pub(crate) fn scenario(scenario: &Scenario) -> Checked {
-    title(&scenario.title)?;
-    cell(scenario)?;
+pub(crate) fn check_scenario(scenario: &Scenario) -> Checked {
+    check_title(&scenario.title)?;
+    check_matrix_cell(scenario)?;
     if let ProtocolSpec::Mesh(spec) = &scenario.protocol
         && spec.parts.nodes() > NODES_MAX
     {
         let services = spec.parts.iter().filter(|(_, service)| service.calls.is_none());
-        let total = thousands(services.map(|(_, service)| u64::from(service.copies)).sum());
+        let total = format_thousands(services.map(|(_, service)| u64::from(service.copies)).sum());
         let message = format!("the services have {total} instances in total");
-        let expected = format!("at most {}", thousands(u64::from(NODES_MAX)));
+        let expected = format!("at most {}", format_thousands(u64::from(NODES_MAX)));
         return Err(Problem::at(&[Field("protocol")], message, expected));
     }
-    number(&[Field("nodes")], u64::from(scenario.nodes), 1, u64::from(NODES_MAX))?;
-    protocol(&scenario.protocol, scenario.nodes)?;
-    validate_topology::topology(&scenario.topology, scenario.nodes)?;
-    validate_topology::versions(scenario)?;
+    check_number(&[Field("nodes")], u64::from(scenario.nodes), 1, u64::from(NODES_MAX))?;
+    check_protocol(&scenario.protocol, scenario.nodes)?;
+    validate_topology::check_topology(&scenario.topology, scenario.nodes)?;
+    validate_topology::check_versions(scenario)?;
     let network = &scenario.network;
-    latency(&[Field("network"), Field("latency")], &network.latency, LATENCY_MIN)?;
+    check_latency(&[Field("network"), Field("latency")], &network.latency, LATENCY_MIN)?;
     for (name, far) in
         [("cross_zone", &network.cross_zone), ("cross_region", &network.cross_region)]
     {
         if let Some(far) = far {
-            latency(&[Field("network"), Field(name)], far, LATENCY_MIN)?;
+            check_latency(&[Field("network"), Field(name)], far, LATENCY_MIN)?;
         }
     }
-    latency(&[Field("disk"), Field("sync")], &scenario.disk.sync, Span::ZERO)?;
+    check_latency(&[Field("disk"), Field("sync")], &scenario.disk.sync, Span::ZERO)?;
     if let WorkloadSpec::Register(spec) = &scenario.workload {
-        register(spec).map_err(|problem| problem.under(&[Field("workload")]))?;
-        deletes(spec, &scenario.protocol)?;
+        check_register(spec).map_err(|problem| problem.under(&[Field("workload")]))?;
+        check_deletes(spec, &scenario.protocol)?;
     }
-    service(scenario)?;
-    mechanisms(scenario)?;
-    monitors(scenario)?;
+    check_service(scenario)?;
+    check_mechanisms(scenario)?;
+    check_monitors(scenario)?;
     let bounds = &scenario.bounds;
     let named = [
         ("on_time", bounds.on_time),
@@ -94,13 +94,13 @@ pub(crate) fn scenario(scenario: &Scenario) -> Checked {
         ("lag", bounds.lag),
     ];
     for (name, bound) in named {
-        span(&[Field("bounds"), Field(name)], bound, Span(1), RUN_MAX)?;
+        check_span(&[Field("bounds"), Field(name)], bound, Span(1), RUN_MAX)?;
     }
-    span(&[Field("until")], scenario.until, TIMER_MIN, RUN_MAX)?;
-    scheduled_faults(scenario)?;
-    switches(scenario)?;
+    check_span(&[Field("until")], scenario.until, TIMER_MIN, RUN_MAX)?;
+    check_scheduled_faults(scenario)?;
+    check_switches(scenario)?;
     super::slo::validate(scenario)?;
-    expectations(scenario)
+    check_expectations(scenario)
 }
 
 /// Minimum message latency: one clock tick.
@@ -115,19 +115,19 @@ pub(crate) fn require(
     if holds { Ok(()) } else { Err(Problem::at(path, message, expected)) }
 }
 
-pub(crate) fn number(path: &[Step], found: u64, low: u64, high: u64) -> Checked {
+pub(crate) fn check_number(path: &[Step], found: u64, low: u64, high: u64) -> Checked {
     let message = format!("`{found}` is out of range");
     let expected = format!("a whole number from {low} to {high}");
     require((low..=high).contains(&found), path, message, expected)
 }
 
-pub(super) fn span(path: &[Step], found: Span, low: Span, high: Span) -> Checked {
+pub(super) fn check_span(path: &[Step], found: Span, low: Span, high: Span) -> Checked {
     let message = format!("`{found}` is out of range");
     let expected = format!("a duration from {low} to {high}");
     require((low..=high).contains(&found), path, message, expected)
 }
 
-pub(crate) fn name(path: &[Step], found: &str, what: &str) -> Checked {
+pub(crate) fn check_name(path: &[Step], found: &str, what: &str) -> Checked {
     let fits = !found.is_empty() && found.chars().count() <= NAME_CHARS_MAX;
     let plain = found.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
     let expected =
@@ -135,7 +135,7 @@ pub(crate) fn name(path: &[Step], found: &str, what: &str) -> Checked {
     require(fits && plain, path, format!("this isn't a valid {what} name"), expected)
 }
 
-fn title(title: &str) -> Checked {
+fn check_title(title: &str) -> Checked {
     let length = title.chars().count();
     let line = !title.trim().is_empty() && !title.chars().any(char::is_control);
     let expected = format!("one line of 1 to {TITLE_CHARS_MAX} characters");
@@ -143,9 +143,9 @@ fn title(title: &str) -> Checked {
     require(fits, &[Field("title")], "this isn't a valid title", expected)
 }
 
-fn cell(scenario: &Scenario) -> Checked {
+fn check_matrix_cell(scenario: &Scenario) -> Checked {
     let Some(cell) = &scenario.cell else { return Ok(()) };
-    name(&[Field("cell"), Field("id")], &cell.id, "cell")?;
+    check_name(&[Field("cell"), Field("id")], &cell.id, "cell")?;
     let known: Vec<&str> = faults::FAULTS.iter().map(|class| class.name).collect();
     if known.contains(&cell.class.as_str()) {
         let stormy = crate::faults::random_schedule::STORMY;
@@ -153,8 +153,8 @@ fn cell(scenario: &Scenario) -> Checked {
         let message = format!("random faults cannot be generated for the class `{}`", cell.class);
         let path = [Field("cell"), Field("storm")];
         require(fits, &path, message, format!("0, or a class that is {}", one_of(&stormy)))?;
-        number(&path, u64::from(cell.storm), 0, STRIKES_MAX)?;
-        return cell_expectations(scenario);
+        check_number(&path, u64::from(cell.storm), 0, RANDOM_FAULTS_MAX)?;
+        return check_cell_expectations(scenario);
     }
     let message = format!("`{}` isn't a failure class", cell.class);
     let path = [Field("cell"), Field("class")];
@@ -166,7 +166,7 @@ fn cell(scenario: &Scenario) -> Checked {
 /// Checks the scenario's `cell.id`, which places it in the `faultlab matrix` table. The id's prefix
 /// must agree with the scenario's expectations: `S` if the protocol survives the faults, `V` if it
 /// fails.
-fn cell_expectations(scenario: &Scenario) -> Checked {
+fn check_cell_expectations(scenario: &Scenario) -> Checked {
     let Some(cell) = &scenario.cell else { return Ok(()) };
     let path = [Field("cell"), Field("id")];
     let (kind, number) = cell.id.split_at_checked(1).unwrap_or_default();
@@ -183,7 +183,7 @@ fn cell_expectations(scenario: &Scenario) -> Checked {
     require(fits, &[Field("expect")], message, expected)
 }
 
-fn protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
+fn check_protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
     if let ProtocolSpec::Mesh(spec) = protocol {
         service_graph_support::validate_graph(spec)?;
     }
@@ -196,72 +196,72 @@ fn protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
     })
 }
 
-fn range(path: &[Step], found: &SpanRange, low: Span, high: Span) -> Checked {
+fn check_range(path: &[Step], found: &SpanRange, low: Span, high: Span) -> Checked {
     let fits = *found.0.start() >= low && *found.0.end() <= high;
     let message = format!("`{found}` is out of range");
     require(fits, path, message, format!("durations from {low} to {high}"))
 }
 
-fn latency(path: &[Step], spec: &LatencySpec, low: Span) -> Checked {
+fn check_latency(path: &[Step], spec: &LatencySpec, low: Span) -> Checked {
     let inside = |step| [path, &[step]].concat();
     match spec {
-        LatencySpec::Fixed(fixed) => span(&inside(Item(0)), *fixed, low, WAIT_MAX),
-        LatencySpec::Uniform(uniform) => range(&inside(Item(0)), uniform, low, WAIT_MAX),
+        LatencySpec::Fixed(fixed) => check_span(&inside(Item(0)), *fixed, low, WAIT_MAX),
+        LatencySpec::Uniform(uniform) => check_range(&inside(Item(0)), uniform, low, WAIT_MAX),
         LatencySpec::Exponential { min, tail } => {
-            span(&inside(Field("min")), *min, low, WAIT_MAX)?;
-            span(&inside(Field("tail")), *tail, Span::ZERO, WAIT_MAX)
+            check_span(&inside(Field("min")), *min, low, WAIT_MAX)?;
+            check_span(&inside(Field("tail")), *tail, Span::ZERO, WAIT_MAX)
         }
     }
 }
 
-fn register(spec: &RegisterSpec) -> Checked {
-    number(&[Field("clients")], u64::from(spec.clients), 0, u64::from(CLIENTS_MAX))?;
+fn check_register(spec: &RegisterSpec) -> Checked {
+    check_number(&[Field("clients")], u64::from(spec.clients), 0, u64::from(CLIENTS_MAX))?;
     let rate = u64::from(spec.rate_per_second);
-    number(&[Field("rate_per_second")], rate, 1, u64::from(CALLS_PER_SECOND_MAX))?;
-    number(&[Field("keys")], spec.keys, 1, KEYS_MAX)?;
-    number(&[Field("reads_percent")], u64::from(spec.reads_percent), 0, 100)?;
-    span(&[Field("start")], spec.start, Span::ZERO, RUN_MAX)?;
-    span(&[Field("timeout")], spec.timeout, TIMER_MIN, WAIT_MAX)?;
-    span(&[Field("deadline")], spec.deadline, TIMER_MIN, WAIT_MAX)?;
+    check_number(&[Field("rate_per_second")], rate, 1, u64::from(CALLS_PER_SECOND_MAX))?;
+    check_number(&[Field("keys")], spec.keys, 1, KEYS_MAX)?;
+    check_number(&[Field("reads_percent")], u64::from(spec.reads_percent), 0, 100)?;
+    check_span(&[Field("start")], spec.start, Span::ZERO, RUN_MAX)?;
+    check_span(&[Field("timeout")], spec.timeout, TIMER_MIN, WAIT_MAX)?;
+    check_span(&[Field("deadline")], spec.deadline, TIMER_MIN, WAIT_MAX)?;
     let message = format!("the deadline `{}` is shorter than one attempt", spec.deadline);
     let expected = format!("at least the timeout of one attempt, {}", spec.timeout);
     require(spec.deadline >= spec.timeout, &[Field("deadline")], message, expected)?;
     let percent = u64::from(spec.retry_budget_percent);
-    number(&[Field("retry_budget_percent")], percent, 0, 100)?;
+    check_number(&[Field("retry_budget_percent")], percent, 0, 100)?;
     let failures = u64::from(spec.breaker.failures);
-    number(&[Field("breaker"), Field("failures")], failures, 1, 1_000)?;
-    span(&[Field("breaker"), Field("open")], spec.breaker.open, TIMER_MIN, WAIT_MAX)?;
+    check_number(&[Field("breaker"), Field("failures")], failures, 1, 1_000)?;
+    check_span(&[Field("breaker"), Field("open")], spec.breaker.open, TIMER_MIN, WAIT_MAX)?;
     let (field, wait) = match spec.retry {
         RetrySpec::Never => return Ok(()),
         RetrySpec::Fixed { wait, .. } => (Field("wait"), wait),
         RetrySpec::Exponential { base, .. } => (Field("base"), base),
     };
-    span(&[Field("retry"), field], wait, TIMER_MIN, WAIT_MAX)?;
+    check_span(&[Field("retry"), field], wait, TIMER_MIN, WAIT_MAX)?;
     let attempts = u64::from(spec.retry.attempts());
-    number(&[Field("retry"), Field("attempts")], attempts, 1, u64::from(ATTEMPTS_MAX))
+    check_number(&[Field("retry"), Field("attempts")], attempts, 1, u64::from(ATTEMPTS_MAX))
 }
 
 /// Checks that the workload issues deletes only if the protocol supports them. A protocol is taken
 /// to support deletes if it has the `resurrection` oracle, which detects deleted items that
 /// reappear.
-fn deletes(spec: &RegisterSpec, protocol: &ProtocolSpec) -> Checked {
+fn check_deletes(spec: &RegisterSpec, protocol: &ProtocolSpec) -> Checked {
     let path = [Field("workload"), Field("deletes_percent")];
-    number(&path, u64::from(spec.deletes_percent), 0, 100)?;
+    check_number(&path, u64::from(spec.deletes_percent), 0, 100)?;
     let entry = protocol.entry();
     let knows = spec.deletes_percent == 0 || entry.judged.contains(&"resurrection");
     let message = format!("`{}` does not support deletes", entry.name);
     require(knows, &path, message, "0, or a protocol that supports deletes, such as Gossip")
 }
 
-fn service(scenario: &Scenario) -> Checked {
+fn check_service(scenario: &Scenario) -> Checked {
     let Some(spec) = &scenario.service else { return Ok(()) };
     let path = |field| [Field("service"), Field(field)];
-    span(&path("time"), spec.time, Span(1), WAIT_MAX)?;
-    span(&path("message"), spec.message, Span::ZERO, WAIT_MAX)?;
-    number(&path("queue"), u64::from(spec.queue), 1, QUEUE_MAX)
+    check_span(&path("time"), spec.time, Span(1), WAIT_MAX)?;
+    check_span(&path("message"), spec.message, Span::ZERO, WAIT_MAX)?;
+    check_number(&path("queue"), u64::from(spec.queue), 1, QUEUE_MAX)
 }
 
-fn mechanisms(scenario: &Scenario) -> Checked {
+fn check_mechanisms(scenario: &Scenario) -> Checked {
     let mut seen = BTreeSet::new();
     for (k, mechanism) in scenario.mechanisms.iter().enumerate() {
         let path = [Field("mechanisms"), Item(k)];
@@ -271,32 +271,37 @@ fn mechanisms(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-fn monitors(scenario: &Scenario) -> Checked {
+fn check_monitors(scenario: &Scenario) -> Checked {
     let path = [Field("monitors")];
     let message = format!("too many monitors: {}", scenario.monitors.len());
     let expected = format!("at most {MONITORS_MAX} monitors");
     require(scenario.monitors.len() <= MONITORS_MAX, &path, message, expected)?;
     for (k, monitor) in scenario.monitors.iter().enumerate() {
         let inside = |field| [path[0], Item(k), Field(field)];
-        span(&inside("every"), monitor.every, TIMER_MIN, WAIT_MAX)?;
+        check_span(&inside("every"), monitor.every, TIMER_MIN, WAIT_MAX)?;
         let message =
             format!("the probe timeout `{}` is longer than the probe interval", monitor.timeout);
         let expected = format!("`timeout`: no longer than `every`, {}", monitor.every);
         require(monitor.timeout <= monitor.every, &inside("timeout"), message, expected)?;
-        span(&inside("timeout"), monitor.timeout, TIMER_MIN, WAIT_MAX)?;
-        number(&inside("misses"), u64::from(monitor.misses), 1, u64::from(MISSES_MAX))?;
+        check_span(&inside("timeout"), monitor.timeout, TIMER_MIN, WAIT_MAX)?;
+        check_number(
+            &inside("misses"),
+            u64::from(monitor.misses),
+            1,
+            u64::from(PROBE_THRESHOLD_MAX),
+        )?;
     }
     Ok(())
 }
 
-fn scheduled_faults(scenario: &Scenario) -> Checked {
+fn check_scheduled_faults(scenario: &Scenario) -> Checked {
     let path = [Field("faults")];
     let message = format!("too many faults: {}", scenario.faults.len());
     let expected = format!("at most {FAULTS_MAX} faults");
     require(scenario.faults.len() <= FAULTS_MAX, &path, message, expected)?;
     let mut seen = BTreeSet::new();
     for (k, planned) in scenario.faults.iter().enumerate() {
-        fault(planned, scenario).map_err(|problem| problem.under(&[path[0], Item(k)]))?;
+        check_fault(planned, scenario).map_err(|problem| problem.under(&[path[0], Item(k)]))?;
         let message = format!("the id `{}` is given twice", planned.id);
         let expected = "a unique id";
         require(seen.insert(&planned.id), &[path[0], Item(k), Field("id")], message, expected)?;
@@ -304,21 +309,21 @@ fn scheduled_faults(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-fn fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
-    name(&[Field("id")], &planned.id, "fault")?;
+fn check_fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+    check_name(&[Field("id")], &planned.id, "fault")?;
     before_the_end(&[Field("at")], planned.at, scenario.until)?;
     if let Some(until) = planned.until {
         let message = format!("`{until}` is not after the fault begins");
         let expected = format!("a time after {}", planned.at);
         require(until > planned.at, &[Field("until")], message, expected)?;
-        span(&[Field("until")], until, Span::ZERO, RUN_MAX)?;
+        check_span(&[Field("until")], until, Span::ZERO, RUN_MAX)?;
     }
-    injectable(planned, scenario)
+    check_fault_spec(planned, scenario)
 }
 
 /// Validates a scheduled fault's `fault` field: its parameters must be valid, and its targets must
 /// exist in the scenario.
-pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+pub(crate) fn check_fault_spec(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let aimed = scenario.protocol.has_leader() || !planned.fault.wants_leader();
     let message = format!("{} has no leader", scenario.protocol.entry().name);
     let expected = "a specific node, such as `Node(\"n1\")`";
@@ -339,14 +344,14 @@ pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked
         let misnamed = service_graph_support::unknown_target(scenario, &aimed, &path);
         misnamed.unwrap_or_else(|| Problem::at(&path, wrong.message, wrong.expected))
     })?;
-    validate_topology::ends(planned, scenario)?;
-    validate_topology::domain(planned, scenario)?;
-    validate_topology::own_setting(planned, scenario)
+    validate_topology::check_link_endpoints(planned, scenario)?;
+    validate_topology::check_failure_domain(planned, scenario)?;
+    validate_topology::check_drifted_setting(planned, scenario)
 }
 
 /// Validates the scenario's `switches` list. This builds the simulated world to learn the valid
 /// names, so the rest of the scenario must be validated first.
-fn switches(scenario: &Scenario) -> Checked {
+fn check_switches(scenario: &Scenario) -> Checked {
     if scenario.switches.is_empty() {
         return Ok(());
     }
@@ -373,7 +378,7 @@ fn before_the_end(path: &[Step], at: Span, until: Span) -> Checked {
     require(at < until, path, message, format!("a time before {until}"))
 }
 
-fn expectations(scenario: &Scenario) -> Checked {
+fn check_expectations(scenario: &Scenario) -> Checked {
     let path = [Field("expect")];
     let message = format!("too many expectations: {}", scenario.expect.len());
     let expected = format!("at most {EXPECTATIONS_MAX} expectations");
@@ -381,7 +386,7 @@ fn expectations(scenario: &Scenario) -> Checked {
     let mut seen: BTreeSet<&str> = BTreeSet::new();
     for (k, expectation) in scenario.expect.iter().enumerate() {
         let path = [path[0], Item(k), Item(0)];
-        expectation_of(expectation, scenario).map_err(|problem| problem.under(&path))?;
+        check_expected_property(expectation, scenario).map_err(|problem| problem.under(&path))?;
         let property = expectation.property();
         let message = format!("`{property}` is expected twice");
         require(seen.insert(property), &path, message, "each property once")?;
@@ -391,7 +396,7 @@ fn expectations(scenario: &Scenario) -> Checked {
 
 /// Checks that the expected property has an oracle in this scenario, and that the expectation's
 /// variant suits the property's severity.
-fn expectation_of(expectation: &Expectation, scenario: &Scenario) -> Checked {
+fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Checked {
     let judged = super::build_simulation::judged(scenario);
     let (found, what) = (expectation.property(), expectation.word());
     let suits = |grade| {

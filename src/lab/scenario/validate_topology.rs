@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::validate::{Checked, ZONES_MAX, name, number, require};
+use super::validate::{Checked, ZONES_MAX, check_name, check_number, require};
 use super::{PlannedFault, Scenario, TopologySpec, VersionsSpec, build_simulation};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::parse::Problem;
@@ -18,21 +18,21 @@ impl Scenario {
     /// Returns whether all nodes share one failure domain of the given kind, such as one zone or
     /// one rack.
     pub fn is_one(&self, domain: Domain) -> bool {
-        build_simulation::places(self)
+        build_simulation::locations_and_versions(self)
             .windows(2)
             .all(|two| two[0].name(domain) == two[1].name(domain))
     }
 }
 
-pub(crate) fn topology(spec: &TopologySpec, nodes: u16) -> Checked {
+pub(crate) fn check_topology(spec: &TopologySpec, nodes: u16) -> Checked {
     let field = |field| [Field("topology"), Field(field)];
     match spec {
         TopologySpec::Together => Ok(()),
-        TopologySpec::Spread { zones: each } => zones(&field("zones"), each),
+        TopologySpec::Spread { zones: each } => check_zones(&field("zones"), each),
         TopologySpec::Packed { zones: each, per_zone } => {
-            zones(&field("zones"), each)?;
+            check_zones(&field("zones"), each)?;
             let found = u64::from(per_zone.unwrap_or(1));
-            number(&field("per_zone"), found, 1, u64::from(nodes))
+            check_number(&field("per_zone"), found, 1, u64::from(nodes))
         }
         TopologySpec::Places(places) => {
             let path = [Field("topology"), Item(0)];
@@ -47,7 +47,7 @@ pub(crate) fn topology(spec: &TopologySpec, nodes: u16) -> Checked {
                     ("version", &place.version),
                 ];
                 for (part, found) in parts.into_iter().filter(|(_, found)| !found.is_empty()) {
-                    name(&[path[0], path[1], Item(k), Field(part)], found, part)?;
+                    check_name(&[path[0], path[1], Item(k), Field(part)], found, part)?;
                 }
             }
             Ok(())
@@ -55,43 +55,45 @@ pub(crate) fn topology(spec: &TopologySpec, nodes: u16) -> Checked {
     }
 }
 
-fn zones(path: &[Step; 2], zones: &[String]) -> Checked {
+fn check_zones(path: &[Step; 2], zones: &[String]) -> Checked {
     let message = format!("the number of zones, {}, is out of range", zones.len());
     let expected = format!("1 to {ZONES_MAX} zones");
     require((1..=ZONES_MAX).contains(&zones.len()), path, message, expected)?;
     let mut seen = BTreeSet::new();
     for (k, zone) in zones.iter().enumerate() {
         let path = [path[0], path[1], Item(k)];
-        name(&path, zone, "zone")?;
+        check_name(&path, zone, "zone")?;
         let message = format!("the zone `{zone}` is named twice");
         require(seen.insert(zone), &path, message, "each zone once")?;
     }
     Ok(())
 }
 
-pub(super) fn versions(scenario: &Scenario) -> Checked {
+pub(super) fn check_versions(scenario: &Scenario) -> Checked {
     let path = [Field("versions")];
     match &scenario.versions {
         None => Ok(()),
-        Some(VersionsSpec::Same(version)) => name(&[path[0], Item(0)], version, "version"),
+        Some(VersionsSpec::Same(version)) => check_name(&[path[0], Item(0)], version, "version"),
         Some(VersionsSpec::InTurn(versions)) => {
             let message = format!("the number of versions, {}, is out of range", versions.len());
             let expected = format!("1 to {VERSIONS_MAX} versions");
             require((1..=VERSIONS_MAX).contains(&versions.len()), &path, message, expected)?;
             let mut each = versions.iter().enumerate();
-            each.try_for_each(|(k, version)| name(&[path[0], Item(0), Item(k)], version, "version"))
+            each.try_for_each(|(k, version)| {
+                check_name(&[path[0], Item(0), Item(k)], version, "version")
+            })
         }
         Some(VersionsSpec::Staggered { old, new, updated }) => {
-            name(&[path[0], Field("old")], old, "version")?;
-            name(&[path[0], Field("new")], new, "version")?;
+            check_name(&[path[0], Field("old")], old, "version")?;
+            check_name(&[path[0], Field("new")], new, "version")?;
             let most = u64::from(scenario.nodes);
-            number(&[path[0], Field("updated")], u64::from(*updated), 0, most)
+            check_number(&[path[0], Field("updated")], u64::from(*updated), 0, most)
         }
     }
 }
 
 /// Checks that the clients and monitors at the ends of a faulty link exist.
-pub(crate) fn ends(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+pub(crate) fn check_link_endpoints(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let (FaultSpec::ChannelOmission { from, to, .. } | FaultSpec::SlowLink { from, to, .. }) =
         planned.fault.inner()
     else {
@@ -126,11 +128,11 @@ pub(crate) fn ends(planned: &PlannedFault, scenario: &Scenario) -> Checked {
 }
 
 /// Checks that the name in a correlated fault matches exactly one failure domain that has nodes.
-pub(crate) fn domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+pub(crate) fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let FaultSpec::Correlated { domain, name: Some(name), .. } = planned.fault.inner() else {
         return Ok(());
     };
-    let places = build_simulation::places(scenario);
+    let places = build_simulation::locations_and_versions(scenario);
     let whole: BTreeSet<String> = places.iter().map(|place| place.name(*domain)).collect();
     let known: Vec<&str> =
         whole.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
@@ -159,12 +161,12 @@ pub(crate) fn domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
 
 /// Checks that the feature toggle named in an `OwnSetting` fault (configuration drift on some
 /// nodes) is defined by the protocol.
-pub(super) fn own_setting(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+pub(super) fn check_drifted_setting(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let FaultSpec::OwnSetting { switch: Some(switch), .. } = planned.fault.inner() else {
         return Ok(());
     };
     let known = build_simulation::own_switches(scenario);
-    if known.contains(&crate::mechanisms::switch_id(switch)) {
+    if known.contains(&crate::mechanisms::setting_id(switch)) {
         return Ok(());
     }
     let path = [Field("fault"), Field("switch")];

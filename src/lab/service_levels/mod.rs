@@ -11,12 +11,12 @@ mod stats;
 
 use std::ops::Range;
 
-pub(crate) use objectives::{Indicator, Judgement, REQUESTS_MIN, Status, Value};
+pub(crate) use objectives::{Indicator, ObjectiveResult, REQUESTS_MIN, Status, Value};
 pub(crate) use recorder::Recorder;
 pub(crate) use recovery::Recovery;
 pub(crate) use stats::{Stats, percentile};
 
-pub(crate) use crate::lab::scenario::slo::Group;
+pub(crate) use crate::lab::scenario::slo::RequestGroup;
 use crate::protocols::mesh::Kind;
 use crate::sim::{Instant, Span};
 
@@ -76,8 +76,8 @@ impl FaultPeriod {
 
 /// The service level of one group of requests.
 #[derive(Clone, Debug)]
-pub(crate) struct Level {
-    pub group: Group,
+pub(crate) struct GroupServiceLevel {
+    pub group: RequestGroup,
     /// The name of this group of requests, as used in the scenario's `slo` map.
     pub name: String,
     pub whole_run: Stats,
@@ -104,27 +104,27 @@ pub(crate) struct ServiceLevels {
     pub faults: Vec<FaultPeriod>,
     /// The service level of each group of requests: first all requests together, then each request
     /// type, then each traffic source.
-    pub levels: Vec<Level>,
+    pub levels: Vec<GroupServiceLevel>,
     /// All client requests, ordered by start time.
     requests: Vec<Request>,
 }
 
 impl ServiceLevels {
     fn new(
-        groups: &[(Group, String)],
+        groups: &[(RequestGroup, String)],
         mut requests: Vec<Request>,
         faults: Vec<FaultPeriod>,
         now: Instant,
     ) -> ServiceLevels {
         let streams = recovery::analyse(&mut requests, &faults);
-        let level = |(group, name): &(Group, String)| {
+        let level = |(group, name): &(RequestGroup, String)| {
             let own = || requests.iter().filter(|it| group.contains(it.source, it.kind));
             let [before, during, after] = [Phase::Before, Phase::During, Phase::After]
                 .map(|phase| Stats::of(own().filter(|it| it.phase == phase)));
             let streams = || streams.iter().filter(|it| group.contains(it.source, it.kind));
             let last = |period: usize| streams().filter_map(|it| it.degraded_until[period]).max();
             let unknown = if faults.is_empty() { Recovery::Unaffected } else { Recovery::Unknown };
-            Level {
+            GroupServiceLevel {
                 group: *group,
                 name: name.clone(),
                 whole_run: Stats::of(own()),
@@ -140,19 +140,19 @@ impl ServiceLevels {
     }
 
     /// Returns the service level of all requests together.
-    pub(crate) fn overall(&self) -> &Level {
+    pub(crate) fn overall(&self) -> &GroupServiceLevel {
         &self.levels[0]
     }
 
     /// Lists the service levels per request type and per traffic source. Omits any group that is
     /// empty, and any that contains every request and so would repeat [`ServiceLevels::overall`].
-    pub(crate) fn breakdown(&self) -> impl Iterator<Item = &Level> {
+    pub(crate) fn breakdown(&self) -> impl Iterator<Item = &GroupServiceLevel> {
         let total = self.overall().whole_run.started();
         self.levels.iter().filter(move |level| (1..total).contains(&level.whole_run.started()))
     }
 
     /// Computes statistics for the requests in `group` that started during `period`.
-    pub(crate) fn between(&self, group: Group, period: Range<Instant>) -> Stats {
+    pub(crate) fn stats_between(&self, group: RequestGroup, period: Range<Instant>) -> Stats {
         let [first, end] = [period.start, period.end]
             .map(|at| self.requests.partition_point(|request| request.start < at));
         let requests = self.requests[first..end.max(first)].iter();
@@ -161,8 +161,8 @@ impl ServiceLevels {
 
     /// Returns the statistics of a group's requests for each interval of length `step` from `start`
     /// until now, for plotting.
-    pub(crate) fn series(&self, group: Group, start: Instant, step: Span) -> Vec<Stats> {
+    pub(crate) fn series(&self, group: RequestGroup, start: Instant, step: Span) -> Vec<Stats> {
         let starts = (start.0..self.now.0).step_by(step.0.max(1) as usize).map(Instant);
-        starts.map(|start| self.between(group, start..start + step)).collect()
+        starts.map(|start| self.stats_between(group, start..start + step)).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use super::{Level, Phase, Recovery, Request, ServiceLevels, State, Stats, percentile};
+use super::{GroupServiceLevel, Phase, Recovery, Request, ServiceLevels, State, Stats, percentile};
 use crate::lab::scenario::slo::{Objectives, Slo};
 use crate::sim::{Rate, Span};
 
@@ -70,7 +70,7 @@ pub(crate) enum Status {
 
 /// One objective and the value that a run achieved.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Judgement {
+pub(crate) struct ObjectiveResult {
     /// The name of the group of requests that the objective covers, as used in the scenario's `slo`
     /// map.
     pub name: String,
@@ -83,7 +83,7 @@ pub(crate) struct Judgement {
     pub status: Status,
 }
 
-impl Judgement {
+impl ObjectiveResult {
     pub(crate) fn is_met(&self) -> bool {
         self.status == Status::Met
     }
@@ -91,16 +91,20 @@ impl Judgement {
 
 impl ServiceLevels {
     /// Checks each objective in `slo` against the measured service levels, in file order.
-    pub(crate) fn judge(&self, slo: &Slo) -> Vec<Judgement> {
+    pub(crate) fn check_objectives(&self, slo: &Slo) -> Vec<ObjectiveResult> {
         let judge = |(name, objectives): (&str, &Objectives)| {
             let level = self.levels.iter().find(|level| level.name == name)?;
-            Some(self.judge_level(level, objectives))
+            Some(self.check_level(level, objectives))
         };
         slo.iter().filter_map(judge).flatten().collect()
     }
 
-    fn judge_level(&self, level: &Level, objectives: &Objectives) -> Vec<Judgement> {
-        let window = self.window(level);
+    fn check_level(
+        &self,
+        level: &GroupServiceLevel,
+        objectives: &Objectives,
+    ) -> Vec<ObjectiveResult> {
+        let window = self.evaluated_requests(level);
         let stats = Stats::of(window.iter().copied());
         // Compute each latency percentile with and without the failed requests, and use the higher.
         // Otherwise, leaving out timeouts or counting fast failures would flatter the result.
@@ -127,7 +131,7 @@ impl ServiceLevels {
                 _ => Status::TooFewRequests,
             };
             let (name, requests) = (level.name.clone(), stats.requests);
-            Some(Judgement { name, indicator, target, measured, requests, status })
+            Some(ObjectiveResult { name, indicator, target, measured, requests, status })
         };
         rows.into_iter().filter_map(judge).collect()
     }
@@ -135,7 +139,7 @@ impl ServiceLevels {
     /// Selects the requests that objectives are checked on: those from the start of each fault
     /// until it has ended and the service has recovered, so that healthy periods do not dilute the
     /// result. Without a fault, it selects all requests.
-    fn window(&self, level: &Level) -> Vec<&Request> {
+    fn evaluated_requests(&self, level: &GroupServiceLevel) -> Vec<&Request> {
         let (mut window, mut decided) = (Vec::new(), 0);
         for request in self.requests.iter().filter(|it| level.group.contains(it.source, it.kind)) {
             let is_judged = match request.phase {
@@ -159,7 +163,7 @@ impl ServiceLevels {
 
     /// Returns the time that a group of requests took to recover, measured from the end of the
     /// fault. If the fault never ends, the time is measured from its start.
-    fn recovery_time(&self, level: &Level) -> Option<Value> {
+    fn recovery_time(&self, level: &GroupServiceLevel) -> Option<Value> {
         let lasting = self.faults.last().filter(|period| period.end.is_none());
         let from_start = lasting.zip(level.degraded_until.last().copied().flatten());
         let from_start = from_start.map_or(Span::ZERO, |(period, at)| at.since(period.start));

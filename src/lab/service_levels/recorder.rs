@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{FaultPeriod, Group, Phase, Request, ServiceLevels, State};
+use super::{FaultPeriod, Phase, Request, RequestGroup, ServiceLevels, State};
 use crate::lab::scenario::Layout;
 use crate::lab::{Scenario, Trial};
 use crate::protocols::mesh::Kind;
@@ -21,7 +21,7 @@ struct Stamp {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Entry {
+struct RequestEntry {
     key: u64,
     source: usize,
     kind: Kind,
@@ -41,23 +41,23 @@ struct FaultEntry {
 #[derive(Clone, Debug)]
 pub(crate) struct Recorder {
     layout: Arc<Layout>,
-    groups: Vec<(Group, String)>,
-    requests: Vec<Entry>,
+    groups: Vec<(RequestGroup, String)>,
+    requests: Vec<RequestEntry>,
     /// The index in `requests` of each open request.
     open: BTreeMap<u64, usize>,
     faults: Vec<FaultEntry>,
     /// Cache of the service levels that `sampled` last computed.
-    sample: Arc<Mutex<Option<Arc<ServiceLevels>>>>,
+    cached_levels: Arc<Mutex<Option<Arc<ServiceLevels>>>>,
 }
 
 impl Recorder {
     /// Creates a recorder, or returns `None` if the scenario is not a service graph.
     pub(crate) fn new(scenario: &Scenario) -> Option<Recorder> {
         let layout = Arc::new(scenario.service_graph()?);
-        let groups = Group::list(&layout).into_iter();
+        let groups = RequestGroup::list(&layout).into_iter();
         let groups = groups.map(|(group, name)| (group, name.to_owned())).collect();
-        let (requests, open, faults, sample) = Default::default();
-        Some(Recorder { layout, groups, requests, open, faults, sample })
+        let (requests, open, faults, cached_levels) = Default::default();
+        Some(Recorder { layout, groups, requests, open, faults, cached_levels })
     }
 
     /// Runs a freshly created `trial` to the end of `scenario`, and returns its service levels, or
@@ -79,21 +79,21 @@ impl Recorder {
             EventKind::Client(report) => self.observe_request(report, stamp),
             // Start the fault period when the fault takes effect, not when it is injected, because
             // it may first wait for a trigger.
-            EventKind::Pulled { fault, .. } if self.active(fault).is_none() => {
+            EventKind::Pulled { fault, .. } if self.active_fault(fault).is_none() => {
                 self.faults.push(FaultEntry { fault, start: stamp, end: None });
-                self.sample = Arc::default();
+                self.cached_levels = Arc::default();
             }
             EventKind::Healed(fault) => {
-                if let Some(entry) = self.active(fault) {
+                if let Some(entry) = self.active_fault(fault) {
                     entry.end = Some(stamp);
                 }
-                self.sample = Arc::default();
+                self.cached_levels = Arc::default();
             }
             _ => {}
         }
     }
 
-    fn active(&mut self, fault: FaultId) -> Option<&mut FaultEntry> {
+    fn active_fault(&mut self, fault: FaultId) -> Option<&mut FaultEntry> {
         self.faults.iter_mut().rfind(|entry| entry.fault == fault && entry.end.is_none())
     }
 
@@ -103,7 +103,13 @@ impl Recorder {
                 let Some(source) = self.layout.index_of(call.client) else { return };
                 let (key, kind) = (call.key(), Kind::of(op));
                 self.open.insert(key, self.requests.len());
-                return self.requests.push(Entry { key, source, kind, start: stamp, end: None });
+                return self.requests.push(RequestEntry {
+                    key,
+                    source,
+                    kind,
+                    start: stamp,
+                    end: None,
+                });
             }
             ClientReport::Returned { call, outcome: Outcome::IN_PART, .. } => {
                 (call, State::Partial)
@@ -130,14 +136,14 @@ impl Recorder {
         }
         self.faults.retain(|fault| fault.start.id < next);
         self.faults.iter_mut().for_each(|fault| _ = fault.end.take_if(|end| end.id >= next));
-        self.sample = Arc::default();
+        self.cached_levels = Arc::default();
     }
 
     /// Measures the run as it was at `now`, in time linear in the number of requests.
     pub(crate) fn levels(&self, now: Instant) -> ServiceLevels {
         let faults = self.fault_periods(now);
         let started = self.requests.iter().take_while(|entry| entry.start.at <= now);
-        let requests = started.map(|&Entry { source, kind, start, end, .. }| {
+        let requests = started.map(|&RequestEntry { source, kind, start, end, .. }| {
             let end = end.map(|(end, state)| (end.at, state)).filter(|(at, _)| *at <= now);
             let (start, (end, state)) = (start.at, end.unwrap_or((now, State::Pending)));
             let next = faults.partition_point(|it| it.end.is_some_and(|end| end <= start));
@@ -156,7 +162,7 @@ impl Recorder {
     /// call it for every frame.
     pub(crate) fn sampled(&self, now: Instant) -> Arc<ServiceLevels> {
         let now = Instant(now.0 - now.0 % SAMPLE_PERIOD.0);
-        let mut sample = self.sample.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sample = self.cached_levels.lock().unwrap_or_else(PoisonError::into_inner);
         sample.take_if(|levels| levels.now != now);
         Arc::clone(sample.get_or_insert_with(|| Arc::new(self.levels(now))))
     }

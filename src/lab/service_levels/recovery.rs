@@ -20,7 +20,7 @@ const OUTLIER_FACTOR: u64 = 10;
 const OVERDUE_MIN: Span = Span::millis(250);
 /// The alarm threshold of the CUSUM test: requests count as degraded once the log-likelihood ratio
 /// reaches it. On average, a false alarm occurs at most once in e^12 (about 160,000) requests.
-const ALARM: f64 = 12.0;
+const ALARM_THRESHOLD: f64 = 12.0;
 
 /// Whether and when a group of requests recovered from the faults, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +39,7 @@ pub(crate) enum Recovery {
 }
 
 /// The recovery analysis for the requests of one type from one traffic source.
-pub(super) struct Stream {
+pub(super) struct StreamRecovery {
     pub source: usize,
     pub kind: Kind,
     /// The worst recovery from any of the run's fault periods.
@@ -51,7 +51,7 @@ pub(super) struct Stream {
 
 /// Marks long-unanswered requests as overdue, then computes the recovery time for each combination
 /// of traffic source and request type.
-pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<Stream> {
+pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<StreamRecovery> {
     let background = Stats::of(requests.iter().filter(|it| it.phase == Phase::Before));
     let mut streams: BTreeMap<(usize, Kind), Vec<&mut Request>> = BTreeMap::new();
     for request in requests {
@@ -66,8 +66,9 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
         let is_decided = |it: &&Request| it.state != State::Pending || is_slow(it, &baseline);
         let decided: Vec<&Request> =
             requests.iter().map(|it| &**it).take_while(is_decided).collect();
-        let (recovery, degraded_until) = recover(&decided, [&baseline, &background], faults);
-        Stream { source, kind, recovery, degraded_until }
+        let (recovery, degraded_until) =
+            measure_recovery(&decided, [&baseline, &background], faults);
+        StreamRecovery { source, kind, recovery, degraded_until }
     };
     streams.into_iter().map(analyse).collect()
 }
@@ -99,7 +100,7 @@ fn exceeds(request: &Request, baseline: &Stats, factor: u64) -> bool {
 ///
 /// Both statistics cover the time before the first fault: `baseline` for this stream of requests,
 /// and `background` for all traffic.
-fn recover(
+fn measure_recovery(
     requests: &[&Request],
     [baseline, background]: [&Stats; 2],
     faults: &[FaultPeriod],
@@ -113,12 +114,18 @@ fn recover(
         let own = rest[..count].iter().copied().filter(|it| it.phase != Phase::Before);
         let own: Vec<&Request> = own.collect();
         rest = &rest[count..];
-        let degraded = degraded(&own, baseline, background);
+        let degraded = find_degraded(&own, baseline, background);
         degraded_until.push(degraded.last.map(|last| own[last].start));
         worst = worst.max(match degraded.last {
             None if own.is_empty() || baseline.requests == 0 => Recovery::Unknown,
             None => Recovery::Unaffected,
-            Some(last) => recovery(&own, last, degraded.quiet_needed(), period, next.is_some()),
+            Some(last) => classify_recovery(
+                &own,
+                last,
+                degraded.normal_streak_needed(),
+                period,
+                next.is_some(),
+            ),
         });
     }
     (worst, degraded_until)
@@ -126,7 +133,7 @@ fn recover(
 
 /// Finds the degraded requests: those that failed, got a partial response or were slow, at a rate
 /// too high to be explained by `baseline`, the statistics from before the fault.
-fn degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degraded {
+fn find_degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degraded {
     let during = Stats::of(requests.iter().copied().filter(|it| it.phase == Phase::During));
     // Failures (or partial responses) are new if the baseline had none. A short baseline may have
     // none by chance, so they must also exceed three times the pre-fault rate of all traffic.
@@ -143,7 +150,7 @@ fn degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degr
     for (index, request) in requests.iter().enumerate() {
         // Reset the CUSUM tests once enough normal requests have passed, so that a second
         // degradation must be detected from new evidence.
-        if degraded.last.is_some_and(|last| index == last + 1 + degraded.quiet_needed()) {
+        if degraded.last.is_some_and(|last| index == last + 1 + degraded.normal_streak_needed()) {
             tests = fresh;
         }
         let is_failed = matches!(request.state, State::Failed | State::Overdue);
@@ -184,14 +191,14 @@ impl Degraded {
 
     /// Returns how many consecutive normal requests show that the degradation is over. The count
     /// exceeds both the longest gap between degraded requests and five times the mean gap.
-    fn quiet_needed(&self) -> usize {
+    fn normal_streak_needed(&self) -> usize {
         self.longest_gap.max(5 * self.total_gap / self.count.max(1)) + 2
     }
 }
 
 /// Determines whether and when `requests` recovered from a fault, given the index `last` of the
 /// last degraded one.
-fn recovery(
+fn classify_recovery(
     requests: &[&Request],
     last: usize,
     quiet_needed: usize,
@@ -219,9 +226,9 @@ fn recovery(
 #[derive(Clone, Copy)]
 struct Cusum {
     /// The log-likelihood ratio that is added to `sum` for each request with the symptom (such as a
-    /// failure). `without` is the one for a request without the symptom.
-    with: f64,
-    without: f64,
+    /// failure). `normal_weight` is the one for a request without the symptom.
+    symptom_weight: f64,
+    normal_weight: f64,
     sum: f64,
 }
 
@@ -230,18 +237,18 @@ impl Cusum {
     /// rise to five times the normal odds, or to a probability of 5% if that is higher.
     fn new(usual: f64) -> Cusum {
         let raised = (5.0 * usual / (1.0 + 4.0 * usual)).max(0.05);
-        let (with, without) =
+        let (symptom_weight, normal_weight) =
             (libm::log(raised / usual), libm::log((1.0 - raised) / (1.0 - usual)));
-        Cusum { with, without, sum: 0.0 }
+        Cusum { symptom_weight, normal_weight, sum: 0.0 }
     }
 
     /// Adds one request to the test, and returns whether the cumulative sum has reached the alarm
     /// threshold.
     fn add(&mut self, has_symptom: bool) -> bool {
-        // Cap the sum at `ALARM`, so that the alarm clears soon after the symptom stops, however
+        // Cap the sum at `ALARM_THRESHOLD`, so that the alarm clears soon after the symptom stops, however
         // long it has lasted.
-        let step = if has_symptom { self.with } else { self.without };
-        self.sum = (self.sum + step).clamp(0.0, ALARM);
-        self.sum >= ALARM
+        let step = if has_symptom { self.symptom_weight } else { self.normal_weight };
+        self.sum = (self.sum + step).clamp(0.0, ALARM_THRESHOLD);
+        self.sum >= ALARM_THRESHOLD
     }
 }

@@ -50,7 +50,7 @@ impl Session {
         self.current_snapshot()
             .meter
             .as_ref()
-            .map(|meter| meter.until(self.clock))
+            .map(|meter| meter.samples_until(self.clock))
             .unwrap_or_default()
     }
 
@@ -58,7 +58,12 @@ impl Session {
     /// after the current position.
     pub(crate) fn samples_ahead(&self) -> Samples {
         let now = self.frontier().at.max(self.clock);
-        self.current.frontier.meter.as_ref().map(|meter| meter.until(now)).unwrap_or_default()
+        self.current
+            .frontier
+            .meter
+            .as_ref()
+            .map(|meter| meter.samples_until(now))
+            .unwrap_or_default()
     }
 
     /// Returns statistics on recent calls between services at the current position, or `None` if

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 
 use super::command::FaultStatus;
-use super::milestone::{Milestone, Reported};
+use super::milestone::{Milestone, MilestoneDedup};
 use super::request_log::RequestLog;
 use super::service_samples::Meter;
 use super::trace_buffer::TraceBuffer;
@@ -19,10 +19,10 @@ use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLev
 
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
 /// larger.
-const STRIDE: u64 = 8_192;
-/// Scales the snapshot interval with the cluster size. The interval is `STRIDE` steps times `nodes
+const SNAPSHOT_INTERVAL: u64 = 8_192;
+/// Scales the snapshot interval with the cluster size. The interval is `SNAPSHOT_INTERVAL` steps times `nodes
 /// / STRIDE_NODES`, with that factor rounded up to a power of two.
-const STRIDE_NODES: usize = 128;
+const INTERVAL_SCALE_NODES: usize = 128;
 /// Number of recent snapshots that are always kept, since most rewinds are short.
 const RECENT_SNAPSHOTS: u64 = 4;
 /// Maximum number of older snapshots, beyond the few most recent. When it is exceeded, every second
@@ -31,7 +31,7 @@ const SNAPSHOTS_MAX: usize = 64;
 /// Limits the memory used by older snapshots: `snapshot count × nodes²` should not exceed this
 /// value. A snapshot's size is quadratic in the number of nodes, because each node may keep state
 /// about every peer.
-const PAIRS_MAX: usize = 1 << 16;
+const NODE_PAIRS_MAX: usize = 1 << 16;
 /// The limit on older snapshots shrinks as the cluster grows, but never below this number.
 const SNAPSHOTS_MIN: usize = 8;
 
@@ -46,7 +46,7 @@ pub(crate) struct Snapshot {
     pub oracles: OracleSet,
     pub activations: OrdMap<FaultId, EventId>,
     pub primitive_faults: OrdMap<EventId, FaultId>,
-    pub reported: Reported,
+    pub milestone_dedup: MilestoneDedup,
     /// Samples the state and traffic of a service graph. `None` for any other kind of scenario.
     pub meter: Option<Meter>,
 }
@@ -72,9 +72,9 @@ pub(crate) struct Timeline {
     /// The state at the furthest position simulated so far.
     pub frontier: Arc<Snapshot>,
     /// Number of simulation steps between the most recent snapshots.
-    stride: u64,
+    recent_interval: u64,
     /// Number of simulation steps between older snapshots, which are thinned out as the run grows.
-    spacing: u64,
+    older_interval: u64,
     /// Maximum number of older snapshots.
     older_snapshots_max: usize,
 }
@@ -97,7 +97,7 @@ impl Snapshot {
         }
         self.oracles.observe(record, signals);
         let moves = self.position().moves;
-        Milestone::of_record(record, moves, self.oracles.truth(), &mut self.reported)
+        Milestone::of_record(record, moves, self.oracles.truth(), &mut self.milestone_dedup)
     }
 
     /// Takes the next step if it is due by `until`, and passes its records to the oracles so that
@@ -150,13 +150,14 @@ impl Timeline {
         sink: &mut TraceSink,
     ) -> Timeline {
         let nodes = usize::from(oracles.truth().nodes()).max(1);
-        let stride = STRIDE * nodes.div_ceil(STRIDE_NODES).next_power_of_two() as u64;
+        let recent_interval =
+            SNAPSHOT_INTERVAL * nodes.div_ceil(INTERVAL_SCALE_NODES).next_power_of_two() as u64;
         let start = Snapshot {
             driver: driver,
             oracles,
             activations: OrdMap::new(),
             primitive_faults: OrdMap::new(),
-            reported: Reported::default(),
+            milestone_dedup: MilestoneDedup::default(),
             meter: Meter::new(scenario),
         };
         let mut timeline = Timeline {
@@ -171,9 +172,10 @@ impl Timeline {
             fault_targets: BTreeMap::new(),
             snapshots: BTreeMap::new(),
             frontier: Arc::new(start),
-            stride,
-            spacing: stride,
-            older_snapshots_max: (PAIRS_MAX / (nodes * nodes)).clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
+            recent_interval,
+            older_interval: recent_interval,
+            older_snapshots_max: (NODE_PAIRS_MAX / (nodes * nodes))
+                .clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
         };
         timeline.record_step(sink, |_, _| true);
         timeline.snapshots.insert(0, timeline.frontier.clone());
@@ -185,19 +187,22 @@ impl Timeline {
         debug_assert_eq!(sink.keep, TraceLevel::Everything);
         let stepped = self.record_step(sink, |driver, sink| driver.step(until, sink));
         let moves = self.frontier.position().moves;
-        if stepped && moves.is_multiple_of(self.stride) && self.frontier.size() <= PENDING_MAX / 4 {
+        if stepped
+            && moves.is_multiple_of(self.recent_interval)
+            && self.frontier.size() <= PENDING_MAX / 4
+        {
             self.snapshots.insert(moves, Arc::new((*self.frontier).clone()));
-            self.thin_out(moves);
+            self.thin_snapshots(moves);
         }
         stepped
     }
 
-    fn thin_out(&mut self, moves: u64) {
+    fn thin_snapshots(&mut self, moves: u64) {
         if self.snapshots.len() > self.older_snapshots_max + RECENT_SNAPSHOTS as usize {
-            self.spacing *= 2;
+            self.older_interval *= 2;
         }
         let (spacing, newest) =
-            (self.spacing, moves.saturating_sub(RECENT_SNAPSHOTS * self.stride));
+            (self.older_interval, moves.saturating_sub(RECENT_SNAPSHOTS * self.recent_interval));
         self.snapshots.retain(|moves, _| *moves > newest || moves.is_multiple_of(spacing));
         while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
             // The snapshots use too much memory. Drop the one whose removal leaves the smallest gap
@@ -228,8 +233,10 @@ impl Timeline {
             let milestone = here.observe(&record, &mut signals);
             self.milestones.extend(milestone);
             let truth = here.oracles.truth();
-            self.milestones.extend(Milestone::of_views(&record, moves, truth));
-            if let Some(request) = truth.history().closed().filter(|r| r.ended == Some(record.id)) {
+            self.milestones.extend(Milestone::of_gray_failures(&record, moves, truth));
+            if let Some(request) =
+                truth.history().just_completed().filter(|r| r.ended == Some(record.id))
+            {
                 self.requests.push(request, &record);
             }
             self.service_levels.iter_mut().for_each(|recorder| recorder.observe(&record));
@@ -257,7 +264,11 @@ impl Timeline {
                 for id in kept.into_iter().flat_map(|finding| &finding.evidence) {
                     self.trace.keep_as_evidence(*id);
                 }
-                self.milestones.extend(Milestone::of_signal(&signal, moves, &mut here.reported));
+                self.milestones.extend(Milestone::of_signal(
+                    &signal,
+                    moves,
+                    &mut here.milestone_dedup,
+                ));
                 self.signals.push_back(signal);
             }
         }
@@ -293,13 +304,13 @@ impl Timeline {
         let found = std::iter::once(&self.frontier).chain(newest_first).find(|s| fits(s));
         let mut here = (**found.unwrap_or(&self.snapshots[&0])).clone();
         let applied = here.driver.applied();
-        let pending = self.frontier.driver.journal()[applied..].to_vec();
+        let pending = self.frontier.driver.scheduled_inputs()[applied..].to_vec();
         here.driver.plan(pending);
         here
     }
 
     /// Returns a copy of the newest snapshot at or before the position `moves`.
-    pub fn before(&self, moves: u64) -> Snapshot {
+    pub fn snapshot_before(&self, moves: u64) -> Snapshot {
         self.restore_snapshot(|snapshot| snapshot.position().moves <= moves)
     }
 }

@@ -24,7 +24,7 @@ pub struct ComparisonRun {
 /// differ.
 #[derive(Clone, Debug)]
 pub struct Shared {
-    hidden: Vec<Address>,
+    ignored_addresses: Vec<Address>,
     since: Instant,
     /// For each of the two runs, the id of the next trace record to compare.
     next: [EventId; 2],
@@ -58,11 +58,11 @@ pub fn is_lived(record: &Record, hidden: &[Address]) -> bool {
 }
 
 impl ComparisonRun {
-    /// Creates a comparison run from `session`. Events at the addresses in `hidden` are ignored,
+    /// Creates a comparison run from `session`. Events at the addresses in `ignored_addresses` are ignored,
     /// and identical events are counted from the time `since`.
-    pub fn new(session: Session, hidden: Vec<Address>, since: Instant) -> ComparisonRun {
+    pub fn new(session: Session, ignored_addresses: Vec<Address>, since: Instant) -> ComparisonRun {
         let next = [EventId(0); 2];
-        let shared = Shared { hidden, since, next, events: 0, parting: None };
+        let shared = Shared { ignored_addresses, since, next, events: 0, parting: None };
         ComparisonRun { session, shared, primary_replay: None }
     }
 
@@ -84,11 +84,11 @@ impl ComparisonRun {
         }
         let mut arrived = self.session.advance_to(clock, moves_max);
         let Some(again) = &mut self.primary_replay else {
-            self.shared.read([run, &self.session]);
+            self.shared.compare_new_records([run, &self.session]);
             return arrived;
         };
         arrived &= again.advance_to(self.session.clock(), moves_max);
-        self.shared.read([again, &self.session]);
+        self.shared.compare_new_records([again, &self.session]);
         if arrived || self.shared.parting.is_some() {
             self.primary_replay = None;
         }
@@ -99,7 +99,7 @@ impl ComparisonRun {
 impl Shared {
     /// Compares the trace records that both runs have produced since the last call. Records at the
     /// current instant are left for later, since more of them may follow.
-    fn read(&mut self, runs: [&Session; 2]) {
+    fn compare_new_records(&mut self, runs: [&Session; 2]) {
         let until = runs[0].clock().min(runs[1].clock());
         while self.parting.is_none() {
             let found = [0, 1].map(|k| self.next_observed(k, runs[k], until));
@@ -130,7 +130,7 @@ impl Shared {
     ) -> Option<&'a Record> {
         loop {
             let record = session.record(self.next[run]).filter(|record| record.at < until)?;
-            if is_lived(record, &self.hidden) {
+            if is_lived(record, &self.ignored_addresses) {
                 return Some(record);
             }
             self.next[run].0 += 1;

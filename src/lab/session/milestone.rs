@@ -128,7 +128,7 @@ const DEDUP_WINDOW: Span = Span::secs(1);
 
 /// Deduplication state, so that many nodes reporting the same event produce one milestone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Reported {
+pub(crate) struct MilestoneDedup {
     /// The highest log index that has been reported as committed.
     decided: u64,
     /// The latest epoch that had a leader.
@@ -138,7 +138,7 @@ pub(crate) struct Reported {
     last_reports: OrdMap<(&'static str, Address), Instant>,
 }
 
-impl Reported {
+impl MilestoneDedup {
     /// Records that `what` was reported about the node `of`. Returns `false` if the same report was
     /// already made within the last `DEDUP_WINDOW`.
     fn is_first(&mut self, what: &'static str, of: Address, now: Instant) -> bool {
@@ -167,7 +167,7 @@ impl Milestone {
     /// was in fact crashed, paused, partitioned or just recovering.
     pub(crate) fn is_explained_by_outage(&self, session: &Session) -> bool {
         let MilestoneEvent::Found(property, _, subject) = self.what else { return false };
-        outage_or_gray_failure::explains_at(session, property, subject, self.at)
+        outage_or_gray_failure::was_plain_outage(session, property, subject, self.at)
     }
 
     /// Returns the milestone for a trace record, or `None` if the event is not notable or has
@@ -176,7 +176,7 @@ impl Milestone {
         record: &Record,
         moves: u64,
         truth: &GroundTruth,
-        reported: &mut Reported,
+        reported: &mut MilestoneDedup,
     ) -> Option<Milestone> {
         let who = record.who;
         let what = match &record.what {
@@ -215,7 +215,11 @@ impl Milestone {
 
     /// Returns a milestone for each node whose gray failure (clients see errors that monitors miss)
     /// began or ended with this record.
-    pub(super) fn of_views(record: &Record, moves: u64, truth: &GroundTruth) -> Vec<Milestone> {
+    pub(super) fn of_gray_failures(
+        record: &Record,
+        moves: u64,
+        truth: &GroundTruth,
+    ) -> Vec<Milestone> {
         let mut found: Vec<Milestone> = Vec::new();
         // Handle only client and monitor reports, since no other record updates `views`. After any
         // other record, `views.changes()` is stale and would give a duplicate milestone.
@@ -225,7 +229,7 @@ impl Milestone {
         ) {
             return found;
         }
-        let views = truth.views();
+        let views = truth.observed_health();
         for change in views.changes().iter().filter(|c| Cell::Gray == c.was || Cell::Gray == c.is) {
             let observer =
                 views.monitors().iter().find(|observer| observer.monitor == change.monitor);
@@ -261,7 +265,7 @@ impl Milestone {
     pub(super) fn of_signal(
         signal: &Signal,
         moves: u64,
-        reported: &mut Reported,
+        reported: &mut MilestoneDedup,
     ) -> Option<Milestone> {
         let Signal::Raised(finding) = signal else { return None };
         if let Subject::Pair(_, of) = finding.subject
@@ -299,7 +303,7 @@ impl fmt::Display for Milestone {
                 None => write!(
                     f,
                     "{} switched {}",
-                    mechanisms::switch_title(name),
+                    mechanisms::setting_title(name),
                     if *on { "on" } else { "off" }
                 ),
             },
@@ -371,7 +375,7 @@ mod tests {
             let what = EventKind::Client(*note);
             let record = Record { at, id, who: Some(*who), because: Causes::new(), what };
             truth.observe(&record);
-            let milestones = Milestone::of_views(&record, k, &truth);
+            let milestones = Milestone::of_gray_failures(&record, k, &truth);
             texts.extend(milestones.iter().map(ToString::to_string));
         }
         texts
@@ -380,7 +384,7 @@ mod tests {
     #[test]
     fn a_stale_leader_is_not_an_election_milestone() {
         let truth = GroundTruth::new(3, &Bounds::default());
-        let mut reported = Reported::default();
+        let mut reported = MilestoneDedup::default();
         let mut leads = |number, epoch| {
             let what = EventKind::Noted(ProtocolEvent::Role { role: Role::Primary, epoch });
             let (who, because) = (Some(Address::Node(number)), Causes::new());

@@ -27,19 +27,19 @@ pub(crate) enum Outage {
 }
 
 /// Returns the current outage of a node, if it has one.
-pub(crate) fn of(session: &Session, node: Address) -> Option<Outage> {
-    at(session, node, session.clock())
+pub(crate) fn current_outage(session: &Session, node: Address) -> Option<Outage> {
+    outage_at(session, node, session.clock())
 }
 
 /// Returns whether an active gray-failure or false-alarm finding is really a plain outage: its node
 /// is crashed, paused, partitioned or just recovering.
-pub(crate) fn explains(session: &Session, finding: &Finding) -> bool {
-    explains_at(session, finding.property, finding.subject, session.clock())
+pub(crate) fn is_plain_outage(session: &Session, finding: &Finding) -> bool {
+    was_plain_outage(session, finding.property, finding.subject, session.clock())
 }
 
 /// Returns whether a gray-failure or false-alarm finding was really a plain outage at `instant`:
 /// its node was crashed, paused, partitioned or just recovering.
-pub(crate) fn explains_at(
+pub(crate) fn was_plain_outage(
     session: &Session,
     property: &str,
     subject: Subject,
@@ -47,7 +47,7 @@ pub(crate) fn explains_at(
 ) -> bool {
     let (Subject::Pair(node, _) | Subject::Node(node)) = subject else { return false };
     [gray_failure::KIND.property, false_alarm::KIND.property].contains(&property)
-        && at(session, node, instant).is_some()
+        && outage_at(session, node, instant).is_some()
         || property == gray_failure::KIND.property && is_bystander(session, node)
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn is_bystander(session: &Session, node: Address) -> bool {
     session.scenario().services().is_some() && !session.faults().iter().any(|it| is_target(it.0.id))
 }
 
-fn at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
+fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
     let is_recent = |end: Instant| instant.since(end) <= RECOVERY_PERIOD;
     let mut is_recovering = match last_state_change(session, node, instant) {
         Some((ProcessState::Down, _)) => return Some(Outage::Crashed),
@@ -75,9 +75,9 @@ fn at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
     });
     for (fault, _) in affecting {
         match (healed_at(session, fault.id).filter(|at| *at <= instant), &fault.spec) {
-            (None, spec) if partitions(spec) => return Some(Outage::Partitioned),
+            (None, spec) if is_partition(spec) => return Some(Outage::Partitioned),
             (None, spec) => has_other_fault |= !ends_on_restart(spec),
-            (Some(end), spec) => is_recovering |= partitions(spec) && is_recent(end),
+            (Some(end), spec) => is_recovering |= is_partition(spec) && is_recent(end),
         }
     }
     (is_recovering && !has_other_fault).then_some(Outage::Recovering)
@@ -117,9 +117,9 @@ fn time_of(session: &Session, record: EventId) -> Instant {
     session.record(record).map_or(Instant::ZERO, |record| record.at)
 }
 
-fn partitions(spec: &FaultSpec) -> bool {
+fn is_partition(spec: &FaultSpec) -> bool {
     match spec {
-        FaultSpec::After { fault, .. } => partitions(fault),
+        FaultSpec::After { fault, .. } => is_partition(fault),
         FaultSpec::Partition { .. }
         | FaultSpec::Correlated { effect: Effect::CutOff, .. }
         | FaultSpec::Config { change: Change::DropPeers, .. } => true,

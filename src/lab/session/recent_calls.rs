@@ -17,11 +17,11 @@ const BUCKET: Span = Span::millis(100);
 const WINDOW: Span = Span::secs(2);
 /// Replaces `WINDOW` when calls are infrequent: at most `RARE_MAX` in this period. Over the shorter
 /// window, their statistics would flicker on and off.
-const RARE_WINDOW: Span = Span::secs(10);
+const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);
 const RARE_MAX: u32 = 30;
 /// Calls to a service count as stalled if one of them has been waiting this long, and no call has
 /// succeeded in that time.
-const STALL: Span = Span::secs(1);
+const STALL_THRESHOLD: Span = Span::secs(1);
 
 /// Counts of call attempts by outcome.
 #[derive(Clone, Debug, Default)]
@@ -65,16 +65,16 @@ impl Counts {
 /// Statistics on the recent calls from one service to another, or on the recent requests of one
 /// traffic source.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Calls {
+pub(crate) struct CallStats {
     pub counts: Counts,
     /// The period that the counts cover.
     pub period: Span,
-    /// Number of call attempts that await a response, if the calls are stalled (see `STALL`).
+    /// Number of call attempts that await a response, if the calls are stalled (see `STALL_THRESHOLD`).
     /// Otherwise 0.
     pub stalled: usize,
 }
 
-impl Calls {
+impl CallStats {
     pub(crate) fn per_second(&self, count: u32) -> f64 {
         f64::from(count) * 1e6 / self.period.0.max(1) as f64
     }
@@ -92,7 +92,7 @@ impl History {
     fn bucket(&mut self, now: Instant) -> &mut Counts {
         let start = Instant(now.0 - now.0 % BUCKET.0);
         if self.buckets.back().is_none_or(|(newest, _)| *newest != start) {
-            self.buckets.retain(|(at, _)| now.since(*at) <= RARE_WINDOW);
+            self.buckets.retain(|(at, _)| now.since(*at) <= LOW_TRAFFIC_WINDOW);
             self.buckets.push_back((start, Counts::default()));
         }
         &mut self.buckets.back_mut().expect("a bucket was just added").1
@@ -123,7 +123,7 @@ impl History {
 
     /// Returns the call statistics for the recent period. Unanswered attempts older than `timeout`
     /// are ignored, because their caller has cancelled them.
-    fn recent(&self, now: Instant, timeout: Span) -> Calls {
+    fn recent(&self, now: Instant, timeout: Span) -> CallStats {
         let sum = |window: Span| {
             let mut counts = Counts::default();
             let recent = self.buckets.iter().filter(|(at, _)| now.since(*at) < window);
@@ -131,15 +131,17 @@ impl History {
             let first = (now.0 / BUCKET.0 + 1).saturating_sub(window.0 / BUCKET.0) * BUCKET.0;
             (counts, now.since(Instant(first)))
         };
-        let rare = Some(sum(RARE_WINDOW)).filter(|(it, _)| it.sent.max(it.failures()) <= RARE_MAX);
+        let rare =
+            Some(sum(LOW_TRAFFIC_WINDOW)).filter(|(it, _)| it.sent.max(it.failures()) <= RARE_MAX);
         let usual = sum(WINDOW);
         let (counts, period) = match rare {
             Some(rare) if usual.0.failed_percent().is_none() => rare,
             _ => usual,
         };
         let ages = || self.open.values().map(|at| now.since(*at)).filter(|age| *age <= timeout);
-        let is_stalled = now.since(self.last_success) > STALL && ages().any(|age| age > STALL);
-        Calls { counts, period, stalled: if is_stalled { ages().count() } else { 0 } }
+        let is_stalled = now.since(self.last_success) > STALL_THRESHOLD
+            && ages().any(|age| age > STALL_THRESHOLD);
+        CallStats { counts, period, stalled: if is_stalled { ages().count() } else { 0 } }
     }
 }
 
@@ -207,7 +209,7 @@ impl CallMeter {
                 self.edges.get_mut(&edge(sample.node)?)?.succeeded(now);
             }
             EventKind::Client(report) => self.count_request(service, report, now),
-            EventKind::Noted(ProtocolEvent::Instance(event)) => self.change(who, *event),
+            EventKind::Noted(ProtocolEvent::Instance(event)) => self.update_instance(who, *event),
             EventKind::Life(ProcessState::Down) => {
                 self.forget_attempts(who);
                 self.instances.entry(who).or_default().phase = Phase::Running;
@@ -230,7 +232,7 @@ impl CallMeter {
         history.open.remove(&request);
     }
 
-    fn change(&mut self, who: Address, event: InstanceEvent) {
+    fn update_instance(&mut self, who: Address, event: InstanceEvent) {
         let instance = self.instances.entry(who).or_default();
         match event {
             InstanceEvent::Standby => instance.phase = Phase::Standby,
@@ -254,13 +256,13 @@ impl CallMeter {
 
     /// Returns statistics on the recent calls between two services, given as caller and callee
     /// indices. `timeout` is the caller's timeout.
-    pub(crate) fn edge(&self, edge: (usize, usize), now: Instant, timeout: Span) -> Calls {
+    pub(crate) fn edge(&self, edge: (usize, usize), now: Instant, timeout: Span) -> CallStats {
         self.edges.get(&edge).map(|history| history.recent(now, timeout)).unwrap_or_default()
     }
 
     /// Returns statistics on the recent requests of a traffic source (a group of clients). Every
     /// failed request counts as an error, whatever the cause.
-    pub(crate) fn source(&self, source: usize, now: Instant) -> Calls {
+    pub(crate) fn source(&self, source: usize, now: Instant) -> CallStats {
         self.sources.get(&source).map(|it| it.recent(now, Span::LONGEST)).unwrap_or_default()
     }
 

@@ -48,7 +48,7 @@ impl Counts {
 
 /// One finished request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Finished {
+pub(crate) struct FinishedRequest {
     pub record: EventId,
     pub at: Instant,
     pub latency: Span,
@@ -61,7 +61,7 @@ pub(crate) struct Finished {
 /// All finished requests of one timeline, oldest first.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestLog {
-    finished: Vector<Finished>,
+    finished: Vector<FinishedRequest>,
     /// The latency SLO above which a request counts as slow, or `None` if the scenario has none.
     slo: Option<Span>,
 }
@@ -89,7 +89,7 @@ impl RequestLog {
         };
         *count += 1;
         let (record, at) = (record.id, record.at);
-        self.finished.push_back(Finished { record, at, latency, status, totals });
+        self.finished.push_back(FinishedRequest { record, at, latency, status, totals });
     }
 
     /// Forgets the requests that finished at record `next` or later.
@@ -105,13 +105,13 @@ impl RequestLog {
     }
 
     /// Lists the requests that finished before record `next`, newest first.
-    pub(crate) fn newest(&self, next: EventId) -> impl Iterator<Item = &Finished> {
+    pub(crate) fn newest(&self, next: EventId) -> impl Iterator<Item = &FinishedRequest> {
         let end = self.partition_point(|request| request.record < next);
         self.finished.focus().narrow(..end).into_iter().rev()
     }
 
     /// Returns the newest slow or failed request before record `next`.
-    pub(crate) fn last_bad(&self, next: EventId) -> Option<&Finished> {
+    pub(crate) fn last_slow_or_failed(&self, next: EventId) -> Option<&FinishedRequest> {
         let bad = |totals: Counts| totals.slow + totals.failed;
         let all = bad(self.totals(self.partition_point(|request| request.record < next)));
         self.finished
@@ -125,9 +125,10 @@ impl RequestLog {
 
     /// Counts the requests at the start of the log that satisfy `holds`. This is a binary search,
     /// so once `holds` is false it must stay false for all later requests.
-    fn partition_point(&self, holds: impl Fn(&Finished) -> bool) -> usize {
-        let side =
-            |request: &Finished| if holds(request) { Ordering::Less } else { Ordering::Greater };
+    fn partition_point(&self, holds: impl Fn(&FinishedRequest) -> bool) -> usize {
+        let side = |request: &FinishedRequest| {
+            if holds(request) { Ordering::Less } else { Ordering::Greater }
+        };
         self.finished.binary_search_by(side).unwrap_or_else(|index| index)
     }
 }

@@ -11,7 +11,7 @@ use crate::lab::scenario::{
 };
 use crate::lab::{CustomProtocol, Names, RunCommand, Session};
 use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload};
-use crate::mechanisms::{Mechanism, switch_title};
+use crate::mechanisms::{Mechanism, setting_title};
 use crate::protocols::common::fault_bounds::{Bound, bound};
 use crate::protocols::{PROTOCOLS, ProtocolSpec};
 use crate::sim::{Domain, Input, Span};
@@ -153,7 +153,7 @@ impl Change {
     /// Returns a short display name: `CheckQuorum`, `7 nodes`.
     pub fn name(&self) -> String {
         match self {
-            Change::Switch { switch, .. } => switch_title(switch),
+            Change::Switch { switch, .. } => setting_title(switch),
             other => other.to_string(),
         }
     }
@@ -161,9 +161,9 @@ impl Change {
     /// Describes the scenario's weakness that this change would remove.
     pub fn lack(&self, scenario: &Scenario) -> String {
         match self {
-            Change::Switch { switch, on: true } => format!("{} disabled", switch_title(switch)),
-            Change::Switch { switch, on: false } => format!("{} enabled", switch_title(switch)),
-            Change::Majorities if has_overlap(scenario) => {
+            Change::Switch { switch, on: true } => format!("{} disabled", setting_title(switch)),
+            Change::Switch { switch, on: false } => format!("{} enabled", setting_title(switch)),
+            Change::Majorities if quorums_intersect(scenario) => {
                 "a quorum larger than a majority".to_owned()
             }
             Change::Majorities => "quorums that may not overlap".to_owned(),
@@ -189,11 +189,11 @@ impl Change {
 
     /// Like [`Change::lack`], describes the weakness that this change would remove, but in the
     /// stable wording used in JSON output.
-    pub(crate) fn lack_id(&self, scenario: &Scenario) -> String {
+    pub(crate) fn weakness_id(&self, scenario: &Scenario) -> String {
         match self {
             Change::Switch { switch, on: true } => format!("no {}", name_of(switch)),
             Change::Switch { switch, on: false } => format!("{} is on", name_of(switch)),
-            Change::Majorities if has_overlap(scenario) => self.lack(scenario),
+            Change::Majorities if quorums_intersect(scenario) => self.lack(scenario),
             Change::Majorities => "quorums that need not share a node".to_owned(),
             Change::Spread => describe_largest_zone(scenario, "one place"),
             Change::Nodes(_) => format!("{} nodes, which are too few for this", scenario.nodes),
@@ -216,7 +216,8 @@ impl Change {
                 format!("read={majority}, write={majority}{strict}")
             }
             Change::Majorities => {
-                let strict = if has_overlap(scenario) { "" } else { ", disjoint_quorums=false" };
+                let strict =
+                    if quorums_intersect(scenario) { "" } else { ", disjoint_quorums=false" };
                 format!("prepare_quorum=None, accept_quorum=None{strict}")
             }
             Change::Spread => format!("topology=Spread(zones: {:?})", zones(scenario)?),
@@ -226,7 +227,7 @@ impl Change {
 
     /// Returns the name of the setting that the change modifies, without its value, so that changes
     /// to the same setting can be grouped.
-    pub(crate) fn subject(&self) -> String {
+    pub(crate) fn setting_name(&self) -> String {
         match self {
             Change::Setting(text) => overrides::parts(text).map_or(&**text, |it| it.0).to_owned(),
             other => other.id(),
@@ -245,7 +246,7 @@ impl fmt::Display for Change {
         match self {
             Change::Switch { switch, on } => {
                 let how = if *on { "on" } else { "off" };
-                write!(f, "{} {how}", switch_title(switch))
+                write!(f, "{} {how}", setting_title(switch))
             }
             Change::Majorities => f.write_str("majority quorums"),
             Change::Spread => f.write_str("nodes spread over three zones"),
@@ -276,7 +277,7 @@ fn has_majorities(scenario: &Scenario) -> bool {
 
 /// Returns whether the scenario's two kinds of quorum (read and write, or prepare and accept)
 /// always share at least one node.
-pub(crate) fn has_overlap(scenario: &Scenario) -> bool {
+pub(crate) fn quorums_intersect(scenario: &Scenario) -> bool {
     let overlap = |sizes: [Option<u16>; 2]| {
         sizes.map(|size| size.unwrap_or(scenario.nodes / 2 + 1)).iter().sum::<u16>()
             > scenario.nodes
@@ -292,7 +293,7 @@ pub(crate) fn has_overlap(scenario: &Scenario) -> bool {
 /// Returns the zone with the most nodes, and its node count.
 fn largest_zone(scenario: &Scenario) -> (String, u16) {
     let mut zones: BTreeMap<String, u16> = BTreeMap::new();
-    for place in build_simulation::places(scenario) {
+    for place in build_simulation::locations_and_versions(scenario) {
         *zones.entry(place.zone).or_default() += 1;
     }
     zones.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()
@@ -349,7 +350,7 @@ pub fn as_written(session: &Session) -> Scenario {
     let names = Names::of(&scenario);
     // Take each injected fault's duration from the user's command. A fault that heals by itself
     // leaves no `Input::Heal` from which to read its end time.
-    let mut durations = session.acts().iter().filter_map(|(_, command)| match command {
+    let mut durations = session.commands().iter().filter_map(|(_, command)| match command {
         RunCommand::Inject { heal_after, .. } => Some(*heal_after),
         _ => None,
     });
@@ -371,7 +372,7 @@ pub fn as_written(session: &Session) -> Scenario {
             scenario.faults.push(PlannedFault { id, at, until, fault });
         }
     }
-    let toggled = session.acts().iter().filter_map(|(at, act)| match act {
+    let toggled = session.commands().iter().filter_map(|(at, act)| match act {
         RunCommand::Set { switch, on } => {
             Some(PlannedSwitch { at: Span(at.0), switch: switch.clone(), on: *on })
         }

@@ -14,7 +14,7 @@ use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::Layout;
 use crate::sim::display_names::{
-    COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING,
+    COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING_UP,
     RESTORING, STOPPED,
 };
 use crate::sim::protocol::events::LOCKED_OUT;
@@ -107,7 +107,7 @@ pub struct Service {
     /// data.
     pub responses: (u32, u32),
     /// Number of this client's attempts that were answered within the latency SLO.
-    pub timely: u32,
+    pub within_slo: u32,
     pub totals: Totals,
     /// Statistics for each service that this one calls, in the order in which it lists its
     /// dependencies.
@@ -137,16 +137,16 @@ pub struct Totals {
     /// Number of messages that the service holds, if it is a message queue.
     pub backlog: u32,
     /// Number of messages that the service has dead-lettered, if it is a message queue.
-    pub dropped: u32,
+    pub dead_lettered: u32,
     /// Number of writes that the old primary had not yet replicated when a failover occurred.
-    pub stranded: u32,
+    pub unreplicated_writes: u32,
     /// Number of scripted operator actions that have been carried out.
     pub actions: u32,
 }
 
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the states are independent")]
-struct Member {
+struct InstanceState {
     is_down: bool,
     is_overloaded: bool,
     is_promoted: bool,
@@ -158,15 +158,15 @@ struct Member {
     ejected: BTreeSet<Address>,
 }
 
-impl Member {
-    fn is(&self, state: State) -> bool {
+impl InstanceState {
+    fn is_in_state(&self, state: State) -> bool {
         let has = |impairment| self.impairments.contains(impairment);
         match state {
             State::Running => !self.is_down && !has(STOPPED) && !has(CRASH_LOOP),
-            State::Connected => self.is(State::Running) && !has(DISCONNECTED),
+            State::Connected => self.is_in_state(State::Running) && !has(DISCONNECTED),
             State::Overloaded => self.is_overloaded,
             State::ColdCache => has(COLD_CACHE),
-            State::Ramping => has(RAMPING),
+            State::Ramping => has(RAMPING_UP),
             State::LockedOut => has(LOCKED_OUT),
             State::Promoted => self.is_promoted,
             State::Published => self.has_published,
@@ -180,7 +180,7 @@ impl Member {
         }
     }
 
-    fn note(&mut self, note: &ProtocolEvent) {
+    fn observe_event(&mut self, note: &ProtocolEvent) {
         match *note {
             ProtocolEvent::Impaired { by } => _ = self.impairments.insert(by),
             ProtocolEvent::Mended { by } => _ = self.impairments.remove(by),
@@ -193,7 +193,7 @@ impl Member {
             ProtocolEvent::Instance(InstanceEvent::Promoted) => self.is_promoted = true,
             ProtocolEvent::Instance(InstanceEvent::Demoted { stranded }) => {
                 self.is_promoted = false;
-                self.totals.stranded += stranded;
+                self.totals.unreplicated_writes += stranded;
             }
             ProtocolEvent::Instance(InstanceEvent::Published) => self.has_published = true,
             ProtocolEvent::Instance(InstanceEvent::Action { .. }) => self.totals.actions += 1,
@@ -208,7 +208,7 @@ impl Member {
             }
             CallEvent::DeadLettered => {
                 self.totals.backlog = self.totals.backlog.saturating_sub(1);
-                self.totals.dropped += 1;
+                self.totals.dead_lettered += 1;
             }
             _ => {}
         }
@@ -223,7 +223,7 @@ pub struct Meter {
     samples: Samples,
     /// The traffic since the last sample.
     current: Sample,
-    members: BTreeMap<Address, Member>,
+    members: BTreeMap<Address, InstanceState>,
     /// Requests that are being retried, keyed by client and request number. They were counted as
     /// failed at their first retry, and must not be counted again.
     retried: BTreeSet<(Address, u32)>,
@@ -235,8 +235,8 @@ impl Meter {
     pub fn new(scenario: &Scenario) -> Option<Meter> {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return None };
         let layout = Arc::new(Layout::new(spec));
-        let members = layout.members().map(|(who, _)| (who, Member::default())).collect();
-        let current = Sample { services: idle(&layout), faults: BTreeSet::new() };
+        let members = layout.members().map(|(who, _)| (who, InstanceState::default())).collect();
+        let current = Sample { services: zeroed_counters(&layout), faults: BTreeSet::new() };
         Some(Meter {
             layout,
             slo: scenario.bounds.on_time,
@@ -262,25 +262,29 @@ impl Meter {
                 _ = member(&mut self.members)
                     .map(|m| m.is_down = *process_state != ProcessState::Up);
             }
-            EventKind::Noted(note) => _ = member(&mut self.members).map(|member| member.note(note)),
+            EventKind::Noted(note) => {
+                _ = member(&mut self.members).map(|member| member.observe_event(note))
+            }
             EventKind::Call(event) => {
                 _ = member(&mut self.members).map(|it| it.count_message(*event));
             }
-            EventKind::Client(note) => _ = record.who.and_then(|client| self.count(client, note)),
+            EventKind::Client(note) => {
+                _ = record.who.and_then(|client| self.count_client_report(client, note))
+            }
             _ => {}
         }
     }
 
     fn member(
-        members: &mut BTreeMap<Address, Member>,
+        members: &mut BTreeMap<Address, InstanceState>,
         who: Option<Address>,
-    ) -> Option<&mut Member> {
+    ) -> Option<&mut InstanceState> {
         members.get_mut(&who?)
     }
 
     /// Returns the samples up to `now`. Every record up to that time must already have been passed
     /// to `observe`.
-    pub fn until(&self, now: Instant) -> Samples {
+    pub fn samples_until(&self, now: Instant) -> Samples {
         if self.next_sample() > now {
             return self.samples.clone();
         }
@@ -295,7 +299,7 @@ impl Meter {
         Instant(self.samples.len() as u64 * PERIOD.0)
     }
 
-    fn count(&mut self, client: Address, note: &ClientReport) -> Option<()> {
+    fn count_client_report(&mut self, client: Address, note: &ClientReport) -> Option<()> {
         let parts = &self.layout.parts;
         let index = parts.iter().position(|part| part.copies().next() == Some(client))?;
         let counts = &mut self.current.services[index];
@@ -318,7 +322,7 @@ impl Meter {
                 let need = needs.position(|need| std::ptr::eq(&raw const parts[*need], callee))?;
                 counts.dependencies[need].attempts += 1;
                 counts.dependencies[need].answered += u32::from(attempt.answered);
-                counts.timely += u32::from(attempt.answered && attempt.took <= self.slo);
+                counts.within_slo += u32::from(attempt.answered && attempt.took <= self.slo);
             }
             ClientReport::Judged { node, healthy, .. } => {
                 let note = if healthy {
@@ -326,7 +330,7 @@ impl Meter {
                 } else {
                     ProtocolEvent::Suspects(node)
                 };
-                self.members.get_mut(&client)?.note(&note);
+                self.members.get_mut(&client)?.observe_event(&note);
             }
             _ => {}
         }
@@ -334,16 +338,19 @@ impl Meter {
     }
 
     fn take_sample(&mut self) {
-        let mut services = std::mem::replace(&mut self.current.services, idle(&self.layout));
+        let mut services =
+            std::mem::replace(&mut self.current.services, zeroed_counters(&self.layout));
         for (service, part) in services.iter_mut().zip(&self.layout.parts) {
-            let members: Vec<&Member> = part.copies().map(|who| &self.members[&who]).collect();
-            service.instances =
-                STATES.map(|state| members.iter().filter(|member| member.is(state)).count() as u16);
+            let members: Vec<&InstanceState> =
+                part.copies().map(|who| &self.members[&who]).collect();
+            service.instances = STATES.map(|state| {
+                members.iter().filter(|member| member.is_in_state(state)).count() as u16
+            });
             let sum = |of: fn(&Totals) -> u32| members.iter().map(|it| of(&it.totals)).sum();
             service.totals = Totals {
                 backlog: sum(|it| it.backlog),
-                dropped: sum(|it| it.dropped),
-                stranded: sum(|it| it.stranded),
+                dead_lettered: sum(|it| it.dead_lettered),
+                unreplicated_writes: sum(|it| it.unreplicated_writes),
                 actions: sum(|it| it.actions),
             };
             for (dependency, callee) in service.dependencies.iter_mut().zip(&part.needs) {
@@ -363,7 +370,7 @@ impl Meter {
 }
 
 /// Returns zeroed counters for every service.
-fn idle(layout: &Layout) -> Vec<Service> {
+fn zeroed_counters(layout: &Layout) -> Vec<Service> {
     let service = |needs: usize| Service {
         dependencies: vec![Dependency::default(); needs],
         ..Service::default()

@@ -9,7 +9,7 @@ use imbl::OrdMap;
 use crate::sim::{EventId, Record};
 
 /// Number of records per chunk.
-const CHUNK: usize = 1_024;
+const CHUNK_RECORDS: usize = 1_024;
 /// Maximum number of chunks: about 460,000 records, or 46 MiB.
 const CHUNKS_MAX: usize = 448;
 
@@ -31,20 +31,20 @@ impl TraceBuffer {
     }
 
     /// Returns the id that the next record must have.
-    pub fn next(&self) -> EventId {
-        let full = self.chunks.len().saturating_sub(1) * CHUNK;
+    pub fn next_id(&self) -> EventId {
+        let full = self.chunks.len().saturating_sub(1) * CHUNK_RECORDS;
         EventId(self.first + (full + self.chunks.back().map_or(0, |c| c.len())) as u32)
     }
 
     /// Appends a record, evicting the oldest chunk if the buffer is full.
     pub fn push(&mut self, record: Record) {
-        debug_assert_eq!(record.id, self.next(), "records are numbered one after the other");
-        if self.chunks.back().is_none_or(|chunk| chunk.len() >= CHUNK) {
+        debug_assert_eq!(record.id, self.next_id(), "records are numbered one after the other");
+        if self.chunks.back().is_none_or(|chunk| chunk.len() >= CHUNK_RECORDS) {
             if self.chunks.len() >= CHUNKS_MAX {
                 self.chunks.pop_front();
-                self.first += CHUNK as u32;
+                self.first += CHUNK_RECORDS as u32;
             }
-            self.chunks.push_back(Arc::new(Vec::with_capacity(CHUNK)));
+            self.chunks.push_back(Arc::new(Vec::with_capacity(CHUNK_RECORDS)));
         }
         let last = self.chunks.back_mut().expect("one was pushed if there was none");
         Arc::make_mut(last).push(record);
@@ -53,7 +53,7 @@ impl TraceBuffer {
     /// Returns a record by id, if it is retained.
     pub fn get(&self, id: EventId) -> Option<&Record> {
         let place = id.0.checked_sub(self.first)? as usize;
-        self.chunks.get(place / CHUNK)?.get(place % CHUNK)
+        self.chunks.get(place / CHUNK_RECORDS)?.get(place % CHUNK_RECORDS)
     }
 
     /// Keeps a copy of a record that a finding cites as evidence, so that it stays available after
@@ -81,12 +81,12 @@ impl TraceBuffer {
             return;
         }
         let keep = (from.0 - self.first) as usize;
-        self.chunks.truncate(keep.div_ceil(CHUNK));
-        if !keep.is_multiple_of(CHUNK)
-            && self.chunks.len() * CHUNK > keep
+        self.chunks.truncate(keep.div_ceil(CHUNK_RECORDS));
+        if !keep.is_multiple_of(CHUNK_RECORDS)
+            && self.chunks.len() * CHUNK_RECORDS > keep
             && let Some(last) = self.chunks.back_mut()
         {
-            Arc::make_mut(last).truncate(keep % CHUNK);
+            Arc::make_mut(last).truncate(keep % CHUNK_RECORDS);
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::sim::{Address, CallId, ClientReport, Op, Outcome};
 
 /// Describes a client's or monitor's report in the terse style of an event list. The text omits a
 /// monitor's name, so the calling code must prepend it.
-pub(super) fn terse(note: &ClientReport) -> String {
+pub(super) fn describe_terse(note: &ClientReport) -> String {
     match note {
         ClientReport::Called { call, op } => format!("{} {op}", call.client),
         ClientReport::Retried { call, to } => {
@@ -17,7 +17,7 @@ pub(super) fn terse(note: &ClientReport) -> String {
         ClientReport::Spared { call, by } => {
             format!("the {by} rejects a request from {}", call.client)
         }
-        ClientReport::Circuit { call, node, state } => circuit(*call, *node, *state),
+        ClientReport::Circuit { call, node, state } => describe_circuit(*call, *node, *state),
         ClientReport::GaveUp { call, op } => format!("{} {op}: timed out", call.client),
         ClientReport::Saw(saw) if saw.answered => {
             format!("response from {} in {}", saw.node, span(saw.took))
@@ -43,7 +43,7 @@ pub(super) fn terse(note: &ClientReport) -> String {
     }
 }
 
-fn circuit(call: CallId, node: Option<Address>, state: Circuit) -> String {
+fn describe_circuit(call: CallId, node: Option<Address>, state: Circuit) -> String {
     let guarded = node.map_or_else(String::new, |node| format!(" for {node}"));
     format!("{}: circuit breaker{guarded} {}", call.client, state.word())
 }
@@ -57,7 +57,7 @@ fn describe_op(op: Op) -> String {
 }
 
 /// Describes a client's or monitor's report in a full sentence.
-pub(super) fn in_prose(note: &ClientReport) -> String {
+pub(super) fn describe_in_prose(note: &ClientReport) -> String {
     match note {
         ClientReport::Called { call, op } => {
             format!("{} requests a {}", call.client, describe_op(*op))

@@ -9,7 +9,7 @@ use crate::sim::{
 };
 
 /// Returns the caption for a reply that completes a quorum, such as `quorum: elected` for a vote.
-pub(crate) fn quorum(reply: &MessageSummary) -> &'static str {
+pub(crate) fn quorum_caption(reply: &MessageSummary) -> &'static str {
     match reply.kind.name {
         "Vote" => "quorum: elected",
         "Promise" => "quorum of promises",

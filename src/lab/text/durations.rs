@@ -1,7 +1,7 @@
 //! Formats durations and instants. Rounding never makes a time that exceeds a limit look equal to
 //! that limit.
 
-use crate::oracles::finding::{against_slo, exact};
+use crate::oracles::finding::{format_exact, format_with_slo};
 use crate::sim::{Instant, Span};
 
 /// Formats a duration with two or three significant digits: `12 ms`, `1.2 s`, `350 us`.
@@ -18,9 +18,9 @@ pub fn span(span: Span) -> String {
 pub fn of(taken: Span, most: Span) -> String {
     let in_millis = |span: Span| (1_000..1_000_000).contains(&span.0);
     if in_millis(taken) && in_millis(most) {
-        return format!("{} of {}", taken.0 / 1_000, exact(most));
+        return format!("{} of {}", taken.0 / 1_000, format_exact(most));
     }
-    format!("{} of {}", span(taken), exact(most))
+    format!("{} of {}", span(taken), format_exact(most))
 }
 
 /// Formats the time that a request has taken against its SLO: `42 of 250 ms`, or
@@ -29,7 +29,7 @@ pub fn waits(waited: Span, most: Span) -> String {
     if waited <= most {
         return of(waited, most);
     }
-    against_slo(waited, most)
+    format_with_slo(waited, most)
 }
 
 /// Formats an instant in seconds: `0.286 s`.

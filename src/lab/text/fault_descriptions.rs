@@ -8,8 +8,8 @@ use crate::faults::{Change, Cut, Effect, FaultSpec, Target};
 use crate::lab::session::Session;
 pub use crate::lab::session::command::asked_for;
 use crate::lab::session::command::{Fault, FaultStatus};
-use crate::oracles::finding::{counted, exact};
-use crate::sim::display_names::list;
+use crate::oracles::finding::{format_count, format_exact};
+use crate::sim::display_names::join_with_and;
 use crate::sim::{Address, Content, CorruptionSite, CrashDurability, LieKind, Rate, Span};
 use crate::{faults, mechanisms};
 
@@ -39,14 +39,14 @@ pub fn broke(session: &Session, fault: &Fault) -> String {
         (session.scenario().services(), fault.spec.inner())
     {
         let takes = if count > 1 { "take" } else { "takes" };
-        return format!("{who} {takes} {} longer per request", exact(*by));
+        return format!("{who} {takes} {} longer per request", format_exact(*by));
     }
     effect(&fault.spec, (&who, count > 1), targets.unwrap_or_default())
 }
 
 /// Describes a fault according to its status. A latent fault has had no effect yet, so it is
 /// described as pending: `n1 is set to leak memory`.
-pub(crate) fn with_status(session: &Session, fault: &Fault, stage: FaultStatus) -> String {
+pub(crate) fn describe_with_status(session: &Session, fault: &Fault, stage: FaultStatus) -> String {
     use FaultSpec as F;
     let targets = session.targets_of(fault.id).filter(|targets| !targets.is_empty());
     let (FaultStatus::Dormant, Some(targets)) = (stage, targets) else {
@@ -124,14 +124,14 @@ pub fn group(members: impl ExactSizeIterator<Item = Address>, most: usize) -> St
 /// Lists addresses in prose, or counts them if there are more than `most`.
 pub fn names(members: &[Address], most: usize) -> String {
     match members {
-        many if many.len() > most => counted(many.len(), "node"),
+        many if many.len() > most => format_count(many.len(), "node"),
         [] => "no node".to_owned(),
-        _ => list(members, "and"),
+        _ => join_with_and(members, "and"),
     }
 }
 
 /// Formats a rate as a quantifier: `50% of`, `all`.
-fn share(rate: Rate) -> String {
+fn quantifier(rate: Rate) -> String {
     if rate == Rate::ALWAYS { "all".to_owned() } else { format!("{rate} of") }
 }
 
@@ -156,7 +156,7 @@ pub const fn is_sudden(spec: &FaultSpec) -> bool {
 
 /// Builds a sentence such as `the link from n1 to n2 is slow`. `one` is the ending for a single
 /// link (`is slow`), and `many` is the ending for several (`are slow`).
-fn links((from, several): (&str, bool), to: &Target, [one, many]: [&str; 2]) -> String {
+fn describe_links((from, several): (&str, bool), to: &Target, [one, many]: [&str; 2]) -> String {
     let (to, to_several) = match to {
         Target::Nodes(nodes) => {
             // Leave `from` out of the recipients, because a node has no link to itself.
@@ -173,7 +173,7 @@ fn links((from, several): (&str, bool), to: &Target, [one, many]: [&str; 2]) -> 
     }
 }
 
-fn flipped(site: CorruptionSite, who: &str) -> String {
+fn describe_bit_flip(site: CorruptionSite, who: &str) -> String {
     match site {
         CorruptionSite::Memory => format!("a bit flipped in memory on {who}"),
         CorruptionSite::Disk => format!("a bit flipped on the disk of {who}"),
@@ -192,43 +192,45 @@ fn effect(spec: &FaultSpec, (who, several): (&str, bool), targets: &[Address]) -
         F::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. } => format!("{who} lost power"),
         F::CrashRecovery { .. } => format!("{who} crashed and lost all data"),
         F::Kill { .. } => format!("{who} exited and refuse{s} connections"),
-        F::Errors { rate, .. } => format!("{who} fail{s} {} requests", share(*rate)),
+        F::Errors { rate, .. } => format!("{who} fail{s} {} requests", quantifier(*rate)),
         F::ForgetfulDisk { .. } => format!("{who} {has} a disk that ignores fsync"),
-        F::SendOmission { rate, .. } => format!("{who} drop{s} {} outgoing messages", share(*rate)),
+        F::SendOmission { rate, .. } => {
+            format!("{who} drop{s} {} outgoing messages", quantifier(*rate))
+        }
         F::ReceiveOmission { rate, .. } => {
-            format!("{who} drop{s} {} incoming messages", share(*rate))
+            format!("{who} drop{s} {} incoming messages", quantifier(*rate))
         }
         F::ChannelOmission { to, rate, .. } => {
-            format!("{} {rate}", links((who, several), to, ["drops", "drop"]))
+            format!("{} {rate}", describe_links((who, several), to, ["drops", "drop"]))
         }
-        F::Slow { by, .. } => format!("{who} take{s} {} longer per message", exact(*by)),
+        F::Slow { by, .. } => format!("{who} take{s} {} longer per message", format_exact(*by)),
         F::Pause { .. } => format!("{who} paused"),
         F::ClockStep { by, .. } => format!("the clock on {who} jumped by {by}"),
         F::ClockDrift { ppm, .. } => {
             format!("the clock on {who} runs {}", if *ppm > 0 { "fast" } else { "slow" })
         }
-        F::SlowLink { to, .. } => links((who, several), to, ["is slow", "are slow"]),
-        F::SlowDisk { by, .. } => format!("disk writes on {who} take {} longer", exact(*by)),
+        F::SlowLink { to, .. } => describe_links((who, several), to, ["is slow", "are slow"]),
+        F::SlowDisk { by, .. } => format!("disk writes on {who} take {} longer", format_exact(*by)),
         F::FrozenDisk { .. } => format!("the disk on {who} stalled"),
         F::FullDisk { .. } => format!("the disk on {who} is full"),
         F::EarlyAnswer { .. } => format!("{who} acknowledge{s} before fsync"),
         F::Gray { rate, delay: None, .. } => {
-            format!("{who} drop{s} {} client requests", share(*rate))
+            format!("{who} drop{s} {} client requests", quantifier(*rate))
         }
-        F::Gray { rate, .. } => format!("{who} delay{s} {} client requests", share(*rate)),
+        F::Gray { rate, .. } => format!("{who} delay{s} {} client requests", quantifier(*rate)),
         F::Leak { .. } => format!("{who} leak{s} memory"),
         F::GrayContent { content: Content::Stale, .. } => format!("{who} serve{s} stale data"),
         F::GrayContent { .. } => format!("{who} serve{s} corrupt data"),
-        F::GrayLink { rate, .. } => format!("{} requests to {who} are lost", share(*rate)),
+        F::GrayLink { rate, .. } => format!("{} requests to {who} are lost", quantifier(*rate)),
         F::Equivocate { .. } => format!("{who} send{s} conflicting messages"),
         F::Lie { says: LieKind::Denial, .. } => format!("{who} retract{s} earlier messages"),
         F::Lie { .. } => format!("{who} send{s} false messages"),
         F::Withhold { .. } => format!("{who} withhold{s} messages from some nodes"),
         F::Replay { .. } => format!("{who} replay{s} old messages"),
-        F::FlipBit { place, .. } => flipped(*place, who),
+        F::FlipBit { place, .. } => describe_bit_flip(*place, who),
         F::WrongCore { .. } => format!("a CPU core on {who} miscalculates"),
         F::Correlated { domain, name, effect, .. } => {
-            correlated((domain.word(), name.as_deref()), *effect, targets)
+            describe_correlated((domain.word(), name.as_deref()), *effect, targets)
         }
         F::Config { change, .. } => match change {
             Change::DropPeers => format!("{who} {has} an empty peer list"),
@@ -251,7 +253,11 @@ fn effect(spec: &FaultSpec, (who, several): (&str, bool), targets: &[Address]) -
 }
 
 /// Describes the effect of a correlated fault on a failure domain.
-fn correlated((domain, name): (&str, Option<&str>), effect: Effect, targets: &[Address]) -> String {
+fn describe_correlated(
+    (domain, name): (&str, Option<&str>),
+    effect: Effect,
+    targets: &[Address],
+) -> String {
     let which = match (name, targets) {
         (Some(name), _) => format!("{domain} {name}"),
         (None, []) => format!("a {domain}"),

@@ -51,7 +51,7 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
         }
         ("AC1 agreement", _) => "one node committed and another aborted".to_owned(),
         ("overloaded", Subject::Node(who))
-            if matches!(evidence.note(), Some(ProtocolEvent::Taken { .. })) =>
+            if matches!(evidence.protocol_event(), Some(ProtocolEvent::Taken { .. })) =>
         {
             format!("{who}'s connection pool is exhausted")
         }
@@ -79,7 +79,7 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
         // Two evidence records mean that the node restarted: the oracle cites exactly two in no
         // other case.
         ("lacks acknowledged data", Subject::Node(who), [acknowledged, _]) => {
-            let entry = slot_of(session, acknowledged.id);
+            let entry = log_index_of(session, acknowledged.id);
             entry.map(|entry| {
                 format!("{who} restarted without acknowledged writes, such as entry {entry}")
             })
@@ -104,7 +104,7 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
 }
 
 /// Returns the log index that a record committed or acknowledged.
-fn slot_of(session: &Session, event: EventId) -> Option<u64> {
+fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
     let log_tracker = session.panel().truth().logs();
     (1..=log_tracker.len()).find(|slot| {
         log_tracker.get(*slot).is_some_and(|it| it.event == event || it.acknowledged == Some(event))

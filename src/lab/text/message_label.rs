@@ -19,13 +19,16 @@ pub fn word(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String 
 }
 
 /// Returns the display name of a kind of message, given its name in the trace.
-pub(crate) fn of_kind(name: &'static str) -> &'static str {
+pub(crate) fn kind_name(name: &'static str) -> &'static str {
     if name == ANSWER.name { "response" } else { name }
 }
 
 /// Returns the name of a message without the value that it reads or writes: `write k2`, `read
 /// response`. This is for views that do not explain abbreviated values such as `5b`.
-pub(crate) fn without_value(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
+pub(crate) fn name_without_value(
+    summary: &MessageSummary,
+    cause: Option<&MessageSummary>,
+) -> String {
     match (summary.asks(), summary.answers()) {
         (Some(Op::Write { key: key @ ..RESERVED_KEYS, value }), _) if value != DELETED => {
             format!("write k{key}")
@@ -40,7 +43,7 @@ pub(crate) fn without_value(summary: &MessageSummary, cause: Option<&MessageSumm
 }
 
 /// Returns the name of a message in at most `SHORT_MAX` ASCII characters: `vote req`, `append`.
-pub(crate) fn short(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
+pub(crate) fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
     let (full, short) = names(summary, cause);
     if full.len() <= SHORT_MAX {
         return full;
@@ -52,10 +55,12 @@ pub(crate) fn short(summary: &MessageSummary, cause: Option<&MessageSummary>) ->
 pub(crate) fn payload(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Option<String> {
     let write = |key, value| Some(asked(Op::Write { key, value }));
     match (summary.kind.name, summary.values) {
-        ("Prepare", [.., key, value]) if has(summary, "value") => write(key, value),
+        ("Prepare", [.., key, value]) if has_field(summary, "value") => write(key, value),
         ("Tell", [_, 0, 0, _]) => None,
         ("Put" | "Repair" | "Tell", [key, value, ..]) => write(key, value),
-        ("Promise", [_, _, carried, _]) | ("Accept", [_, carried, ..]) if has(summary, "value") => {
+        ("Promise", [_, _, carried, _]) | ("Accept", [_, carried, ..])
+            if has_field(summary, "value") =>
+        {
             Some(format!("v={}", value(carried)))
         }
         ("AppendEntries" | "Accept" | "PrePrepare" | "Request" | "Update", _) => cause
@@ -69,16 +74,16 @@ pub(crate) fn payload(summary: &MessageSummary, cause: Option<&MessageSummary>) 
 /// Returns the full and the abbreviated name of a message.
 fn names(summary: &MessageSummary, cause: Option<&MessageSummary>) -> (String, String) {
     if let Some(op) = summary.asks() {
-        return request(op);
+        return request_names(op);
     }
     if let Some(outcome) = summary.answers() {
-        return response(outcome);
+        return response_names(outcome);
     }
     let (full, short) = label(summary, cause);
     (full.to_owned(), short.to_owned())
 }
 
-fn request(op: Op) -> (String, String) {
+fn request_names(op: Op) -> (String, String) {
     let (full, short) = match op {
         // Monitors send their test reads to keys in `RESERVED_KEYS..2 * RESERVED_KEYS`. A read of a
         // higher key is a service request that carries a deadline.
@@ -126,7 +131,7 @@ pub fn value(value: u64) -> String {
     }
 }
 
-fn response(outcome: Outcome) -> (String, String) {
+fn response_names(outcome: Outcome) -> (String, String) {
     let (full, short) = match outcome {
         Outcome::IN_PART => ("partial response", "partial"),
         Outcome::OLD => ("stale response", "stale"),
@@ -141,7 +146,7 @@ fn response(outcome: Outcome) -> (String, String) {
     (full.to_owned(), short.to_owned())
 }
 
-fn has(summary: &MessageSummary, field: &str) -> bool {
+fn has_field(summary: &MessageSummary, field: &str) -> bool {
     summary.kind.fields.contains(&field)
 }
 
@@ -151,7 +156,7 @@ fn label(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Label {
         "report" => ("latency report", "report"),
         "judgement" if summary.values[1] == 1 => ("unhealthy", "unhealthy"),
         "judgement" => ("healthy", "healthy"),
-        name => message_labels::find(summary, cause).unwrap_or((name, name)),
+        name => message_labels::find_label(summary, cause).unwrap_or((name, name)),
     }
 }
 

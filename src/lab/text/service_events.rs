@@ -1,10 +1,10 @@
 //! Descriptions of the events of a service graph.
 
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::sim::{CallEvent, CallFailure, InstanceEvent, ProbeFailure, ProbeKind};
 
 /// Names the reason for a failed call in at most three words.
-pub(crate) const fn failure(why: CallFailure) -> &'static str {
+pub(crate) const fn failure_reason(why: CallFailure) -> &'static str {
     match why {
         CallFailure::Timeout => "timeout",
         CallFailure::Deadline => "deadline exceeded",
@@ -31,14 +31,18 @@ fn probe_failure(why: ProbeFailure) -> String {
         ProbeFailure::QueueFull => "queue full".to_owned(),
         ProbeFailure::Starting => "still starting".to_owned(),
         ProbeFailure::Hung => "the process hangs".to_owned(),
-        ProbeFailure::Call(service, why) => format!("{} at {service}", failure(why)),
+        ProbeFailure::Call(service, why) => format!("{} at {service}", failure_reason(why)),
     }
 }
 
-pub(crate) fn call(who: &str, event: CallEvent) -> String {
+pub(crate) fn describe_call(who: &str, event: CallEvent) -> String {
     match event {
         CallEvent::Failed { service, instance, why } => {
-            format!("call from {who} to {} failed: {}", instance.unwrap_or(service), failure(why))
+            format!(
+                "call from {who} to {} failed: {}",
+                instance.unwrap_or(service),
+                failure_reason(why)
+            )
         }
         CallEvent::Hedged { service } => format!("{who} hedged a call to {service}"),
         CallEvent::FellBack { from, to } => format!("{who} fell back from {from} to {to}"),
@@ -54,7 +58,7 @@ pub(crate) fn call(who: &str, event: CallEvent) -> String {
     }
 }
 
-pub(crate) fn instance(who: &str, event: InstanceEvent) -> String {
+pub(crate) fn describe_instance_event(who: &str, event: InstanceEvent) -> String {
     match event {
         InstanceEvent::Standby => format!("{who} is on standby"),
         InstanceEvent::Added { replicas } => {
@@ -68,7 +72,7 @@ pub(crate) fn instance(who: &str, event: InstanceEvent) -> String {
         InstanceEvent::Promoted => format!("{who} is promoted to primary"),
         InstanceEvent::Demoted { stranded: 0 } => format!("{who} becomes a replica"),
         InstanceEvent::Demoted { stranded } => {
-            format!("{who} is demoted with {}", counted(stranded, "stranded write"))
+            format!("{who} is demoted with {}", format_count(stranded, "stranded write"))
         }
         InstanceEvent::Published => format!("{who} publishes its release"),
         InstanceEvent::Action { index } => format!("{who} carry out action {}", index + 1),

@@ -3,10 +3,10 @@
 //! Each function states only what follows from the scenario file. Whether the symptom occurred, and
 //! whether it mattered, is for the caller to establish.
 
-use crate::oracles::finding::{exact, in_millis};
+use crate::oracles::finding::{format_exact, format_rounded};
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{Kind, Layout, ResolvedService};
-use crate::sim::display_names::{list, thousands};
+use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
 /// A caller and a callee in a service graph, for describing the calls between them.
@@ -16,20 +16,25 @@ pub(crate) struct Edge<'a> {
     caller: &'a ResolvedService,
     callee: &'a ResolvedService,
     /// The position of the callee among the caller's dependencies.
-    need: usize,
+    dependency_index: usize,
 }
 
 impl<'a> Edge<'a> {
     pub fn new(layout: &'a Layout, caller: Address, callee: Address) -> Option<Edge<'a>> {
-        let (caller, need) = layout.dependency(caller, callee)?;
-        Some(Edge { layout, caller, callee: &layout.parts[caller.needs[need]], need })
+        let (caller, dependency_index) = layout.dependency(caller, callee)?;
+        Some(Edge {
+            layout,
+            caller,
+            callee: &layout.parts[caller.needs[dependency_index]],
+            dependency_index,
+        })
     }
 
     /// Returns the reason for a kind of call failure, as a clause that completes "calls from a to b
     /// fail, because".
     pub fn why_calls_fail(self, why: CallFailure) -> String {
         let (how, caller, callee) =
-            (self.caller.need(self.need), &self.caller.name, &self.callee.name);
+            (self.caller.need(self.dependency_index), &self.caller.name, &self.callee.name);
         match why {
             CallFailure::BreakerOpen => "the circuit breaker is open; they are not sent".to_owned(),
             CallFailure::NoInstance => format!("no instance of {callee} is in rotation"),
@@ -53,27 +58,28 @@ impl<'a> Edge<'a> {
         let services = self.layout.parts.iter().filter(|part| !part.is_outside());
         let pools = services.filter_map(|part| {
             let (pool, instances) = (part.spec.needs.get(callee)?.pool, part.spec.copies);
-            Some(format!("{instances} × {} for {}", thousands(pool.into()), part.name))
+            Some(format!("{instances} × {} for {}", format_thousands(pool.into()), part.name))
         });
         let pools: Vec<String> = pools.collect();
-        let limit = thousands(self.callee.spec.max_connections.unwrap_or_default().into());
+        let limit = format_thousands(self.callee.spec.max_connections.unwrap_or_default().into());
         let text = format!("{callee} has all its {limit} connections open");
         if pools.is_empty() {
             return text;
         }
-        format!("{text}, idle ones included. The pools can hold {}", list(&pools, "and"))
+        format!("{text}, idle ones included. The pools can hold {}", join_with_and(&pools, "and"))
     }
 
     fn held_connections(self) -> Option<String> {
-        self.caller.need(self.need).hold_connection.then_some(())?;
-        let later = self.caller.call_order.iter().skip_while(|it| **it != self.need).skip(1);
-        let others = later.clone().take_while(|it| **it != self.need);
+        self.caller.need(self.dependency_index).hold_connection.then_some(())?;
+        let later =
+            self.caller.call_order.iter().skip_while(|it| **it != self.dependency_index).skip(1);
+        let others = later.clone().take_while(|it| **it != self.dependency_index);
         let others: Vec<&str> = others.map(|it| self.caller.spec.needs.0[*it].0.as_str()).collect();
-        let meanwhile = match list(&others, "and") {
+        let meanwhile = match join_with_and(&others, "and") {
             names if names.is_empty() => "until it ends".to_owned(),
             names => format!("while it calls {names}"),
         };
-        let second = if later.clone().any(|it| *it == self.need) {
+        let second = if later.clone().any(|it| *it == self.dependency_index) {
             ", and then needs a second one: once all are held, the requests deadlock"
         } else {
             ""
@@ -84,8 +90,8 @@ impl<'a> Edge<'a> {
     /// Describes how the caller coped without the callee `count` times: it either used a fallback
     /// service or responded without the callee.
     pub fn describe_fallback(self, count: u64) -> String {
-        let (caller, callee, times) = (&self.caller.name, &self.callee.name, times(count));
-        match &self.caller.need(self.need).fallback {
+        let (caller, callee, times) = (&self.caller.name, &self.callee.name, format_times(count));
+        match &self.caller.need(self.dependency_index).fallback {
             Some(other) => format!("{caller} falls back from {callee} to {other} {times}"),
             None => format!("{caller} responds without {callee} {times}"),
         }
@@ -94,11 +100,11 @@ impl<'a> Edge<'a> {
     /// Returns a sentence that explains why the calls from the caller to the callee time out after
     /// `timeout`, or what follows from that. Returns `None` if the scenario's settings do not
     /// explain it.
-    pub fn about_timeouts(self, timeout: Span) -> Option<String> {
+    pub fn explain_timeouts(self, timeout: Span) -> Option<String> {
         if let Some(ttl) = self.caller.strict_cache_ttl() {
             return Some(format!(
                 "Its cached entries expire after {}, and it then refuses them",
-                exact(ttl)
+                format_exact(ttl)
             ));
         }
         if self.caller.spec.message_queue.is_some() {
@@ -108,12 +114,12 @@ impl<'a> Edge<'a> {
         }
         let time = self.callee.service_time(Kind::default());
         let shape = match time {
-            ServiceTime::Mean(mean) => format!("exponential, mean {}", in_millis(mean)),
+            ServiceTime::Mean(mean) => format!("exponential, mean {}", format_rounded(mean)),
             ServiceTime::Percentiles(it) => {
-                format!("p50 {}, p99 {}", in_millis(it.p50), in_millis(it.p99))
+                format!("p50 {}, p99 {}", format_rounded(it.p50), format_rounded(it.p99))
             }
         };
-        let (callee, percent) = (&self.callee.name, time.share_above(timeout) * 100.0);
+        let (callee, percent) = (&self.callee.name, time.fraction_above(timeout) * 100.0);
         self.callee.often_exceeds(timeout).then(|| {
             format!("The service time of {callee} ({shape}) exceeds that in {percent:.0}% of calls")
         })
@@ -122,8 +128,8 @@ impl<'a> Edge<'a> {
     /// Explains why the caller is still waiting for the callee when the request that it is serving
     /// times out. `outer` is that request's timeout, and `inner` is the timeout of the call to the
     /// callee.
-    pub fn about_waiting(self, outer: Span, inner: Span) -> Option<String> {
-        let (how, callee) = (self.caller.need(self.need), &self.callee.name);
+    pub fn explain_waiting(self, outer: Span, inner: Span) -> Option<String> {
+        let (how, callee) = (self.caller.need(self.dependency_index), &self.callee.name);
         Some(match how.times.split().0 {
             calls @ 2.. if how.parallel => {
                 format!("Each request makes {calls} calls to {callee} and waits for the slowest")
@@ -146,8 +152,8 @@ impl<'a> Edge<'a> {
     }
 }
 
-fn times(count: u64) -> String {
-    if count == 1 { "once".to_owned() } else { format!("{} times", thousands(count)) }
+fn format_times(count: u64) -> String {
+    if count == 1 { "once".to_owned() } else { format!("{} times", format_thousands(count)) }
 }
 
 /// Returns the reason for a probe failure, as a clause that completes "its health check …" or "its
@@ -171,7 +177,7 @@ pub(crate) fn why_probe_fails(layout: &Layout, why: ProbeFailure) -> String {
 
 /// Describes `count` starts, restarts or autoscaler additions of a service's instances. `replicas`
 /// is the number of instances after the additions.
-pub(crate) fn instances(
+pub(crate) fn describe_instance_starts(
     layout: &Layout,
     service: &ResolvedService,
     event: InstanceEvent,
@@ -180,7 +186,7 @@ pub(crate) fn instances(
     let (name, startup) = (&service.name, service.spec.startup);
     let starting = match startup {
         Span::ZERO => String::new(),
-        startup => format!("; starting takes {}", exact(startup)),
+        startup => format!("; starting takes {}", format_exact(startup)),
     };
     if event == InstanceEvent::Starting {
         return format!("an instance of {name} serves no request until it has started{starting}");
@@ -191,10 +197,10 @@ pub(crate) fn instances(
             "the autoscaler takes {name} from {} to {replicas} instances; each serves requests {} \
              after it is added",
             service.min_instances,
-            exact(delay)
+            format_exact(delay)
         );
     };
-    let times = times(count);
+    let times = format_times(count);
     let why = why_probe_fails(layout, why);
     format!("instances of {name} are restarted {times}: the liveness probe {why}{starting}")
 }

@@ -1,7 +1,9 @@
 //! Formats service levels and SLO results as text.
 
-use crate::lab::service_levels::{Group, Indicator, Judgement, Level, Recovery, Status, Value};
-use crate::oracles::finding::{counted, exact, format_over_bound, in_millis};
+use crate::lab::service_levels::{
+    GroupServiceLevel, Indicator, ObjectiveResult, Recovery, RequestGroup, Status, Value,
+};
+use crate::oracles::finding::{format_count, format_exact, format_over_bound, format_rounded};
 use crate::sim::{Rate, Span};
 
 /// Formats a rate, rounded down so that only a perfect one is `100%`: `21.4%`, `99.97%`.
@@ -17,11 +19,11 @@ pub(crate) fn seconds(time: Span) -> String {
 }
 
 /// Names the requests of a group: `checkout requests`, `requests from staff`.
-pub(crate) fn requests(level: &Level) -> String {
+pub(crate) fn group_name(level: &GroupServiceLevel) -> String {
     match level.group {
-        Group::All => "requests".to_owned(),
-        Group::Kind(_) => format!("{} requests", level.name),
-        Group::Source(_) => format!("requests from {}", level.name),
+        RequestGroup::All => "requests".to_owned(),
+        RequestGroup::Kind(_) => format!("{} requests", level.name),
+        RequestGroup::Source(_) => format!("requests from {}", level.name),
     }
 }
 
@@ -39,16 +41,16 @@ pub(crate) fn recovery(recovery: Recovery) -> String {
 }
 
 /// Formats an objective's limit: `≥ 99.9%`, `≤ 500 ms`.
-pub(crate) fn target(judgement: &Judgement) -> String {
+pub(crate) fn target(judgement: &ObjectiveResult) -> String {
     match judgement.target {
         Value::Rate(rate) => format!("≥ {rate}"),
-        Value::Time(time) => format!("≤ {}", exact(time)),
+        Value::Time(time) => format!("≤ {}", format_exact(time)),
         Value::Never => "any".to_owned(),
     }
 }
 
 /// Formats the measured value, with enough digits to show on which side of the target it is.
-pub(crate) fn measured(judgement: &Judgement) -> String {
+pub(crate) fn measured(judgement: &ObjectiveResult) -> String {
     match (judgement.measured, judgement.target) {
         (None, _) => "no data".to_owned(),
         (Some(Value::Never), _) => "not recovered".to_owned(),
@@ -62,16 +64,16 @@ pub(crate) fn measured(judgement: &Judgement) -> String {
             "0 s".to_owned()
         }
         (Some(Value::Time(time)), Value::Time(target)) => format_over_bound(time, target),
-        (Some(Value::Time(time)), _) => in_millis(time),
+        (Some(Value::Time(time)), _) => format_rounded(time),
     }
 }
 
 /// Describes an objective and its result: `checkout p99 is 1.2 s (SLO ≤ 500 ms)`.
-pub(crate) fn judgement(judgement: &Judgement) -> String {
+pub(crate) fn describe_objective(judgement: &ObjectiveResult) -> String {
     let (name, field) = (&judgement.name, judgement.indicator.field());
     let result = match (judgement.status, judgement.measured) {
         (Status::TooFewRequests, _) => {
-            format!("cannot be judged from {}", counted(judgement.requests, "request"))
+            format!("cannot be judged from {}", format_count(judgement.requests, "request"))
         }
         (_, Some(Value::Never)) => "was not reached".to_owned(),
         _ => format!("is {}", measured(judgement)),

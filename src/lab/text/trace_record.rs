@@ -4,7 +4,7 @@ use super::durations::span;
 use super::fault_descriptions::{asked_for, contained, remark};
 use super::{client_reports, fault_primitives, message_label, service_events};
 use crate::mechanisms;
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::sim::display_names::{note_text, timer_title};
 use crate::sim::{
     Address, CallId, ClientReport, DropReason, EventKind, MessageClass, MessageSummary,
@@ -38,7 +38,7 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
     let who = record.who.map_or_else(|| "the lab".to_owned(), |who| who.to_string());
     let sentence = |present, past| format!("{who} {}", tense.pick(present, past));
     let (is, is_past) = (tense.pick("is", "was"), tense == Tense::Past);
-    let kind = |summary: &MessageSummary| message_label::of_kind(summary.kind.name);
+    let kind = |summary: &MessageSummary| message_label::kind_name(summary.kind.name);
     match &record.what {
         EventKind::Booted => sentence("starts", "restarted"),
         EventKind::Sent { to, detail: summary } if is_past => {
@@ -55,7 +55,7 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
             format!("{} {from}→{who} was lost", kind(summary))
         }
         EventKind::Withheld { from, detail: summary, why } => {
-            let name = message_label::without_value(summary, None);
+            let name = message_label::name_without_value(summary, None);
             format!("message {from}→{who} {name} dropped: {}", withheld(*why))
         }
         EventKind::Fired { timer } => {
@@ -68,23 +68,29 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
             format!("{who}'s disk {} writes up to #{ticket}", tense.pick("has synced", "synced"))
         }
         EventKind::Forgot { writes } => {
-            format!("{who}'s disk {} {}", tense.pick("loses", "lost"), counted(*writes, "write"))
+            format!(
+                "{who}'s disk {} {}",
+                tense.pick("loses", "lost"),
+                format_count(*writes, "write")
+            )
         }
         EventKind::Corrupted { spot } => {
             format!("a bit {} {} {who}", tense.pick("flips", "flipped"), spot.words())
         }
-        EventKind::Call(event) => service_events::call(&who, *event),
+        EventKind::Call(event) => service_events::describe_call(&who, *event),
         EventKind::Noted(event) => protocol_event(&who, event, terms, tense),
-        EventKind::Client(report) if is_past => client_reports::in_prose(report),
+        EventKind::Client(report) if is_past => client_reports::describe_in_prose(report),
         EventKind::Client(ClientReport::GaveUp { call, op }) => {
-            format!("{} {op}: {}", call.client, gave_up(terms))
+            format!("{} {op}: {}", call.client, gave_up_label(terms))
         }
         EventKind::Client(report) => match (report, report.call()) {
-            (_, Some(_)) => client_reports::terse(report),
-            (ClientReport::Saw(_), None) => format!("{who}: {}", client_reports::terse(report)),
-            // Any other report comes from a monitor. `terse` omits the monitor's name, so prepend
+            (_, Some(_)) => client_reports::describe_terse(report),
+            (ClientReport::Saw(_), None) => {
+                format!("{who}: {}", client_reports::describe_terse(report))
+            }
+            // Any other report comes from a monitor. `describe_terse` omits the monitor's name, so prepend
             // it.
-            (_, None) => format!("{who} {}", client_reports::terse(report)),
+            (_, None) => format!("{who} {}", client_reports::describe_terse(report)),
         },
         EventKind::Life(ProcessState::Up) => format!("{who} {is} running again"),
         EventKind::Life(ProcessState::Paused) => sentence("is paused", "paused"),
@@ -95,14 +101,14 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
             format!("{fault} {}", fault_primitives::effect(primitive))
         }
         EventKind::Healed(fault) => format!("{fault} {is} healed"),
-        EventKind::Switched { switch, on } => switched(switch, *on, tense),
+        EventKind::Switched { switch, on } => describe_toggle(switch, *on, tense),
     }
 }
 
 /// Describes a feature toggle being turned on or off.
-pub(crate) fn switched(switch: &str, on: bool, tense: Tense) -> String {
+pub(crate) fn describe_toggle(switch: &str, on: bool, tense: Tense) -> String {
     let (is, state) = (tense.pick("is", "was"), if on { "on" } else { "off" });
-    let turned = || format!("{} {is} switched {state}", mechanisms::switch_title(switch));
+    let turned = || format!("{} {is} switched {state}", mechanisms::setting_title(switch));
     asked_for(switch, on).map_or_else(turned, str::to_owned)
 }
 
@@ -123,7 +129,7 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
         }
         ProtocolEvent::Buries(node) => format!("{} {node} dead", sentence("declares", "declared")),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
-            let nodes = counted(*participants, "node");
+            let nodes = format_count(*participants, "node");
             format!(
                 "{} {nodes} to vote on {}",
                 sentence("asks", "asked"),
@@ -160,7 +166,7 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
         ProtocolEvent::Impaired { by } => format!("{who}: {}", note_text(by)),
         ProtocolEvent::Mended { .. } => sentence("recovers", "recovered"),
         ProtocolEvent::Relieved => format!("{who} {is} no longer overloaded"),
-        ProtocolEvent::Instance(event) => service_events::instance(who, *event),
+        ProtocolEvent::Instance(event) => service_events::describe_instance_event(who, *event),
         ProtocolEvent::Repairs => sentence("repairs all faults", "rolled back all changes"),
         ProtocolEvent::Other(name, numbers) => remark(who, name, *numbers).unwrap_or_else(|| {
             let figures = if is_past { String::new() } else { format_arguments(*numbers) };
@@ -209,7 +215,7 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
             format!("{} k{key} = {value}", tense.pick("now holds", "stored"))
         }
         ProtocolEvent::Found(keys) => {
-            format!("{} with {}", tense.pick("begins", "started"), counted(keys.len(), "key"))
+            format!("{} with {}", tense.pick("begins", "started"), format_count(keys.len(), "key"))
         }
         ProtocolEvent::Stored { epoch } => {
             format!("{} the state of epoch {epoch}", tense.pick("replicates", "replicated"))
@@ -220,7 +226,7 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
 
 /// Returns the label for a request that the client gave up on: "timed out", or "failed" in a
 /// service graph, where it may also have been refused or returned an error.
-pub(crate) fn gave_up(terms: &Terminology) -> &'static str {
+pub(crate) fn gave_up_label(terms: &Terminology) -> &'static str {
     if service_events::is_service_graph(terms) { "failed" } else { "timed out" }
 }
 

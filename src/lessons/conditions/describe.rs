@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::predicate::{Calls, Predicate, Who};
 use crate::lab::text::fault_descriptions::names;
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 
 impl fmt::Display for Who {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -44,7 +44,7 @@ impl fmt::Display for Predicate {
                     Calls::Read => "read",
                     Calls::Write => "write",
                 };
-                write!(f, "{} completed", counted(*times, what))?;
+                write!(f, "{} completed", format_count(*times, what))?;
                 slower.map_or(Ok(()), |span| write!(f, " after more than {span}"))
             }
             Predicate::Slowest => f.write_str("a request completed"),
@@ -58,8 +58,8 @@ impl fmt::Display for Predicate {
                 )
             }
             Predicate::Passed(span) => write!(f, "{span} passed"),
-            Predicate::All(parts) => joined(f, parts, " and "),
-            Predicate::Any(parts) => joined(f, parts, " or "),
+            Predicate::All(parts) => write_joined(f, parts, " and "),
+            Predicate::Any(parts) => write_joined(f, parts, " or "),
             Predicate::Not(part) => write!(f, "not: {part}"),
             Predicate::Event(name) => write!(f, "the event `{name}`"),
             Predicate::After(name, part) => write!(f, "after `{name}`, {part}"),
@@ -69,7 +69,7 @@ impl fmt::Display for Predicate {
     }
 }
 
-fn joined(f: &mut fmt::Formatter<'_>, parts: &[Predicate], word: &str) -> fmt::Result {
+fn write_joined(f: &mut fmt::Formatter<'_>, parts: &[Predicate], word: &str) -> fmt::Result {
     let parts: Vec<String> = parts.iter().map(ToString::to_string).collect();
     f.write_str(&parts.join(word))
 }

@@ -46,7 +46,7 @@ pub type NamedEvents = BTreeMap<String, Match>;
 #[derive(Clone, Debug)]
 pub struct SideRun {
     /// The state of the run when the lesson step that used it ended.
-    pub stood: Session,
+    pub final_state: Session,
     /// The run at the furthest point that was simulated. For a side-by-side comparison, this is
     /// later than the point at which its lesson step ended.
     pub session: Session,
@@ -61,7 +61,7 @@ pub struct SideRun {
 #[derive(Clone, Copy, Debug)]
 pub struct PredicateContext<'a> {
     session: &'a Session,
-    marks: Option<&'a NamedEvents>,
+    named_events: Option<&'a NamedEvents>,
     side_runs: Option<&'a BTreeMap<String, SideRun>>,
     since: EventId,
     since_at: Instant,
@@ -72,13 +72,13 @@ impl<'a> PredicateContext<'a> {
     /// refer to.
     pub fn new(session: &'a Session) -> PredicateContext<'a> {
         let (since, since_at) = (EventId(0), Instant::ZERO);
-        PredicateContext { session, marks: None, side_runs: None, since, since_at }
+        PredicateContext { session, named_events: None, side_runs: None, since, since_at }
     }
 
     /// Lets predicates refer to the events in `marks` by name.
     #[must_use]
     pub fn with(mut self, marks: &'a NamedEvents) -> PredicateContext<'a> {
-        self.marks = Some(marks);
+        self.named_events = Some(marks);
         self
     }
 
@@ -97,7 +97,7 @@ impl<'a> PredicateContext<'a> {
     }
 
     fn named_event(&self, name: &str) -> Option<&'a Match> {
-        self.marks?.get(name)
+        self.named_events?.get(name)
     }
 
     /// Returns a context for evaluating predicates in the run called `name`.
@@ -115,11 +115,11 @@ impl<'a> PredicateContext<'a> {
         (begin..session.next_record().0).filter_map(move |id| session.record(EventId(id)))
     }
 
-    fn first(&self, fits: impl Fn(&Record) -> bool) -> Option<Match> {
+    fn first_match(&self, fits: impl Fn(&Record) -> bool) -> Option<Match> {
         self.records().find(|record| fits(record)).map(|record| self.match_from_record(record))
     }
 
-    pub(super) fn is(&self, who: &Who, found: Option<Address>) -> bool {
+    pub(super) fn matches_node(&self, who: &Who, found: Option<Address>) -> bool {
         match who {
             Who::Anybody => true,
             Who::Node(node) => found == Some(*node),
@@ -158,7 +158,7 @@ impl<'a> PredicateContext<'a> {
         Match { record, at, who, term, text, took: None, count: 1 }
     }
 
-    fn now(&self) -> Match {
+    fn match_now(&self) -> Match {
         let record = EventId(self.session.next_record().0.saturating_sub(1));
         let at = self.session.clock();
         let text = format!("so far: {at}");
@@ -189,7 +189,11 @@ impl<'a> PredicateContext<'a> {
 
     /// Iterates over the completed requests that took longer than `than`, or all of them if it is
     /// `None`.
-    fn slower(&self, what: Calls, than: Option<Span>) -> impl Iterator<Item = &'a Record> {
+    fn requests_slower_than(
+        &self,
+        what: Calls,
+        than: Option<Span>,
+    ) -> impl Iterator<Item = &'a Record> {
         let is_slow =
             move |record: &&Record| than.is_none_or(|than| self.latency(record) > Some(than));
         self.completed_requests(what).filter(is_slow)
@@ -210,8 +214,8 @@ impl<'a> PredicateContext<'a> {
             EventKind::Delivered { from: sender, .. } => {
                 let nodes = sender.is_node() && record.who.is_some_and(Address::is_node);
                 nodes
-                    && self.is(from, Some(*sender))
-                    && self.is(by, record.who)
+                    && self.matches_node(from, Some(*sender))
+                    && self.matches_node(by, record.who)
                     && sent_in_period(record)
             }
             _ => false,
@@ -227,29 +231,30 @@ impl Predicate {
     /// Returns the event that made the predicate true, or `None` if it is false.
     pub fn holds(&self, look: &PredicateContext<'_>) -> Option<Match> {
         match self {
-            Predicate::Found(name) => raised(look, |finding| finding.property == name),
-            Predicate::Fails => {
-                raised(look, |finding| matches!(finding.grade, Severity::Failure | Severity::Stall))
-            }
-            Predicate::Cleared(name) => cleared(look, name),
+            Predicate::Found(name) => match_raised(look, |finding| finding.property == name),
+            Predicate::Fails => match_raised(look, |finding| {
+                matches!(finding.grade, Severity::Failure | Severity::Stall)
+            }),
+            Predicate::Cleared(name) => match_cleared(look, name),
             Predicate::Stage { fault, is } => {
                 let wanted = FaultId(*fault);
-                fault_of(look, |fault, stage| fault.id == wanted && stage == is.stage())
+                match_fault(look, |fault, stage| fault.id == wanted && stage == is.stage())
             }
-            Predicate::Fault { is, stage, on } => fault_of(look, |fault, now| {
+            Predicate::Fault { is, stage, on } => match_fault(look, |fault, now| {
                 let variant = crate::faults::variant(&fault.spec);
                 (variant.name == is || variant.title() == is)
                     && stage.is_none_or(|stage| stage.stage() == now)
-                    && (*on == Who::Anybody || look.is(on, target_of(look.session, fault)))
+                    && (*on == Who::Anybody
+                        || look.matches_node(on, target_of(look.session, fault)))
             }),
             Predicate::Life { who, is } => match_process_state(look, who, is.life()),
             Predicate::Leads(who) => match_leader(look, who),
-            Predicate::Decided(slots) => look.first(|record| {
+            Predicate::Decided(slots) => look.first_match(|record| {
                 matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { slot, .. })
                     if slot >= *slots)
             }),
             Predicate::Answered { what, times, slower } => {
-                let mut found = look.slower(*what, *slower);
+                let mut found = look.requests_slower_than(*what, *slower);
                 found
                     .nth(times.saturating_sub(1) as usize)
                     .map(|record| look.match_from_response(record))
@@ -263,7 +268,7 @@ impl Predicate {
             Predicate::Passed(span) => {
                 let gone = look.session.clock().since(look.since_at);
                 let text = format!("{span} went by");
-                (gone >= *span).then(|| Match { text, took: Some(*span), ..look.now() })
+                (gone >= *span).then(|| Match { text, took: Some(*span), ..look.match_now() })
             }
             Predicate::All(parts) => {
                 let matches: Option<Vec<Match>> =
@@ -278,7 +283,7 @@ impl Predicate {
             // enclosing `All` reports its latest operand, and so prefers a real event.
             Predicate::Not(part) => {
                 let holds = part.holds(look).is_none();
-                holds.then(|| Match { record: look.since, at: look.since_at, ..look.now() })
+                holds.then(|| Match { record: look.since, at: look.since_at, ..look.match_now() })
             }
             Predicate::Event(name) => look.named_event(name).cloned(),
             Predicate::After(name, part) => {
@@ -292,7 +297,7 @@ impl Predicate {
             | Predicate::Appended(_)
             | Predicate::Contained { .. }
             | Predicate::Judged { .. }
-            | Predicate::GaveUp => look.first(|record| self.fits(record, look)),
+            | Predicate::GaveUp => look.first_match(|record| self.matches_record(record, look)),
         }
     }
 
@@ -304,7 +309,9 @@ impl Predicate {
 
     fn count(&self, look: &PredicateContext<'_>) -> u32 {
         let count = match self {
-            Predicate::Answered { what, slower, .. } => look.slower(*what, *slower).count(),
+            Predicate::Answered { what, slower, .. } => {
+                look.requests_slower_than(*what, *slower).count()
+            }
             Predicate::Found(name) => {
                 let found = look.session.signals().filter_map(Signal::raised);
                 found.filter(|f| f.event >= look.since && f.property == name).count()
@@ -317,33 +324,36 @@ impl Predicate {
             Predicate::In(name, part) => {
                 return look.in_side_run(name).map_or(0, |look| part.count(&look));
             }
-            _ => look.records().filter(|record| self.fits(record, look)).count().max(1),
+            _ => look.records().filter(|record| self.matches_record(record, look)).count().max(1),
         };
         count as u32
     }
 
     /// Returns whether a single record satisfies the predicate.
-    fn fits(&self, record: &Record, look: &PredicateContext<'_>) -> bool {
+    fn matches_record(&self, record: &Record, look: &PredicateContext<'_>) -> bool {
         match (self, &record.what) {
             // `Returned` matches a restart, so exclude the node's initial boot at time zero.
             (Predicate::Returned(who), EventKind::Booted) => {
-                record.at > Instant::ZERO && look.is(who, record.who)
+                record.at > Instant::ZERO && look.matches_node(who, record.who)
             }
             (Predicate::Forgot(who), EventKind::Forgot { writes }) => {
-                *writes > 0 && look.is(who, record.who)
+                *writes > 0 && look.matches_node(who, record.who)
             }
             (Predicate::Appended(who), EventKind::Noted(ProtocolEvent::Appended { .. })) => {
-                look.is(who, record.who)
+                look.matches_node(who, record.who)
             }
             (
                 Predicate::Contained { by, at },
                 EventKind::Noted(ProtocolEvent::Contained { by: found, .. }),
-            ) => (by == found || by == crate::mechanisms::title(found)) && look.is(at, record.who),
+            ) => {
+                (by == found || by == crate::mechanisms::title(found))
+                    && look.matches_node(at, record.who)
+            }
             (Predicate::GaveUp, EventKind::Client(ClientReport::GaveUp { .. })) => true,
             (
                 Predicate::Judged { node, healthy },
                 EventKind::Client(ClientReport::Judged { node: found, healthy: says, .. }),
-            ) => healthy == says && look.is(node, Some(*found)),
+            ) => healthy == says && look.matches_node(node, Some(*found)),
             _ => false,
         }
     }
@@ -362,7 +372,7 @@ fn completes_request(record: &Record, what: Calls) -> bool {
     asked && !matches!(outcome, Outcome::Redirect(_))
 }
 
-fn raised(look: &PredicateContext<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
+fn match_raised(look: &PredicateContext<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
     look.session.signals().find_map(|signal| match signal {
         Signal::Raised(finding) if finding.event >= look.since && fits(finding) => {
             Some(match_from_finding(look.session, finding))
@@ -371,7 +381,7 @@ fn raised(look: &PredicateContext<'_>, fits: impl Fn(&Finding) -> bool) -> Optio
     })
 }
 
-fn cleared(look: &PredicateContext<'_>, name: &str) -> Option<Match> {
+fn match_cleared(look: &PredicateContext<'_>, name: &str) -> Option<Match> {
     look.session.signals().find_map(|signal| match signal {
         Signal::Cleared { property, subject, at, event }
             if *property == name && *event >= look.since =>
@@ -379,7 +389,7 @@ fn cleared(look: &PredicateContext<'_>, name: &str) -> Option<Match> {
             let (who, term) = node_and_term(*subject);
             let text = match *property {
                 "lacks acknowledged data" => format!("{subject} has all acknowledged writes again"),
-                _ => format!("error ended at {subject}: {}", display_names::as_error(property)),
+                _ => format!("error ended at {subject}: {}", display_names::error_name(property)),
             };
             Some(Match { record: *event, at: *at, who, term, text, took: None, count: 1 })
         }
@@ -387,7 +397,7 @@ fn cleared(look: &PredicateContext<'_>, name: &str) -> Option<Match> {
     })
 }
 
-fn fault_of(
+fn match_fault(
     look: &PredicateContext<'_>,
     fits: impl Fn(&Fault, FaultStatus) -> bool,
 ) -> Option<Match> {
@@ -442,20 +452,23 @@ fn match_process_state(
     wanted: ProcessState,
 ) -> Option<Match> {
     let scene = look.session.scene();
-    let found = scene.nodes.iter().find(|n| n.life == wanted && look.is(who, Some(n.address)))?;
+    let found =
+        scene.nodes.iter().find(|n| n.life == wanted && look.matches_node(who, Some(n.address)))?;
     let changed = |record: &&Record| {
         record.who == Some(found.address) && record.what == EventKind::Life(wanted)
     };
     let record = look.session.newest_records().find(changed);
     let who = Some(found.address);
-    let unchanged = || Match { who, text: format!("{} is running", found.address), ..look.now() };
+    let unchanged =
+        || Match { who, text: format!("{} is running", found.address), ..look.match_now() };
     Some(record.map_or_else(unchanged, |record| look.match_from_record(record)))
 }
 
 fn match_leader(look: &PredicateContext<'_>, who: &Who) -> Option<Match> {
     let scene = look.session.scene();
     let leading = scene.nodes.iter().filter(|node| look.is_leader(node.address));
-    let found = leading.map(|node| node.address).find(|node| look.is(who, Some(*node)))?;
+    let found =
+        leading.map(|node| node.address).find(|node| look.matches_node(who, Some(*node)))?;
     let took = |record: &&Record| {
         let role =
             matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, .. }));
@@ -463,7 +476,7 @@ fn match_leader(look: &PredicateContext<'_>, who: &Who) -> Option<Match> {
     };
     let record = look.session.newest_records().find(took);
     Some(record.map_or_else(
-        || Match { who: Some(found), ..look.now() },
+        || Match { who: Some(found), ..look.match_now() },
         |record| look.match_from_record(record),
     ))
 }

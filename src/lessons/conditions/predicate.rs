@@ -81,7 +81,7 @@ pub enum Predicate {
         #[serde(default)]
         what: Calls,
         /// The number of requests that must have received a response. Defaults to one.
-        #[serde(default = "one")]
+        #[serde(default = "default_times")]
         times: u32,
         /// If set, only requests whose latency exceeds this duration count.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -200,7 +200,7 @@ impl LifeName {
     }
 }
 
-const fn one() -> u32 {
+const fn default_times() -> u32 {
     1
 }
 

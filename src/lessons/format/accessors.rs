@@ -31,7 +31,7 @@ impl Lesson {
 
     /// If the step at index `at` asks for a prediction, returns the index of the `Explain` step
     /// that compares the prediction with the outcome.
-    pub(crate) fn explanation(&self, at: usize) -> Option<usize> {
+    pub(crate) fn explain_step_index(&self, at: usize) -> Option<usize> {
         let name = self.beats[at].name();
         let resolves = |step: &LessonStep| match step {
             LessonStep::Explain(explain) => explain.compares.as_deref() == Some(name),
@@ -127,7 +127,7 @@ impl LessonStep {
 
     /// Returns the question's introductory text for spaced review, where it is asked without the
     /// lesson steps that lead up to it.
-    pub(crate) fn context(&self) -> Option<&str> {
+    pub(crate) fn review_intro(&self) -> Option<&str> {
         match self {
             LessonStep::Predict(question) | LessonStep::Quiz(question) => {
                 question.context.as_deref()
@@ -139,7 +139,7 @@ impl LessonStep {
     }
 
     /// Returns the lesson that an exam recommends if this question is missed.
-    pub(crate) fn revisits(&self) -> Option<&str> {
+    pub(crate) fn recommended_lesson(&self) -> Option<&str> {
         if let LessonStep::Quiz(question) = self { question.revisit.as_deref() } else { None }
     }
 

@@ -29,7 +29,7 @@ pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
             LessonStep::End(end) => add(&[Field("can")], &end.can),
             LessonStep::Predict(_) | LessonStep::Quiz(_) => {}
         }
-        step.context().into_iter().for_each(|text| add(&[Field("context")], text));
+        step.review_intro().into_iter().for_each(|text| add(&[Field("context")], text));
         for (k, probe) in step.probes().iter().enumerate() {
             add(&[Field("probes"), Item(k), Field("tries")], &probe.tries);
             add(&[Field("probes"), Item(k), Field("text")], &probe.text);

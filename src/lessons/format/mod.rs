@@ -395,8 +395,8 @@ pub struct Named {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct End {
-    /// Name of this lesson step. Defaults to `end`.
-    #[serde(default = "end")]
+    /// Name of this lesson step. Defaults to `default_end_name`.
+    #[serde(default = "default_end_name")]
     pub name: String,
     /// The skill that the lesson taught, as a phrase that completes "You can now …". For example:
     /// `say what a silent server may be doing`.
@@ -419,7 +419,7 @@ pub struct End {
     pub picture: Option<Picture>,
 }
 
-fn end() -> String {
+fn default_end_name() -> String {
     "end".to_owned()
 }
 

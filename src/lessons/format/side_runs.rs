@@ -34,7 +34,7 @@ pub struct Compare {
     pub until: Predicate,
     /// Maximum simulated duration of the compared runs. The `In` predicates of later lesson steps
     /// can find events up to this limit, even if playback stopped earlier.
-    #[serde(default = "limit")]
+    #[serde(default = "default_time_limit")]
     pub limit: Span,
     /// Text that tells the learner what to look at.
     pub text: String,
@@ -97,7 +97,7 @@ pub struct Scene {
     pub hide: Option<Who>,
 }
 
-const fn limit() -> Span {
+const fn default_time_limit() -> Span {
     Span::secs(10)
 }
 

@@ -7,7 +7,7 @@ use super::{Lesson, LessonStep};
 
 /// The simulation state from which a lesson step starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub(crate) enum StartState {
     /// The start of the lesson.
     Beginning,
     /// The state at the end of the lesson step with this index.
@@ -19,33 +19,33 @@ pub(crate) enum Origin {
 
 impl Lesson {
     /// Returns the simulation state from which the lesson step at index `at` starts.
-    pub(crate) fn origin(&self, at: usize) -> Origin {
+    pub(crate) fn start_state(&self, at: usize) -> StartState {
         if let Some(compared) = self.explained_comparison(at) {
-            return Origin::Run(compared, 0);
+            return StartState::Run(compared, 0);
         }
-        let named = self.beats[at].from().and_then(|name| self.resolve_origin(name, at));
+        let named = self.beats[at].from().and_then(|name| self.resolve_start_state(name, at));
         named.unwrap_or_else(|| {
             let last = (0..at).rev().find(|before| !self.uses_side_runs(*before));
-            last.map_or(Origin::Beginning, Origin::End)
+            last.map_or(StartState::Beginning, StartState::End)
         })
     }
 
     /// Returns the simulation state that `name` refers to. `name` is that of a lesson step, or of a
     /// run in a side-by-side comparison, that comes before the step at index `before`.
-    pub(crate) fn resolve_origin(&self, name: &str, before: usize) -> Option<Origin> {
+    pub(crate) fn resolve_start_state(&self, name: &str, before: usize) -> Option<StartState> {
         self.beats[..before].iter().enumerate().find_map(|(at, step)| {
             if step.name() == name {
                 // A step's name normally refers to its end state. A step with its own runs, such as
                 // a comparison, leaves the main run unchanged, so use its start state.
                 return Some(if self.uses_side_runs(at) {
-                    self.origin(at)
+                    self.start_state(at)
                 } else {
-                    Origin::End(at)
+                    StartState::End(at)
                 });
             }
             let LessonStep::Compare(compare) = step else { return None };
             let run = compare.runs.iter().position(|run| run.name == name)?;
-            Some(Origin::Run(at, run))
+            Some(StartState::Run(at, run))
         })
     }
 
@@ -70,17 +70,17 @@ impl Lesson {
 
     /// Lists the names of the events recorded by the lesson steps that lead up to the state
     /// `until`.
-    pub(crate) fn events(&self, until: Origin) -> BTreeSet<&str> {
+    pub(crate) fn event_names(&self, until: StartState) -> BTreeSet<&str> {
         let mut events = BTreeSet::new();
         let mut here = until;
         loop {
             here = match here {
-                Origin::Beginning => return events,
-                Origin::End(at) => {
-                    events.extend(self.beats[at].events());
-                    self.origin(at)
+                StartState::Beginning => return events,
+                StartState::End(at) => {
+                    events.extend(self.beats[at].event_names());
+                    self.start_state(at)
                 }
-                Origin::Run(at, _) => self.origin(at),
+                StartState::Run(at, _) => self.start_state(at),
             };
         }
     }
@@ -88,7 +88,7 @@ impl Lesson {
 
 impl LessonStep {
     /// Lists the names under which this lesson step records events for later steps to refer to.
-    pub(crate) fn events(&self) -> Vec<&str> {
+    pub(crate) fn event_names(&self) -> Vec<&str> {
         match self {
             LessonStep::Do(_)
             | LessonStep::Watch(_)
@@ -108,7 +108,7 @@ impl LessonStep {
 
     /// Returns the names of the runs that this lesson step shows side by side, if it is a
     /// comparison.
-    pub(crate) fn runs(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn compared_runs(&self) -> impl Iterator<Item = &str> {
         let runs = match self {
             LessonStep::Compare(compare) => &compare.runs[..],
             _ => &[],

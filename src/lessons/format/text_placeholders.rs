@@ -8,7 +8,7 @@ use crate::lab::Scenario;
 use crate::lab::text::durations::instant;
 use crate::lessons::conditions::{Match, NamedEvents};
 use crate::sim::Span;
-use crate::sim::display_names::thousands;
+use crate::sim::display_names::format_thousands;
 
 /// An attribute of an event that a placeholder can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,8 +85,8 @@ pub fn pieces(text: &str) -> Result<Vec<Piece<'_>>, &str> {
         }
         let inside = slot.strip_prefix('{').and_then(|slot| slot.split_once('}'));
         let named = inside.and_then(|(inside, after)| Some((inside.split_once('.')?, after)));
-        let plain = |field: &str| is_plain(field.strip_prefix(SINCE).unwrap_or(field));
-        let named = named.filter(|((name, field), _)| is_plain(name) && plain(field));
+        let plain = |field: &str| is_valid_name(field.strip_prefix(SINCE).unwrap_or(field));
+        let named = named.filter(|((name, field), _)| is_valid_name(name) && plain(field));
         let Some(((name, field), after)) = named else {
             let line = slot.lines().next().unwrap_or_default();
             return Err(line);
@@ -100,7 +100,7 @@ pub fn pieces(text: &str) -> Result<Vec<Piece<'_>>, &str> {
     Ok(pieces)
 }
 
-fn is_plain(name: &str) -> bool {
+fn is_valid_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'))
 }
 
@@ -162,7 +162,7 @@ impl Filling<'_> {
             Field::Text => found.text.clone(),
             Field::Event => found.record.to_string(),
             Field::Took => span(found.took?),
-            Field::Count => thousands(u64::from(found.count)),
+            Field::Count => format_thousands(u64::from(found.count)),
         })
     }
 
@@ -179,14 +179,14 @@ impl Filling<'_> {
 }
 
 /// Durations of at least this length are formatted in seconds.
-const IN_SECONDS: Span = Span::secs(10);
+const SECONDS_THRESHOLD: Span = Span::secs(10);
 
 /// Formats a duration for prose: `170 ms`, `1,960 ms`, `12.3 s`.
 pub fn span(span: Span) -> String {
-    if span >= IN_SECONDS {
+    if span >= SECONDS_THRESHOLD {
         return format!("{:.1} s", span.0 as f64 / 1_000_000.0);
     }
-    format!("{} ms", thousands(span.0 / 1_000))
+    format!("{} ms", format_thousands(span.0 / 1_000))
 }
 
 #[cfg(test)]

@@ -84,25 +84,26 @@ impl Transcript {
 
 /// Plays a lesson to its end.
 pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
-    let (mut tutor, mut session) = Tutor::as_written(lesson.clone(), LessonProgress::default());
+    let (mut tutor, mut session) =
+        Tutor::start_unshuffled(lesson.clone(), LessonProgress::default());
     // Turn off the tutor's look-ahead simulation. Only the UI needs it, to choose a playback speed,
     // and there is no UI here.
     tutor.simulates_ahead = false;
     let mut transcript = Transcript::default();
     while !tutor.is_over() {
-        let at = tutor.at();
+        let at = tutor.step_index();
         let problem = |what| PlaybackProblem { beat: at, what };
         if !play_step(&mut tutor, &mut session, choices, &mut transcript) {
             break;
         }
-        if tutor.at() != at {
+        if tutor.step_index() != at {
             continue;
         }
         if choices.answers == Answers::Right {
             let replies = check_wrong_answer_feedback(&tutor, &session);
             transcript.troubles.extend(replies.into_iter().map(problem));
         }
-        let (page, missing) = tutor.write(&session);
+        let (page, missing) = tutor.build_page(&session);
         let missing = missing.into_iter().map(|slot| problem(TroubleKind::Missing(slot)));
         if !tutor.is_missed() {
             transcript.troubles.extend(missing);
@@ -131,7 +132,7 @@ pub(super) fn play_step(
     choices: Choices,
     transcript: &mut Transcript,
 ) -> bool {
-    let (at, step) = (tutor.at(), tutor.current_step().clone());
+    let (at, step) = (tutor.step_index(), tutor.current_step().clone());
     let problem = |what| PlaybackProblem { beat: at, what };
     match &step {
         LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
@@ -143,7 +144,7 @@ pub(super) fn play_step(
                 }
             }
             let probes = (0..step.probes().len()).map(Input::Probe);
-            let answers = step.asked().map_or_else(Vec::new, |a| answer(a, choices.answers));
+            let answers = step.asked().map_or_else(Vec::new, |a| answer_inputs(a, choices.answers));
             for input in probes.chain(answers) {
                 // Save the page before sending an input that may leave it: a skip, or any answer to
                 // a `Predict` step, which ends once the confidence is entered.
@@ -154,7 +155,7 @@ pub(super) fn play_step(
                     transcript.troubles.push(problem(TroubleKind::Stuck(why)));
                 }
             }
-            if tutor.runs() && tutor.at() == at {
+            if tutor.runs() && tutor.step_index() == at {
                 let _ = tutor.step(session, Input::Skip);
             }
         }
@@ -227,12 +228,12 @@ fn check_wrong_answer_feedback(tutor: &Tutor, session: &Session) -> Vec<TroubleK
         let mut tutor = tutor.clone();
         let answer = Answer { choice: Some(choice), ..Answer::default() };
         tutor.answers.insert(asked.name.to_owned(), answer);
-        tutor.write(session).1
+        tutor.build_page(session).1
     });
     troubles.map(TroubleKind::Missing).collect()
 }
 
-fn answer(question: QuestionRef<'_>, answers: Answers) -> Vec<Input> {
+fn answer_inputs(question: QuestionRef<'_>, answers: Answers) -> Vec<Input> {
     let right = question.options.iter().position(crate::lessons::format::Choice::is_right);
     let mut wrong = (0..question.options.len()).filter(|k| Some(*k) != right);
     let choice = match answers {

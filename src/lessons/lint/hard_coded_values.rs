@@ -13,7 +13,7 @@ use crate::lab::{Problem, Session, write_ron};
 use crate::lessons::format::extract_text::{address, texts, words};
 use crate::lessons::format::{Choice, Lesson, LessonStep};
 use crate::lessons::tutor::Tutor;
-use crate::lessons::tutor::diagrams_and_metrics::Value;
+use crate::lessons::tutor::diagrams_and_metrics::MetricValue;
 use crate::sim::{Address, ProcessState};
 
 const NUMBER_WORDS: [&str; 21] = [
@@ -57,7 +57,7 @@ enum Quantity {
 struct Facts {
     shows_run: bool,
     members: BTreeSet<Address>,
-    nodes: usize,
+    node_count: usize,
     leaders: BTreeSet<Address>,
     crashed: BTreeSet<Address>,
     paused: BTreeSet<Address>,
@@ -68,12 +68,12 @@ struct Facts {
 
 impl Facts {
     fn observe(&mut self, tutor: &Tutor, session: &Session) {
-        self.shows_run = tutor.picture().shows_run();
+        self.shows_run = tutor.current_diagram().shows_run();
         self.selected.extend(tutor.selects(session));
-        let others = tutor.beside.iter().flat_map(|beside| &beside.others);
+        let others = tutor.compared_runs.iter().flat_map(|beside| &beside.others);
         for session in once(session).chain(others.map(|twin| &twin.session)) {
             let scene = session.scene();
-            self.nodes = self.nodes.max(scene.nodes.len());
+            self.node_count = self.node_count.max(scene.nodes.len());
             self.members.extend((1..=scene.clients).map(Address::Client));
             self.members.extend((1..=scene.monitors).map(Address::Monitor));
             for node in &scene.nodes {
@@ -83,17 +83,17 @@ impl Facts {
                 self.crashed.extend((node.life == ProcessState::Down).then_some(node.address));
                 self.paused.extend((node.life == ProcessState::Paused).then_some(node.address));
             }
-            let values = tutor.readings(session).into_iter();
+            let values = tutor.metric_readings(session).into_iter();
             self.measured.extend(values.filter_map(|reading| match reading.value {
-                Value::Count(count) => Some(Quantity::Plain(count as f64)),
-                Value::Duration(span) => Some(Quantity::Millis((span.0 / 1_000) as f64)),
-                Value::Pending => None,
+                MetricValue::Count(count) => Some(Quantity::Plain(count as f64)),
+                MetricValue::Duration(span) => Some(Quantity::Millis((span.0 / 1_000) as f64)),
+                MetricValue::Pending => None,
             }));
         }
     }
 
     fn merge(mut self, other: &Facts) -> Facts {
-        self.nodes = self.nodes.max(other.nodes);
+        self.node_count = self.node_count.max(other.node_count);
         self.members.extend(&other.members);
         self.leaders.extend(&other.leaders);
         self.crashed.extend(&other.crashed);
@@ -107,7 +107,9 @@ impl Facts {
 /// Lists the hard-coded node names and numbers in the lesson's texts that its runs contradict.
 pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
     let mut facts = vec![Facts::default(); lesson.beats.len()];
-    visit_pages::walk(lesson, &mut |tutor, session| facts[tutor.at].observe(tutor, session));
+    visit_pages::visit_all_pages(lesson, &mut |tutor, session| {
+        facts[tutor.step_index].observe(tutor, session)
+    });
     let mut problems = Vec::new();
     for (path, text) in texts(lesson) {
         let [Field("beats"), Item(at), rest @ ..] = &path[..] else { continue };
@@ -119,7 +121,7 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
         }
         // The text of a `Predict` step describes later events. Check it against the facts of all
         // lesson steps up to the one that reveals the outcome.
-        let last = lesson.explanation(*at).unwrap_or(*at);
+        let last = lesson.explain_step_index(*at).unwrap_or(*at);
         let facts = facts[*at..=last].iter().fold(facts[*at].clone(), Facts::merge);
         let known = [quotable_numbers(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();
         let words = words(text);
@@ -173,7 +175,7 @@ fn check_address(words: &[String], index: usize, facts: &Facts) -> Option<Findin
     })
 }
 
-fn value(word: &str) -> Option<f64> {
+fn parse_number(word: &str) -> Option<f64> {
     let spelled = NUMBER_WORDS.iter().position(|known| *known == word).map(|number| number as f64);
     let is_numeral = word.starts_with(|first: char| first.is_ascii_digit());
     spelled.or_else(|| word.replace(',', "").parse().ok().filter(|_| is_numeral))
@@ -198,7 +200,7 @@ fn check_number(
     let word = |index: usize| words.get(index).map_or("", String::as_str);
     let (numeral, is_percent) =
         word(index).strip_suffix('%').map_or((word(index), false), |n| (n, true));
-    let number = value(numeral)?;
+    let number = parse_number(numeral)?;
     // Find the number's unit. In a range such as "150 to 300 ms", it follows the second number.
     let unit = word(if word(index + 1) == "to" { index + 3 } else { index + 1 });
     let is_known = |quantity: Quantity| known.iter().any(|known| is_same(*known, quantity));
@@ -208,7 +210,7 @@ fn check_number(
     } else if matches!(before, "term" | "epoch" | "view") && numeral.parse::<u64>().is_ok() {
         (format!("{before} {numeral}"), facts.epochs.contains(&(number as u64)))
     } else if matches!(unit, "nodes" | "replicas" | "servers") {
-        let is_possible = number <= facts.nodes as f64;
+        let is_possible = number <= facts.node_count as f64;
         (format!("{numeral} {unit}"), is_possible || is_known(Quantity::Nodes(number)))
     } else if is_percent {
         let shares = [number, number / 100.0].map(Quantity::Plain);
@@ -263,7 +265,7 @@ fn quotable_numbers(lesson: &Lesson, step: &LessonStep) -> Vec<Quantity> {
 /// Parses a number with an optional unit, such as `150ms`, `0.5` or `7nodes`.
 fn parse_quantity(token: &str) -> Option<Quantity> {
     let (number, unit) = token.split_at(token.find(char::is_alphabetic).unwrap_or(token.len()));
-    let number = value(number)?;
+    let number = parse_number(number)?;
     match unit {
         "" => Some(Quantity::Plain(number)),
         "nodes" => Some(Quantity::Nodes(number)),

@@ -32,7 +32,7 @@ pub fn lint(name: &str, text: &str) -> Vec<Report> {
     };
     // Play the lesson only if it passes static validation.
     if problems.is_empty() {
-        check_lengths(&lesson, &mut problems);
+        check_word_counts(&lesson, &mut problems);
         check_playthroughs(&lesson, &mut problems);
     }
     if problems.is_empty() && lesson.is_strict() {
@@ -41,7 +41,7 @@ pub fn lint(name: &str, text: &str) -> Vec<Report> {
     problems.into_iter().map(|problem| problem.report(name, text)).collect()
 }
 
-fn check_lengths(lesson: &Lesson, problems: &mut Vec<Problem>) {
+fn check_word_counts(lesson: &Lesson, problems: &mut Vec<Problem>) {
     let mut all = 0;
     for (k, field, words) in word_counts(lesson) {
         all += words;
@@ -78,18 +78,18 @@ pub(super) fn word_counts(lesson: &Lesson) -> impl Iterator<Item = (usize, &'sta
             LessonStep::Choose(task) => ("task", &task.task),
         };
         let options = step.asked().map_or(&[][..], |asked| asked.options).iter();
-        let options = options.map(|choice| words(choice.text())).sum::<usize>();
+        let options = options.map(|choice| count_words(choice.text())).sum::<usize>();
         let options =
-            options + step.probes().iter().map(|probe| words(&probe.tries)).sum::<usize>();
+            options + step.probes().iter().map(|probe| count_words(&probe.tries)).sum::<usize>();
         let question = match step {
-            LessonStep::Compare(compare) => compare.question.as_deref().map_or(0, words),
+            LessonStep::Compare(compare) => compare.question.as_deref().map_or(0, count_words),
             _ => 0,
         };
-        (k, field, words(main_text) + question + options)
+        (k, field, count_words(main_text) + question + options)
     })
 }
 
-fn words(text: &str) -> usize {
+fn count_words(text: &str) -> usize {
     text.split_whitespace().count()
 }
 

@@ -13,7 +13,7 @@ pub const STEP_WORDS_MAX: usize = 60;
 pub const SENTENCE_WORDS_MAX: usize = 25;
 
 /// Phrases to avoid, each with a suggested replacement.
-const PHRASES: [(&str, &str); 28] = [
+const DISCOURAGED_PHRASES: [(&str, &str); 28] = [
     ("whoever", "name the thing"),
     ("somebody", "name the thing"),
     ("the idea behind it", "you assumed …"),
@@ -57,7 +57,7 @@ pub fn advice(name: &str, text: &str) -> Vec<Report> {
         }
     }
     for (path, text) in texts(&lesson) {
-        problems.extend(phrases(&path, text).chain(sentences(&path, text)));
+        problems.extend(check_phrases(&path, text).chain(check_sentences(&path, text)));
     }
     if !lesson.is_strict() && mistakes.is_empty() {
         problems.extend(super::hard_coded_values::check(&lesson));
@@ -65,15 +65,15 @@ pub fn advice(name: &str, text: &str) -> Vec<Report> {
     problems.into_iter().map(|problem| problem.warning(name, text)).collect()
 }
 
-fn phrases<'a>(path: &'a [Step], text: &str) -> impl Iterator<Item = Problem> + use<'a> {
+fn check_phrases<'a>(path: &'a [Step], text: &str) -> impl Iterator<Item = Problem> + use<'a> {
     let text = text.to_lowercase();
-    let found = PHRASES.iter().filter(move |(phrase, _)| text.contains(phrase));
+    let found = DISCOURAGED_PHRASES.iter().filter(move |(phrase, _)| text.contains(phrase));
     found.map(move |(phrase, better)| {
         Problem::at(path, format!("avoid the phrase `{phrase}`"), format!("a rewrite: {better}"))
     })
 }
 
-fn sentences<'a>(path: &'a [Step], text: &'a str) -> impl Iterator<Item = Problem> + use<'a> {
+fn check_sentences<'a>(path: &'a [Step], text: &'a str) -> impl Iterator<Item = Problem> + use<'a> {
     let ends = |c: char| matches!(c, '.' | '!' | '?' | ':' | ';' | '\n');
     let mut rest = text;
     let sentences = std::iter::from_fn(move || {

@@ -10,19 +10,20 @@ use crate::lessons::tutor::{CONFIDENCE_MAX, Tutor};
 
 /// Plays a lesson and calls `visit` on every page that it can show: the start and end of each step,
 /// its hints and experiments, and the feedback for each answer.
-pub(crate) fn walk(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
-    let (mut tutor, mut session) = Tutor::as_written(lesson.clone(), LessonProgress::default());
+pub(crate) fn visit_all_pages(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
+    let (mut tutor, mut session) =
+        Tutor::start_unshuffled(lesson.clone(), LessonProgress::default());
     tutor.simulates_ahead = false;
     let choices = Choices { answers: Answers::Right, solution: 0 };
     loop {
-        let at = tutor.at;
+        let at = tutor.step_index;
         visit_alternative_pages(tutor.clone(), session.clone(), visit);
-        if tutor.over
+        if tutor.is_finished
             || !autoplay::play_step(&mut tutor, &mut session, choices, &mut Transcript::default())
         {
             return;
         }
-        if tutor.at == at {
+        if tutor.step_index == at {
             visit(&tutor, &session);
             if tutor.step(&mut session, Input::Next).is_err() {
                 return;
@@ -39,7 +40,7 @@ fn visit_alternative_pages(
     visit: &mut dyn FnMut(&Tutor, &Session),
 ) {
     visit(&tutor, &session);
-    let (at, step) = (tutor.at, tutor.current_step().clone());
+    let (at, step) = (tutor.step_index, tutor.current_step().clone());
     while tutor.step(&mut session, Input::Hint).is_ok() {}
     if tutor.is_comparison_running() && step.asked().is_some() {
         let _ = tutor.step(&mut session, Input::Skip);
@@ -63,7 +64,7 @@ fn visit_alternative_pages(
     for digit in (1..=options as u8).filter(|_| step.is_question()) {
         let (mut tutor, mut session) = (tutor.clone(), session.clone());
         for input in [Input::Digit(digit), Input::Digit(CONFIDENCE_MAX), Input::Skip] {
-            if tutor.step(&mut session, input).is_ok() && tutor.at == at {
+            if tutor.step(&mut session, input).is_ok() && tutor.step_index == at {
                 visit(&tutor, &session);
             } else {
                 break;

@@ -57,7 +57,7 @@ impl Step {
     /// Records the user commands issued since the snapshot `began`, and the current position of
     /// `session`.
     pub fn of(began: &Session, session: &Session) -> Step {
-        let new = session.acts().iter().filter(|(at, _)| *at > began.clock());
+        let new = session.commands().iter().filter(|(at, _)| *at > began.clock());
         let commands = new.map(|(at, command)| (at.0, command.clone())).collect();
         Step { acts: commands, end: Start::of(session) }
     }

@@ -141,16 +141,16 @@ pub struct KeptMatch {
     text: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     took_us: Option<u64>,
-    #[serde(default = "once", skip_serializing_if = "is_once")]
+    #[serde(default = "default_count", skip_serializing_if = "is_default_count")]
     count: u32,
 }
 
-const fn once() -> u32 {
+const fn default_count() -> u32 {
     1
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands it so")]
-const fn is_once(count: &u32) -> bool {
+const fn is_default_count(count: &u32) -> bool {
     *count == 1
 }
 

@@ -34,7 +34,7 @@ pub struct Beside {
     /// Whether the runs have reached their stop time.
     pub(super) has_stopped: bool,
     /// Whether the comparison's stop condition is never met within its time limit.
-    is_missed: bool,
+    stop_never_reached: bool,
 }
 
 impl Beside {
@@ -57,20 +57,20 @@ impl Beside {
 
 /// Creates one run of a `Compare` step: a copy of `base` at its current time, with the settings and
 /// actions of `run` applied.
-pub(crate) fn begin(run: &Run, base: &Session) -> Session {
+pub(crate) fn create_comparison_run(run: &Run, base: &Session) -> Session {
     let changed = run.with.as_ref().and_then(|with| overrides::set(&as_written(base), with).ok());
     let mut session = match changed {
         Some(scenario) => Session::new(scenario, base.seed()),
         None => base.clone(),
     };
     session.advance_to(base.clock(), u64::MAX);
-    run.change.iter().for_each(|change| apply_move(&mut session, change));
+    run.change.iter().for_each(|change| apply_scripted_action(&mut session, change));
     session
 }
 
 /// Applies one scripted action to a session. Key presses are ignored, because only tasks define key
 /// bindings.
-pub(crate) fn apply_move(session: &mut Session, change: &Move) {
+pub(crate) fn apply_scripted_action(session: &mut Session, change: &Move) {
     match change {
         Move::Wait(span) => {
             session.advance_to(session.clock() + *span, u64::MAX);
@@ -85,15 +85,19 @@ impl Tutor {
         // A "comparison" of only one run exists to hide some nodes during a question. Once the
         // question is answered, return `None`, so that the normal view reveals those nodes.
         let is_revealed = |beside: &Beside| beside.others.is_empty() && !self.asks();
-        self.beside.as_ref().filter(|beside| self.saved_run.is_none() && !is_revealed(beside))
+        self.compared_runs
+            .as_ref()
+            .filter(|beside| self.saved_run.is_none() && !is_revealed(beside))
     }
 
     /// Returns whether the current lesson step has a question that the learner has yet to answer.
     /// Until they do, the screen hides the correctness checkers' verdicts, which could reveal the
     /// answer.
     pub fn asks(&self) -> bool {
-        let is_open =
-            !matches!(self.stage, StepState::Ending | StepState::Closed | StepState::Missed);
+        let is_open = !matches!(
+            self.step_state,
+            StepState::PlayingOutcome | StepState::Complete | StepState::EventMissed
+        );
         let is_open = is_open && !self.is_over() && self.saved_run.is_none();
         is_open
             && (self.current_step().asked().is_some()
@@ -107,21 +111,21 @@ impl Tutor {
 
     /// Returns whether the names of the compared runs must be hidden, because they would reveal the
     /// answer to the open question.
-    fn hides_names(&self, beside: &Beside) -> bool {
+    fn hides_run_names(&self, beside: &Beside) -> bool {
         !beside.hidden.is_empty() && self.asks()
     }
 
     /// Describes how long the side-by-side runs were identical. Returns an empty string while a
     /// question is open.
     pub fn told_beside(&self, now: Instant) -> String {
-        let beside = self.beside.as_ref().filter(|_| !self.asks());
+        let beside = self.compared_runs.as_ref().filter(|_| !self.asks());
         beside.map_or_else(String::new, |beside| beside.told(now))
     }
 
     /// Returns the names of the runs, or neutral labels if the names would reveal the answer.
     pub fn names_beside(&self) -> Vec<String> {
-        let Some(beside) = &self.beside else { return Vec::new() };
-        if !self.hides_names(beside) || beside.others.is_empty() {
+        let Some(beside) = &self.compared_runs else { return Vec::new() };
+        if !self.hides_run_names(beside) || beside.others.is_empty() {
             return beside.names.clone();
         }
         match beside.names.len() {
@@ -132,21 +136,22 @@ impl Tutor {
 
     /// Returns whether side-by-side runs are still advancing towards their stop time.
     pub(crate) fn is_comparison_running(&self) -> bool {
-        self.beside.as_ref().is_some_and(|beside| !beside.has_stopped)
+        self.compared_runs.as_ref().is_some_and(|beside| !beside.has_stopped)
     }
 
     /// Starts the runs of a comparison step. Each is first simulated ahead to find where the runs
     /// diverge and where they must stop.
-    pub(crate) fn compare(&mut self, session: &mut Session) {
+    pub(crate) fn start_comparison(&mut self, session: &mut Session) {
         let LessonStep::Compare(compare) = self.current_step() else {
             return self.show_earlier_runs(session);
         };
         let (compare, since) = (compare.clone(), session.clock());
-        let mut runs: Vec<Session> = compare.runs.iter().map(|run| begin(run, session)).collect();
+        let mut runs: Vec<Session> =
+            compare.runs.iter().map(|run| create_comparison_run(run, session)).collect();
         // Applying a run's scripted actions advances its clock slightly, so the runs' clocks may
         // differ. Take the latest one as the common starting time.
         let clock = runs.iter().map(Session::clock).max().unwrap_or(since);
-        let hidden = self.hidden(session, compare.hide.as_ref());
+        let hidden = self.hidden_nodes(session, compare.hide.as_ref());
         let end = since + compare.limit;
         let begun: Vec<EventId> = runs.iter().map(Session::next_record).collect();
         let mut ahead = runs.clone();
@@ -161,29 +166,33 @@ impl Tutor {
                 comparison.shared
             })
             .collect();
-        let stop = self.stop(&compare, since, (&ahead, &begun), &shared, &hidden);
+        let stop = self.comparison_stop_time(&compare, since, (&ahead, &begun), &shared, &hidden);
         self.record_divergences(&compare, &ahead, &shared);
         let begun = begun.into_iter().map(|record| (record, since));
         let ahead = runs.iter_mut().zip(ahead).zip(begun);
         for (run, ((session, ahead), since)) in compare.runs.iter().zip(ahead) {
             session.advance_to(clock, u64::MAX);
             let stop = stop.filter(|stop| *stop < end);
-            let stood = stop.map_or_else(
+            let final_state = stop.map_or_else(
                 || ahead.clone(),
                 |stop| {
-                    let mut stood = session.clone();
-                    stood.advance_to(stop, u64::MAX);
-                    stood
+                    let mut final_state = session.clone();
+                    final_state.advance_to(stop, u64::MAX);
+                    final_state
                 },
             );
-            let side_run =
-                SideRun { stood, session: ahead, since, marks: self.current_run_marks.clone() };
+            let side_run = SideRun {
+                final_state,
+                session: ahead,
+                since,
+                marks: self.current_run_marks.clone(),
+            };
             self.side_runs.insert(run.name.clone(), side_run);
         }
         *session = runs.remove(0);
         let others =
             runs.into_iter().map(|run| ComparisonRun::new(run, hidden.clone(), since)).collect();
-        self.beside = Some(Beside {
+        self.compared_runs = Some(Beside {
             names: compare.runs.iter().map(|run| run.name.clone()).collect(),
             others,
             hidden,
@@ -192,25 +201,27 @@ impl Tutor {
             shared_events: shared.iter().map(|shared| shared.events).min().unwrap_or_default(),
             stops_at_divergence: compare.until == Predicate::Parts,
             has_stopped: false,
-            is_missed: stop.is_none(),
+            stop_never_reached: stop.is_none(),
         });
     }
 
-    fn hidden(&self, session: &Session, who: Option<&Who>) -> Vec<Address> {
+    fn hidden_nodes(&self, session: &Session, who: Option<&Who>) -> Vec<Address> {
         let look = self.predicate_context(session);
         let nodes = session.scene().nodes.into_iter().map(|node| node.address);
-        nodes.filter(|node| who.is_some_and(|who| look.is(who, Some(*node)))).collect()
+        nodes.filter(|node| who.is_some_and(|who| look.matches_node(who, Some(*node)))).collect()
     }
 
     /// Sets up the side-by-side view for a lesson step that is not itself a comparison. There are
     /// two cases. An `Explain` step shows the final state of the runs that were just compared. A
     /// question that hides nodes shows a single run with those nodes hidden.
     fn show_earlier_runs(&mut self, session: &Session) {
-        let compared = self.lesson.explained_comparison(self.at).map(|at| &self.lesson.beats[at]);
+        let compared =
+            self.lesson.explained_comparison(self.step_index).map(|at| &self.lesson.beats[at]);
         let hidden = self.current_step().scene().and_then(|scene| scene.hide.as_ref());
         let (names, others, hidden) = match (compared, hidden) {
             (Some(LessonStep::Compare(compare)), _) => {
-                let stood = |run: &Run| self.side_runs.get(&run.name).map(|run| run.stood.clone());
+                let stood =
+                    |run: &Run| self.side_runs.get(&run.name).map(|run| run.final_state.clone());
                 let others = compare.runs.iter().skip(1).filter_map(stood);
                 let comparison = |run| ComparisonRun::new(run, Vec::new(), session.clock());
                 let names = compare.runs.iter().map(|run| run.name.clone()).collect();
@@ -218,13 +229,14 @@ impl Tutor {
             }
             (_, Some(who)) => {
                 let names = vec!["what the other nodes observe".to_owned()];
-                (names, Vec::new(), self.hidden(session, Some(who)))
+                (names, Vec::new(), self.hidden_nodes(session, Some(who)))
             }
             _ => return,
         };
         let (since, stop) = (session.clock(), session.clock());
-        let (shared_events, stops_at_divergence, has_stopped, is_missed) = (0, false, true, false);
-        self.beside = Some(Beside {
+        let (shared_events, stops_at_divergence, has_stopped, stop_never_reached) =
+            (0, false, true, false);
+        self.compared_runs = Some(Beside {
             names,
             others,
             hidden,
@@ -233,13 +245,13 @@ impl Tutor {
             shared_events,
             stops_at_divergence,
             has_stopped,
-            is_missed,
+            stop_never_reached,
         });
     }
 
     /// Returns the time at which the compared runs must stop, or `None` if the `until` condition of
     /// `compare` is never met.
-    fn stop(
+    fn comparison_stop_time(
         &self,
         compare: &Compare,
         since: Instant,
@@ -290,19 +302,19 @@ impl Tutor {
         let own = compare.runs.iter().skip(1).map(|run| &run.name).zip(shared);
         let first = compare.runs.first().map(|run| &run.name).zip(all);
         for (name, shared) in own.chain(first).chain(all.map(|all| (&compare.name, all))) {
-            self.marks.insert(name.clone(), told(shared));
+            self.named_events.insert(name.clone(), told(shared));
         }
     }
 
     /// Advances all compared runs in lockstep towards `target`. Returns `false` if `moves_max`
     /// simulation steps were not enough.
-    pub(super) fn advance_all(
+    pub(super) fn advance_compared_runs(
         &mut self,
         session: &mut Session,
         target: Instant,
         moves_max: u64,
     ) -> bool {
-        let Some(beside) = &mut self.beside else { return true };
+        let Some(beside) = &mut self.compared_runs else { return true };
         let target = target.min(beside.stop);
         let mut arrived = session.advance_to(target, moves_max);
         for comparison in &mut beside.others {
@@ -310,9 +322,10 @@ impl Tutor {
         }
         if arrived && session.clock() >= beside.stop {
             beside.has_stopped = true;
-            let is_missed = beside.is_missed;
+            let is_missed = beside.stop_never_reached;
             if is_missed || self.current_step().asked().is_none() {
-                self.stage = if is_missed { StepState::Missed } else { StepState::Closed };
+                self.step_state =
+                    if is_missed { StepState::EventMissed } else { StepState::Complete };
             }
         }
         arrived

@@ -8,48 +8,48 @@ use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
 use crate::oracles::Signal;
-use crate::sim::display_names::thousands;
+use crate::sim::display_names::format_thousands;
 use crate::sim::{Instant, ProcessState, Span};
 
 /// The label and value of a lesson metric, such as the number of elections, in one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Reading {
+pub(crate) struct MetricReading {
     pub label: String,
-    pub value: Value,
+    pub value: MetricValue,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Value {
+pub(crate) enum MetricValue {
     Count(u64),
     Duration(Span),
     /// There is no value yet, for example because the event being timed has not happened.
     Pending,
 }
 
-impl Value {
+impl MetricValue {
     /// Formats the value in the same way as a number or duration in the lesson's text.
     pub(crate) fn text(self) -> String {
         match self {
-            Value::Count(count) => thousands(count),
-            Value::Duration(span) => crate::lessons::format::text_placeholders::span(span),
-            Value::Pending => "–".to_owned(),
+            MetricValue::Count(count) => format_thousands(count),
+            MetricValue::Duration(span) => crate::lessons::format::text_placeholders::span(span),
+            MetricValue::Pending => "–".to_owned(),
         }
     }
 }
 
-fn read(
+fn read_metric(
     measure: &Measure,
     session: &Session,
     look: PredicateContext<'_>,
     since: Instant,
-) -> Reading {
+) -> MetricReading {
     let next = session.next_record();
     let counts = session.requests().counts(since, next);
     let milestones = |is_counted: fn(&MilestoneEvent) -> bool| {
         let all = session.milestones().filter(|m| m.record < next && m.at >= since);
-        Value::Count(all.filter(|milestone| is_counted(&milestone.what)).count() as u64)
+        MetricValue::Count(all.filter(|milestone| is_counted(&milestone.what)).count() as u64)
     };
-    let count = |count: u32| Value::Count(count.into());
+    let count = |count: u32| MetricValue::Count(count.into());
     let (label, value) = match measure {
         Measure::Elections => {
             ("leader(s) elected", milestones(|what| matches!(what, MilestoneEvent::Leads { .. })))
@@ -62,7 +62,7 @@ fn read(
             let requests = session.requests().newest(next).take_while(|it| it.at >= since);
             let responses = requests.filter(|request| request.status != Status::Failed);
             let slowest = responses.map(|request| request.latency).max();
-            ("slowest response", slowest.map_or(Value::Pending, Value::Duration))
+            ("slowest response", slowest.map_or(MetricValue::Pending, MetricValue::Duration))
         }
         Measure::Completed => ("request(s) completed", count(counts.ok + counts.slow)),
         Measure::Slow => ("response(s) over the SLO", count(counts.slow)),
@@ -71,28 +71,28 @@ fn read(
         Measure::Running => {
             let nodes = session.scene().nodes;
             let running = nodes.iter().filter(|node| node.life != ProcessState::Down);
-            ("node(s) running", Value::Count(running.count() as u64))
+            ("node(s) running", MetricValue::Count(running.count() as u64))
         }
-        Measure::Queue(who) => return queue(session, &look, who),
+        Measure::Queue(who) => return read_queue_metric(session, &look, who),
         Measure::Count(label, condition) => {
             (label.as_str(), count(condition.counted(&look).map_or(0, |found| found.count)))
         }
         Measure::Ongoing(label, property) => {
             let active = session.active_findings();
             let same = active.iter().filter(|finding| finding.property == property);
-            (label.as_str(), Value::Count(same.count() as u64))
+            (label.as_str(), MetricValue::Count(same.count() as u64))
         }
         Measure::Time(label, condition) => {
             let took = condition.holds(&look).map(|found| found.at.since(since));
-            (label.as_str(), took.map_or(Value::Pending, Value::Duration))
+            (label.as_str(), took.map_or(MetricValue::Pending, MetricValue::Duration))
         }
         Measure::After(name, measure) => {
             let event = Predicate::Event(name.clone()).holds(&look);
             let (record, at) = event.map_or((next, session.clock()), |it| (it.record, it.at));
-            return read(measure, session, look.since(record, at), at);
+            return read_metric(measure, session, look.since(record, at), at);
         }
     };
-    Reading { label: inflect(label, value), value }
+    MetricReading { label: inflect(label, value), value }
 }
 
 /// If the metric covers only the period since a named event, returns the name of that event.
@@ -101,18 +101,18 @@ fn start_event(measure: &Measure) -> Option<&str> {
 }
 
 /// Resolves the `(s)` in a label to the singular or the plural.
-fn inflect(label: &str, value: Value) -> String {
-    label.replace("(s)", if value == Value::Count(1) { "" } else { "s" })
+fn inflect(label: &str, value: MetricValue) -> String {
+    label.replace("(s)", if value == MetricValue::Count(1) { "" } else { "s" })
 }
 
-fn queue(session: &Session, look: &PredicateContext<'_>, who: &Who) -> Reading {
+fn read_queue_metric(session: &Session, look: &PredicateContext<'_>, who: &Who) -> MetricReading {
     let nodes = session.scene().nodes;
-    match nodes.iter().find(|node| look.is(who, Some(node.address))) {
-        Some(node) => Reading {
+    match nodes.iter().find(|node| look.matches_node(who, Some(node.address))) {
+        Some(node) => MetricReading {
             label: format!("queued at {}", node.address),
-            value: Value::Count(node.inbox as u64),
+            value: MetricValue::Count(node.inbox as u64),
         },
-        None => Reading { label: format!("queued at {who}"), value: Value::Pending },
+        None => MetricReading { label: format!("queued at {who}"), value: MetricValue::Pending },
     }
 }
 
@@ -123,7 +123,7 @@ impl Tutor {
         let (picture, measures) = self.current_step().picture_and_measures();
         let compared = self
             .lesson
-            .explained_comparison(self.at)
+            .explained_comparison(self.step_index)
             .map(|at| self.lesson.beats[at].picture_and_measures());
         let (inherited, inherited_measures) = compared.unwrap_or_default();
         let picture = picture.or(inherited).or(self.lesson.picture).unwrap_or_default();
@@ -131,8 +131,8 @@ impl Tutor {
     }
 
     /// Returns the diagram to show during the current lesson step.
-    pub(crate) fn picture(&self) -> Picture {
-        if self.over && !matches!(self.current_step(), LessonStep::End(_)) {
+    pub(crate) fn current_diagram(&self) -> Picture {
+        if self.is_finished && !matches!(self.current_step(), LessonStep::End(_)) {
             Picture::Off
         } else {
             self.picture_and_measures().0
@@ -140,9 +140,9 @@ impl Tutor {
     }
 
     /// Returns the index of the `Compare` step whose runs are on screen, if any.
-    fn comparison(&self) -> Option<usize> {
-        let own = matches!(self.current_step(), LessonStep::Compare(_)).then_some(self.at);
-        own.or_else(|| self.lesson.explained_comparison(self.at))
+    fn comparison_step_index(&self) -> Option<usize> {
+        let own = matches!(self.current_step(), LessonStep::Compare(_)).then_some(self.step_index);
+        own.or_else(|| self.lesson.explained_comparison(self.step_index))
     }
 
     /// Returns the start of the period that the current step's diagram and metrics cover.
@@ -152,12 +152,12 @@ impl Tutor {
             .1
             .iter()
             .find_map(|measure| self.current_run_marks.get(start_event(measure)?));
-        let compared = self.comparison().map(|at| self.starts[at].clock());
+        let compared = self.comparison_step_index().map(|at| self.step_start_snapshots[at].clock());
         named.map(|event| event.at).or(compared).unwrap_or(Instant::ZERO)
     }
 
     /// Computes the current step's metrics for one of its runs.
-    pub(crate) fn readings(&self, session: &Session) -> Vec<Reading> {
+    pub(crate) fn metric_readings(&self, session: &Session) -> Vec<MetricReading> {
         let measures = self.picture_and_measures().1;
         if measures.is_empty() {
             return Vec::new();
@@ -170,6 +170,6 @@ impl Tutor {
         let first = records.map(|record| record.id).chain(signals.map(|it| it.event)).min();
         let look =
             self.predicate_context(session).since(first.unwrap_or(session.next_record()), since);
-        measures.iter().map(|measure| read(measure, session, look, since)).collect()
+        measures.iter().map(|measure| read_metric(measure, session, look, since)).collect()
     }
 }

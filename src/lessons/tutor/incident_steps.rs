@@ -3,7 +3,7 @@
 
 use super::page_writer::PageWriter;
 use super::{StepState, Tutor};
-use crate::lab::incidents::{Day, Incident};
+use crate::lab::incidents::{Incident, IncidentRun};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Session, incidents};
 use crate::lessons::format::incident_steps::{
@@ -35,15 +35,15 @@ impl Tutor {
         let asks =
             |step: &LessonStep| matches!(step, LessonStep::Classify(asked) if asked.step == id);
         match self.lesson.beats.iter().position(asks).filter(|_| self.saved_run.is_none()) {
-            Some(at) if at > self.at => Visibility::Hidden,
-            Some(at) if at == self.at && !self.is_closed() => Visibility::Unlabelled,
+            Some(at) if at > self.step_index => Visibility::Hidden,
+            Some(at) if at == self.step_index && !self.is_closed() => Visibility::Unlabelled,
             _ => Visibility::Shown,
         }
     }
 
     /// For a `Classify` step, advances the run until the incident event that the learner must
     /// classify occurs. Returns `false` if it never does.
-    pub(super) fn reach_step(&self, session: &mut Session) -> bool {
+    pub(super) fn advance_to_event(&self, session: &mut Session) -> bool {
         let LessonStep::Classify(asked) = self.current_step() else { return true };
         let incident = self.incident();
         let day = if incident.is_actual_run(session) {
@@ -63,42 +63,48 @@ impl Tutor {
         input: &Input,
     ) -> Option<Result<(), &'static str>> {
         let option = |digit: &u8, count| usize::from(*digit).checked_sub(1).filter(|k| *k < count);
-        match (self.current_step().clone(), self.stage, input) {
+        match (self.current_step().clone(), self.step_state, input) {
             (LessonStep::Classify(_), StepState::Open, Input::Digit(digit)) => {
-                self.stage = StepState::Chosen(option(digit, CLASS_COUNT)?);
+                self.step_state = StepState::AwaitingConfidence(option(digit, CLASS_COUNT)?);
             }
-            (LessonStep::Classify(asked), StepState::Chosen(class), Input::Digit(digit)) => {
+            (
+                LessonStep::Classify(asked),
+                StepState::AwaitingConfidence(class),
+                Input::Digit(digit),
+            ) => {
                 let role = option(digit, Tag::ALL.len())?;
                 let right = right_answer(self.incident(), &asked.step) == Some((class, role));
                 let choice = Some(class * Tag::ALL.len() + role);
-                self.answer(asked.name, Answer { choice, right, ..Answer::default() });
-                self.stage = StepState::Closed;
+                self.record_answer(asked.name, Answer { choice, right, ..Answer::default() });
+                self.step_state = StepState::Complete;
             }
             (LessonStep::Choose(task), StepState::Open, Input::Digit(digit)) => {
                 let offer = option(digit, task.offers.len())?;
-                if self.tried.remove(&offer).is_none() {
-                    if self.tried.len() == task.budget {
+                if self.experiment_results.remove(&offer).is_none() {
+                    if self.experiment_results.len() == task.budget {
                         return Some(Err("you have used all your changes; take one back first"));
                     }
-                    self.tried.insert(offer, None);
+                    self.experiment_results.insert(offer, None);
                 }
             }
-            (LessonStep::Choose(_), StepState::Open, Input::Next) if self.tried.is_empty() => {
+            (LessonStep::Choose(_), StepState::Open, Input::Next)
+                if self.experiment_results.is_empty() =>
+            {
                 return Some(Err("first choose a change by its number"));
             }
             (LessonStep::Choose(task), StepState::Open, Input::Next) => {
-                return Some(self.rerun(&task, session));
+                return Some(self.rerun_with_changes(&task, session));
             }
             (LessonStep::Choose(task), StepState::Open, Input::Skip) => {
                 let offers = task.offers.iter().enumerate();
                 let solution = offers.filter(|(_, name)| task.solution.contains(name));
-                self.tried = solution.map(|(offer, _)| (offer, None)).collect();
-                return Some(self.rerun(&task, session));
+                self.experiment_results = solution.map(|(offer, _)| (offer, None)).collect();
+                return Some(self.rerun_with_changes(&task, session));
             }
             (LessonStep::Choose(task), StepState::Open, Input::Hint)
-                if self.hints < task.hints.len() =>
+                if self.hints_shown < task.hints.len() =>
             {
-                self.hints += 1;
+                self.hints_shown += 1;
             }
             _ => return None,
         }
@@ -107,16 +113,22 @@ impl Tutor {
 
     /// Replaces the session with a complete rerun of the incident with the what-if changes that the
     /// learner chose, and checks it against the task's goal.
-    fn rerun(&mut self, task: &Choose, session: &mut Session) -> Result<(), &'static str> {
+    fn rerun_with_changes(
+        &mut self,
+        task: &Choose,
+        session: &mut Session,
+    ) -> Result<(), &'static str> {
         let incident = self.incident();
-        let names: Vec<String> = self.tried.keys().map(|k| task.offers[*k].clone()).collect();
+        let names: Vec<String> =
+            self.experiment_results.keys().map(|k| task.offers[*k].clone()).collect();
         let chosen = incident.what_ifs_named(&names, &[]).unwrap_or_default();
         let scenario =
             incident.scenario_with(&chosen).map_err(|_| "these changes cannot be combined")?;
         *session = Session::new(scenario, self.lesson.seed);
         session.advance_to(incident.end(), u64::MAX);
-        let is_met = unmet(task, &Day::from_session(incident, session)).is_empty();
-        self.stage = if is_met { StepState::Closed } else { StepState::Missed };
+        let is_met =
+            describe_unmet_goals(task, &IncidentRun::from_session(incident, session)).is_empty();
+        self.step_state = if is_met { StepState::Complete } else { StepState::EventMissed };
         Ok(())
     }
 
@@ -125,20 +137,22 @@ impl Tutor {
     pub(super) fn incident_actions(&self) -> Vec<(Input, String, &'static str)> {
         let digits = |count: usize, does| (Input::Digit(count as u8), format!("1-{count}"), does);
         let key = |input, key: &str, does| (input, key.to_owned(), does);
-        match (self.current_step(), self.stage) {
+        match (self.current_step(), self.step_state) {
             (LessonStep::Classify(_), StepState::Open) => {
                 vec![digits(CLASS_COUNT, "class"), key(Input::Skip, "x", "show the answer")]
             }
-            (LessonStep::Classify(_), StepState::Chosen(_)) => {
+            (LessonStep::Classify(_), StepState::AwaitingConfidence(_)) => {
                 vec![digits(Tag::ALL.len(), "role"), key(Input::Back, "backspace", "another class")]
             }
             (LessonStep::Choose(task), StepState::Open) => {
-                let hint = (self.hints < task.hints.len()).then(|| key(Input::Hint, "i", "hint"));
-                let rerun = (!self.tried.is_empty()).then(|| key(Input::Next, "enter", "rerun"));
+                let hint =
+                    (self.hints_shown < task.hints.len()).then(|| key(Input::Hint, "i", "hint"));
+                let rerun = (!self.experiment_results.is_empty())
+                    .then(|| key(Input::Next, "enter", "rerun"));
                 let offers = rerun.into_iter().chain([digits(task.offers.len(), "choose")]);
                 offers.chain(hint).chain([key(Input::Skip, "x", "show how")]).collect()
             }
-            (LessonStep::Choose(_), StepState::Missed) => {
+            (LessonStep::Choose(_), StepState::EventMissed) => {
                 vec![key(Input::Next, "enter", "continue"), key(Input::Restart, "r", "try again")]
             }
             _ => Vec::new(),
@@ -160,18 +174,18 @@ impl Tutor {
 }
 
 /// Describes each metric of the incident run `day` that exceeds its limit in the task's goal.
-fn unmet(task: &Choose, day: &Day) -> Vec<String> {
+fn describe_unmet_goals(task: &Choose, day: &IncidentRun) -> Vec<String> {
     let missed = task.goal.iter().filter_map(|(name, most)| {
         let (figure, most) = (day.incident.figures.get(name)?, f64::from(*most));
-        let goal = day.incident.format_figure(&figure.is, most);
-        (day.figure(&figure.is) > most)
-            .then(|| format!("{}: {} (goal: {goal})", figure.label, day.figure_text(&figure.is)))
+        let goal = day.incident.format_statistic(&figure.is, most);
+        (day.statistic(&figure.is) > most)
+            .then(|| format!("{}: {} (goal: {goal})", figure.label, day.statistic_text(&figure.is)))
     });
     missed.collect()
 }
 
 impl PageWriter<'_> {
-    pub(crate) fn classify(&mut self, asked: &Classify) {
+    pub(crate) fn write_classify_step(&mut self, asked: &Classify) {
         let (tutor, incident) = (self.tutor, self.tutor.incident());
         let Some(step) = incident.step_index(&asked.step).map(|step| incident.step(step)) else {
             return;
@@ -179,16 +193,16 @@ impl PageWriter<'_> {
         let classes = classes(incident);
         let options =
             |titles: Vec<&str>| Block::Options(titles.into_iter().map(str::to_owned).collect());
-        match tutor.stage {
-            StepState::Missed => {
-                self.missing.push(asked.step.clone());
+        match tutor.step_state {
+            StepState::EventMissed => {
+                self.missing_placeholders.push(asked.step.clone());
                 self.paragraph("This step did not happen in this run.");
             }
             StepState::Open => {
                 self.paragraph(&asked.text);
                 self.blocks.push(options(classes.iter().map(|class| class.title()).collect()));
             }
-            StepState::Chosen(class) => {
+            StepState::AwaitingConfidence(class) => {
                 self.paragraph(&asked.text);
                 let question = format!("You chose {}. What is its role?", classes[class].title());
                 self.blocks
@@ -217,10 +231,11 @@ impl PageWriter<'_> {
         }
     }
 
-    pub(crate) fn choose(&mut self, task: &Choose) {
+    pub(crate) fn write_choose_step(&mut self, task: &Choose) {
         let (tutor, incident) = (self.tutor, self.tutor.incident());
-        if tutor.stage != StepState::Open {
-            let unmet = unmet(task, &Day::from_session(incident, self.session));
+        if tutor.step_state != StepState::Open {
+            let unmet =
+                describe_unmet_goals(task, &IncidentRun::from_session(incident, self.session));
             let (to, text) = if unmet.is_empty() {
                 (Reply::Right, "These changes meet the goal.".to_owned())
             } else {
@@ -228,12 +243,15 @@ impl PageWriter<'_> {
             };
             return self.blocks.push(Block::Reply { to, misconception: None, text });
         }
-        let (text, left) = (self.fill(&task.task, None), task.budget - tutor.tried.len());
+        let (text, left) = (
+            self.fill_placeholders(&task.task, None),
+            task.budget - tutor.experiment_results.len(),
+        );
         let text = format!("{text} **{left} of {} left.**", task.budget);
         self.blocks.push(Block::Task { text, done: false });
         let offers = incident.what_ifs_named(&task.offers, &[]).unwrap_or_default();
         for (offer, what_if) in offers.into_iter().map(|k| &incident.what_ifs[k]).enumerate() {
-            let is_chosen = tutor.tried.contains_key(&offer);
+            let is_chosen = tutor.experiment_results.contains_key(&offer);
             let mark = if is_chosen {
                 crate::lessons::page_content::OptionState::Chosen
             } else {
@@ -245,8 +263,8 @@ impl PageWriter<'_> {
                 mark,
             });
         }
-        for (index, hint) in task.hints.iter().take(tutor.hints).enumerate() {
-            let text = self.fill(hint, None);
+        for (index, hint) in task.hints.iter().take(tutor.hints_shown).enumerate() {
+            let text = self.fill_placeholders(hint, None);
             self.blocks.push(Block::Hint { number: index + 1, of: task.hints.len(), text });
         }
     }

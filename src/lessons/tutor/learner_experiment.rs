@@ -18,12 +18,13 @@ pub const fn letter(place: usize) -> char {
 
 /// Runs the learner's experiment on a copy of `run`. Returns the resulting session and the
 /// experiment's result event, if it occurred.
-fn run_probe(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
+fn simulate_experiment(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
     let (last, first) = probe.change.split_last().map_or((None, &[][..]), |(a, b)| (Some(a), b));
     let (with, change) = (probe.with.clone(), first.to_vec());
-    let mut run = comparison::begin(&Run { name: String::new(), with, change }, run);
+    let mut run =
+        comparison::create_comparison_run(&Run { name: String::new(), with, change }, run);
     let (since, from) = (run.next_record(), run.clock());
-    last.into_iter().for_each(|change| comparison::apply_move(&mut run, change));
+    last.into_iter().for_each(|change| comparison::apply_scripted_action(&mut run, change));
     let found = probe.finds.counted(&PredicateContext::new(&run).since(since, from));
     (run, found)
 }
@@ -31,18 +32,18 @@ fn run_probe(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
 impl Tutor {
     /// Runs the experiment with index `place`, starting from the state in which the question was
     /// asked.
-    pub(crate) fn probe(
+    pub(crate) fn run_experiment(
         &mut self,
         session: &mut Session,
         place: usize,
     ) -> Result<(), &'static str> {
         let probe = self.current_step().probes().get(place).ok_or("there is nothing to try")?;
-        if self.stage != StepState::Open {
+        if self.step_state != StepState::Open {
             return Err("try it before you answer: Backspace withdraws your answer");
         }
-        let (run, found) = run_probe(probe, self.start());
+        let (run, found) = simulate_experiment(probe, self.step_start_snapshot());
         *session = run;
-        self.tried.insert(place, found);
+        self.experiment_results.insert(place, found);
         Ok(())
     }
 }
@@ -50,14 +51,14 @@ impl Tutor {
 impl PageWriter<'_> {
     /// Appends the question's experiments to the page, with the results of those that the learner
     /// has run.
-    pub fn probes(&mut self) {
+    pub fn write_experiments(&mut self) {
         for (place, probe) in self.tutor.current_step().probes().iter().enumerate() {
-            let tries = self.fill(&probe.tries, None);
-            let found = self.tutor.tried.get(&place).map(|found| {
+            let tries = self.fill_placeholders(&probe.tries, None);
+            let found = self.tutor.experiment_results.get(&place).map(|found| {
                 if found.is_none() {
-                    self.missing.push(missing_event_label(&probe.tries));
+                    self.missing_placeholders.push(missing_event_label(&probe.tries));
                 }
-                self.fill(&probe.text, found.as_ref())
+                self.fill_placeholders(&probe.text, found.as_ref())
             });
             self.blocks.push(Block::Probe { letter: letter(place), tries, found });
         }

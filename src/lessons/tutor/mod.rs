@@ -39,47 +39,47 @@ pub(super) enum StepState {
     Open,
     /// The learner selected the answer option with this index, and must now say how confident they
     /// are.
-    Chosen(usize),
+    AwaitingConfidence(usize),
     /// The answer is final, and the learner may type a justification.
-    Reason,
+    AwaitingReason,
     /// The answer is final, and the run is playing to its outcome.
-    Ending,
+    PlayingOutcome,
     /// The step is complete, and the learner may continue.
-    Closed,
+    Complete,
     /// The event that the lesson step expected did not occur in the run.
-    Missed,
+    EventMissed,
 }
 
 /// A lesson in progress.
 #[derive(Clone, Debug)]
 pub struct Tutor {
     pub(super) lesson: Lesson,
-    pub(super) at: usize,
-    pub(super) stage: StepState,
+    pub(super) step_index: usize,
+    pub(super) step_state: StepState,
     /// The events that lesson steps have recorded by name, across all of the lesson's runs.
-    pub(super) marks: NamedEvents,
-    /// The subset of `marks` (events that lesson steps have recorded by name) that occurred in the
+    pub(super) named_events: NamedEvents,
+    /// The subset of `named_events` (events that lesson steps have recorded by name) that occurred in the
     /// current run.
     pub(super) current_run_marks: NamedEvents,
     /// Snapshot of the run at the start of the lesson.
-    pub(super) beginning: Session,
+    pub(super) lesson_start: Session,
     /// Snapshots of the run at the start of each lesson step, up to and including the current step.
-    pub(super) starts: Vec<Session>,
+    pub(super) step_start_snapshots: Vec<Session>,
     /// The user commands and final simulation position of each lesson step before the current one.
-    pub(super) steps: Vec<Step>,
+    pub(super) finished_steps: Vec<Step>,
     /// Other runs that steps can refer to by name: the final states of earlier steps, and the runs
     /// of `Compare` steps.
     pub(super) side_runs: BTreeMap<String, SideRun>,
     /// The runs that are shown side by side in the current step, if any.
-    pub(super) beside: Option<Beside>,
+    pub(super) compared_runs: Option<Beside>,
     /// The answers given in this attempt, by step name.
     pub(super) answers: BTreeMap<String, Answer>,
     pub(super) saved_progress: LessonProgress,
-    pub(super) hints: usize,
+    pub(super) hints_shown: usize,
     /// The results of the experiments that the learner has run in this lesson step, keyed by
     /// experiment index. A `Choose` step reuses this map as a set: its keys are the indices of the
     /// selected what-if changes.
-    pub(super) tried: BTreeMap<usize, Option<Match>>,
+    pub(super) experiment_results: BTreeMap<usize, Option<Match>>,
     /// Whether the learner has issued a command in this lesson step. During a task, simulated time
     /// is stopped until they do.
     pub(super) acted: bool,
@@ -95,46 +95,49 @@ pub struct Tutor {
     /// Set only during spaced review of a single question: the index of the lesson step that gives
     /// the feedback. The review ends at that step.
     pub(super) review_end: Option<usize>,
-    pub(super) over: bool,
+    pub(super) is_finished: bool,
 }
 
 impl Tutor {
     /// Starts a lesson. `kept` is the progress saved from earlier attempts.
     pub fn begin(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
-        let lesson =
-            if lesson.exam { shuffle_questions::attempt(lesson, kept.finished) } else { lesson };
-        Tutor::as_written(lesson, kept)
+        let lesson = if lesson.exam {
+            shuffle_questions::shuffled_exam(lesson, kept.finished)
+        } else {
+            lesson
+        };
+        Tutor::start_unshuffled(lesson, kept)
     }
 
     /// Starts a lesson exactly as written, without shuffling an exam.
-    pub(super) fn as_written(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
+    pub(super) fn start_unshuffled(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
         let mut session = Session::new(lesson.scenario().clone(), lesson.seed);
         if lesson.starts > Span::ZERO {
             session.advance_to(Instant(lesson.starts.0), u64::MAX);
         }
         let mut tutor = Tutor {
-            at: 0,
-            stage: StepState::Open,
-            marks: NamedEvents::new(),
+            step_index: 0,
+            step_state: StepState::Open,
+            named_events: NamedEvents::new(),
             current_run_marks: NamedEvents::new(),
-            beginning: session.clone(),
-            starts: Vec::new(),
-            steps: Vec::new(),
+            lesson_start: session.clone(),
+            step_start_snapshots: Vec::new(),
+            finished_steps: Vec::new(),
             side_runs: BTreeMap::new(),
-            beside: None,
+            compared_runs: None,
             answers: BTreeMap::new(),
             saved_progress: LessonProgress { lesson: resume::hash(&lesson), ..kept },
-            hints: 0,
-            tried: BTreeMap::new(),
+            hints_shown: 0,
+            experiment_results: BTreeMap::new(),
             acted: false,
             simulates_ahead: true,
             completes_at: None,
             saved_run: None,
             review_end: None,
-            over: false,
+            is_finished: false,
             lesson,
         };
-        tutor.enter(&mut session, 0);
+        tutor.enter_step(&mut session, 0);
         (tutor, session)
     }
 
@@ -143,38 +146,38 @@ impl Tutor {
     }
 
     /// Returns the index of the current lesson step.
-    pub fn at(&self) -> usize {
-        self.at
+    pub fn step_index(&self) -> usize {
+        self.step_index
     }
 
     /// Returns whether the lesson has ended.
     pub fn is_over(&self) -> bool {
-        self.over
+        self.is_finished
     }
 
     /// Returns whether the current lesson step has ended, either normally or because the event that
     /// it expected did not occur.
     pub fn is_closed(&self) -> bool {
-        matches!(self.stage, StepState::Closed | StepState::Missed)
+        matches!(self.step_state, StepState::Complete | StepState::EventMissed)
     }
 
     /// Returns whether the event that the current lesson step expected failed to occur.
     pub fn is_missed(&self) -> bool {
-        self.stage == StepState::Missed
+        self.step_state == StepState::EventMissed
     }
 
     /// Returns the events that lesson steps have recorded so far, keyed by name.
-    pub fn marks(&self) -> &NamedEvents {
-        &self.marks
+    pub fn named_events(&self) -> &NamedEvents {
+        &self.named_events
     }
 
     pub(crate) fn current_step(&self) -> &LessonStep {
-        &self.lesson.beats[self.at]
+        &self.lesson.beats[self.step_index]
     }
 
     /// Returns the snapshot of the run at the start of the current step.
-    pub(super) fn start(&self) -> &Session {
-        self.starts.last().unwrap_or(&self.beginning)
+    pub(super) fn step_start_snapshot(&self) -> &Session {
+        self.step_start_snapshots.last().unwrap_or(&self.lesson_start)
     }
 
     /// Returns a context for evaluating predicates over the whole of `session`, in which they can
@@ -187,12 +190,12 @@ impl Tutor {
     /// to it.
     pub(super) fn record_event(&mut self, name: String, found: Match) {
         self.current_run_marks.insert(name.clone(), found.clone());
-        self.marks.insert(name, found);
+        self.named_events.insert(name, found);
     }
 
     /// Starts the lesson step at index `at`, from the simulation state that the lesson specifies
     /// for it.
-    pub(super) fn enter(&mut self, session: &mut Session, at: usize) {
+    pub(super) fn enter_step(&mut self, session: &mut Session, at: usize) {
         let begins = self.initial_run(at);
         self.enter_with_run(session, at, begins);
     }
@@ -200,15 +203,15 @@ impl Tutor {
     /// Starts the lesson step at index `at`, from the simulation state `begins`.
     pub(super) fn enter_with_run(&mut self, session: &mut Session, at: usize, begins: Session) {
         *session = begins.clone();
-        self.at = at;
-        (self.hints, self.acted, self.beside) = (0, false, None);
-        self.tried.clear();
-        self.starts.truncate(at);
-        self.starts.push(begins);
-        self.steps.truncate(at);
+        self.step_index = at;
+        (self.hints_shown, self.acted, self.compared_runs) = (0, false, None);
+        self.experiment_results.clear();
+        self.step_start_snapshots.truncate(at);
+        self.step_start_snapshots.push(begins);
+        self.finished_steps.truncate(at);
         self.saved_progress.reached = self.saved_progress.reached.max(at);
-        self.current_run_marks = self.marks_here(at);
-        self.compare(session);
+        self.current_run_marks = self.events_in_scope(at);
+        self.start_comparison(session);
         let found: Vec<(String, Option<Match>)> = match self.current_step() {
             LessonStep::Label(label) => {
                 vec![(label.name.clone(), label.event.counted(&self.predicate_context(session)))]
@@ -220,13 +223,14 @@ impl Tutor {
             }
             _ => Vec::new(),
         };
-        let missing = found.iter().any(|(_, found)| found.is_none()) || !self.reach_step(session);
+        let missing =
+            found.iter().any(|(_, found)| found.is_none()) || !self.advance_to_event(session);
         for (name, found) in found {
             found.into_iter().for_each(|found| self.record_event(name.clone(), found));
         }
-        self.stage = match self.current_step() {
-            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => StepState::Closed,
-            LessonStep::Label(_) | LessonStep::Classify(_) if missing => StepState::Missed,
+        self.step_state = match self.current_step() {
+            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => StepState::Complete,
+            LessonStep::Label(_) | LessonStep::Classify(_) if missing => StepState::EventMissed,
             _ => StepState::Open,
         };
         if matches!(self.current_step(), LessonStep::End(_)) {
@@ -251,37 +255,37 @@ impl Tutor {
             return result;
         }
         match input {
-            Input::Digit(digit) => self.digit(session, digit),
+            Input::Digit(digit) => self.handle_digit(session, digit),
             Input::Next => self.next(session),
             Input::Skip => self.skip(session),
             Input::Hint => self.hint(),
-            Input::Probe(place) => self.probe(session, place),
-            Input::Reason(text) => self.reason(session, &text),
-            Input::Back if matches!(self.stage, StepState::Chosen(_)) => {
-                self.stage = StepState::Open;
+            Input::Probe(place) => self.run_experiment(session, place),
+            Input::Reason(text) => self.submit_reason(session, &text),
+            Input::Back if matches!(self.step_state, StepState::AwaitingConfidence(_)) => {
+                self.step_state = StepState::Open;
                 Ok(())
             }
-            Input::Back if self.at == 0 => Err("this is the first step"),
-            Input::Back => self.go_to(session, self.at - 1),
-            Input::Goto(at) => self.go_to(session, at),
-            Input::Restart => self.go_to(session, self.at),
+            Input::Back if self.step_index == 0 => Err("this is the first step"),
+            Input::Back => self.rewind_to_step(session, self.step_index - 1),
+            Input::Goto(at) => self.rewind_to_step(session, at),
+            Input::Restart => self.rewind_to_step(session, self.step_index),
             Input::FreePlay => Ok(()),
         }
     }
 
-    fn digit(&mut self, session: &mut Session, digit: u8) -> Result<(), &'static str> {
+    fn handle_digit(&mut self, session: &mut Session, digit: u8) -> Result<(), &'static str> {
         let place = usize::from(digit.wrapping_sub(1));
         if self.is_comparison_running() {
             return Err("let this step finish first");
         }
-        match (self.current_step().asked(), self.stage) {
+        match (self.current_step().asked(), self.step_state) {
             (Some(asked), StepState::Open) => {
                 if place >= asked.options.len() {
                     return Err("there is no such answer");
                 }
-                self.stage = StepState::Chosen(place);
+                self.step_state = StepState::AwaitingConfidence(place);
             }
-            (Some(asked), StepState::Chosen(choice)) => {
+            (Some(asked), StepState::AwaitingConfidence(choice)) => {
                 if !(1..=CONFIDENCE_MAX).contains(&digit) {
                     return Err("how sure: 1 a guess, 2 fairly sure, 3 certain");
                 }
@@ -294,7 +298,7 @@ impl Tutor {
                     reason: None,
                 };
                 let reason = asked.reason;
-                self.answer(name, answer);
+                self.record_answer(name, answer);
                 self.close_question(session, reason);
             }
             (None, StepState::Open) => {
@@ -304,15 +308,15 @@ impl Tutor {
                 let tag = Tag::ALL.get(place).copied().ok_or("1 fault, 2 error, 3 failure")?;
                 let right = tag == label.answer;
                 let answer = Answer { choice: Some(place), right, ..Answer::default() };
-                self.answer(label.name.clone(), answer);
-                self.stage = StepState::Closed;
+                self.record_answer(label.name.clone(), answer);
+                self.step_state = StepState::Complete;
             }
             _ => return Err("there is nothing to choose here"),
         }
         Ok(())
     }
 
-    pub(super) fn answer(&mut self, name: String, answer: Answer) {
+    pub(super) fn record_answer(&mut self, name: String, answer: Answer) {
         self.answers.insert(name.clone(), answer.clone());
         self.saved_progress.answers.entry(name).or_insert(answer);
     }
@@ -321,23 +325,26 @@ impl Tutor {
     /// once, because the run will reveal the outcome. Any other question gets its feedback in the
     /// current step.
     fn close_question(&mut self, session: &mut Session, asks_reason: bool) {
-        if !self.tried.is_empty() {
-            session.clone_from(self.start());
+        if !self.experiment_results.is_empty() {
+            session.clone_from(self.step_start_snapshot());
         }
         if asks_reason {
-            self.stage = StepState::Reason;
+            self.step_state = StepState::AwaitingReason;
         } else if matches!(self.current_step(), LessonStep::Predict(_))
-            && self.at + 1 < self.lesson.beats.len()
+            && self.step_index + 1 < self.lesson.beats.len()
         {
             self.finish_step(session);
         } else {
-            self.stage =
-                if self.outcome_time().is_some() { StepState::Ending } else { StepState::Closed };
+            self.step_state = if self.outcome_time().is_some() {
+                StepState::PlayingOutcome
+            } else {
+                StepState::Complete
+            };
         }
     }
 
-    fn reason(&mut self, session: &mut Session, text: &str) -> Result<(), &'static str> {
-        if self.stage != StepState::Reason {
+    fn submit_reason(&mut self, session: &mut Session, text: &str) -> Result<(), &'static str> {
+        if self.step_state != StepState::AwaitingReason {
             return Err("this step doesn't ask for a reason");
         }
         let plain = text.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX);
@@ -355,24 +362,24 @@ impl Tutor {
     }
 
     fn next(&mut self, session: &mut Session) -> Result<(), &'static str> {
-        match self.stage {
-            _ if self.over => Err("this is the end of the lesson"),
-            StepState::Closed | StepState::Missed => {
+        match self.step_state {
+            _ if self.is_finished => Err("this is the end of the lesson"),
+            StepState::Complete | StepState::EventMissed => {
                 self.finish_step(session);
                 Ok(())
             }
-            StepState::Reason => self.reason(session, ""),
+            StepState::AwaitingReason => self.submit_reason(session, ""),
             _ => Err(self.first()),
         }
     }
 
     /// Returns a message that tells the learner what to do before continuing.
     pub fn first(&self) -> &'static str {
-        match (self.current_step(), self.stage) {
+        match (self.current_step(), self.step_state) {
             (LessonStep::Classify(_), _) => {
                 "first press the number of a class, then that of a role"
             }
-            (_, StepState::Chosen(_)) => "first say how sure you are: press 1, 2 or 3",
+            (_, StepState::AwaitingConfidence(_)) => "first say how sure you are: press 1, 2 or 3",
             (LessonStep::Do(_), _) if self.acted => {
                 "wait for it to happen, or press x to skip ahead"
             }
@@ -387,39 +394,41 @@ impl Tutor {
         if session.in_past() {
             session.seek(Seek::End);
         }
-        self.leave(session);
-        if let Some(last) = self.review_end.filter(|last| self.at < *last) {
-            self.enter(session, self.at + 1);
+        self.save_step_end(session);
+        if let Some(last) = self.review_end.filter(|last| self.step_index < *last) {
+            self.enter_step(session, self.step_index + 1);
             self.fast_forward(session, last);
-        } else if self.at + 1 < self.lesson.beats.len() {
-            self.enter(session, self.at + 1);
+        } else if self.step_index + 1 < self.lesson.beats.len() {
+            self.enter_step(session, self.step_index + 1);
         } else {
             self.finish();
         }
     }
 
     fn finish(&mut self) {
-        if !self.over {
-            self.over = true;
+        if !self.is_finished {
+            self.is_finished = true;
             self.saved_progress.finished += 1;
             self.saved_progress.reached = self.lesson.beats.len();
         }
     }
 
     fn skip(&mut self, session: &mut Session) -> Result<(), &'static str> {
-        match (self.current_step(), self.stage) {
-            (_, StepState::Closed | StepState::Missed) => return Err("there is nothing to skip"),
+        match (self.current_step(), self.step_state) {
+            (_, StepState::Complete | StepState::EventMissed) => {
+                return Err("there is nothing to skip");
+            }
             (LessonStep::Do(_), _) => return self.show(session, 0),
             (LessonStep::Watch(watch), _) => {
-                let end = self.start().clock() + watch.limit;
+                let end = self.step_start_snapshot().clock() + watch.limit;
                 self.advance(session, end, u64::MAX);
             }
-            (_, stage) if stage == StepState::Ending || self.is_comparison_running() => {
+            (_, stage) if stage == StepState::PlayingOutcome || self.is_comparison_running() => {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
             }
             _ => {
                 // A skipped question is recorded as an empty answer.
-                self.answer(self.current_step().name().to_owned(), Answer::default());
+                self.record_answer(self.current_step().name().to_owned(), Answer::default());
                 self.close_question(session, false);
             }
         }
@@ -428,8 +437,8 @@ impl Tutor {
 
     fn hint(&mut self) -> Result<(), &'static str> {
         match self.current_step() {
-            LessonStep::Do(task) if self.hints < task.hints.len() => {
-                self.hints += 1;
+            LessonStep::Do(task) if self.hints_shown < task.hints.len() => {
+                self.hints_shown += 1;
                 Ok(())
             }
             LessonStep::Do(_) => Err("there are no more hints; x shows how"),

@@ -25,7 +25,7 @@ impl Tutor {
         tutor.answers.clone_from(&tutor.saved_progress.answers);
         let is_same = stored == tutor.saved_progress.lesson;
         if !is_same && !tutor.has_steps_of(&place) {
-            let step = tutor.step_after(&place);
+            let step = tutor.resume_step_index(&place);
             tutor.fast_forward(&mut session, step);
             return (tutor, session);
         }
@@ -73,7 +73,7 @@ impl Tutor {
 
     /// Returns the index of the lesson step after the last one named in the saved progress. It is
     /// capped so that the lesson never resumes on its final page.
-    fn step_after(&self, place: &ResumePoint) -> usize {
+    fn resume_step_index(&self, place: &ResumePoint) -> usize {
         let next = self.saved_step_indices(place).max().map_or(0, |last| last + 1);
         next.min(self.lesson.beats.len().saturating_sub(2))
     }
@@ -82,7 +82,7 @@ impl Tutor {
     /// positions as when they were saved.
     fn replay_exactly(&mut self, session: &mut Session, place: &ResumePoint) -> bool {
         for (step, began) in place.steps().iter().zip(&place.starts) {
-            if self.lesson.uses_side_runs(self.at) {
+            if self.lesson.uses_side_runs(self.step_index) {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
             } else {
                 if Start::of(session) != *began {
@@ -91,16 +91,19 @@ impl Tutor {
                 step.again(session);
             }
             let lesson_step = self.current_step();
-            let known =
-                lesson_step.events().into_iter().filter_map(|name| place.marks.get_key_value(name));
+            let known = lesson_step
+                .event_names()
+                .into_iter()
+                .filter_map(|name| place.marks.get_key_value(name));
             let known: Vec<_> = known.map(|(name, kept)| (name.clone(), kept.clone())).collect();
             for (name, kept) in known {
                 self.record_event(name, kept.into());
             }
-            self.leave(session);
-            self.enter(session, self.at + 1);
+            self.save_step_end(session);
+            self.enter_step(session, self.step_index + 1);
         }
-        self.lesson.uses_side_runs(self.at) || place.starts.last() == Some(&Start::of(session))
+        self.lesson.uses_side_runs(self.step_index)
+            || place.starts.last() == Some(&Start::of(session))
     }
 
     /// Plays the lesson from its first step to the resume point, without requiring the run to match
@@ -116,11 +119,13 @@ impl Tutor {
                 }
                 _ => {}
             }
-            if matches!(self.current_step(), LessonStep::Do(_)) && self.stage != StepState::Closed {
+            if matches!(self.current_step(), LessonStep::Do(_))
+                && self.step_state != StepState::Complete
+            {
                 return;
             }
-            self.leave(session);
-            self.enter(session, self.at + 1);
+            self.save_step_end(session);
+            self.enter_step(session, self.step_index + 1);
         }
     }
 
@@ -130,16 +135,16 @@ impl Tutor {
         for (at, command) in commands {
             // A command's saved time is 1 µs later than the moment the learner issued it. Subtract
             // 1 µs to reissue it at the same moment.
-            let then =
-                self.start().clock() + Span(at.saturating_sub(1).saturating_sub(began.at_us));
+            let then = self.step_start_snapshot().clock()
+                + Span(at.saturating_sub(1).saturating_sub(began.at_us));
             self.advance_until_complete(session, then, u64::MAX);
             // Ignore errors. The tutor rejects further commands once the task's goal is met, and by
             // then they are not needed.
-            let _ = self.carry_out(session, command.clone());
+            let _ = self.execute_command(session, command.clone());
         }
         let end = session.clock() + GRACE;
         self.advance_until_complete(session, end, u64::MAX);
-        if self.stage != StepState::Closed {
+        if self.step_state != StepState::Complete {
             let _ = self.show(session, 0);
         }
     }
@@ -148,7 +153,7 @@ impl Tutor {
     /// unless the scenario, the step order or the current step has changed.
     pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
         let lesson = if lesson.exam {
-            super::shuffle_questions::attempt(lesson, self.saved_progress.finished)
+            super::shuffle_questions::shuffled_exam(lesson, self.saved_progress.finished)
         } else {
             lesson
         };
@@ -158,25 +163,25 @@ impl Tutor {
             world(old) == world(new) && names.eq(old.beats.iter().map(LessonStep::name))
         };
         if same(&self.lesson, &lesson) {
-            let same_beat = lesson.beats[self.at] == *self.current_step();
+            let same_beat = lesson.beats[self.step_index] == *self.current_step();
             (self.saved_progress.lesson, self.lesson) = (hash(&lesson), lesson);
             if !same_beat {
                 self.saved_run.take().into_iter().for_each(|run| *session = run);
                 // Restart the edited lesson step. This cannot fail, because there is always a
                 // snapshot of the start of the current step.
-                let _ = self.go_to(session, self.at);
+                let _ = self.rewind_to_step(session, self.step_index);
             }
             return;
         }
         let name = self.current_step().name().to_owned();
         let known = lesson.beats.iter().any(|step| step.name() == name);
-        let (mut tutor, mut run) = Tutor::as_written(lesson, self.saved_progress.clone());
+        let (mut tutor, mut run) = Tutor::start_unshuffled(lesson, self.saved_progress.clone());
         // Skip forward through the edited lesson until it reaches the step called `name`, where the
         // learner was before the edit.
         while known && tutor.current_step().name() != name {
-            let at = tutor.at;
+            let at = tutor.step_index;
             let _ = tutor.step(&mut run, Input::Skip);
-            if tutor.at == at && tutor.step(&mut run, Input::Next).is_err() {
+            if tutor.step_index == at && tutor.step(&mut run, Input::Next).is_err() {
                 break;
             }
         }
@@ -188,10 +193,14 @@ impl Tutor {
     /// Returns the progress to save. It holds each step's user commands and end position, from
     /// which the run can be replayed, but not the run itself.
     pub fn progress(&self, _run: &Session) -> LessonProgress {
-        let marks = self.marks.iter().map(|(name, found)| (name.clone(), found.into())).collect();
-        let starts = self.starts.iter().map(Start::of).collect();
-        let place = ResumePoint::new(starts, self.steps.clone(), marks);
-        LessonProgress { place: (!self.over).then_some(place), ..self.saved_progress.clone() }
+        let marks =
+            self.named_events.iter().map(|(name, found)| (name.clone(), found.into())).collect();
+        let starts = self.step_start_snapshots.iter().map(Start::of).collect();
+        let place = ResumePoint::new(starts, self.finished_steps.clone(), marks);
+        LessonProgress {
+            place: (!self.is_finished).then_some(place),
+            ..self.saved_progress.clone()
+        }
     }
 }
 

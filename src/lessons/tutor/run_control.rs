@@ -23,8 +23,9 @@ impl Tutor {
             LessonStep::Watch(_) => true,
             _ => self.is_comparison_running(),
         };
-        let goes_on = self.stage == StepState::Ending || self.stage == StepState::Open && waits;
-        self.saved_run.is_some() || !self.over && goes_on
+        let goes_on = self.step_state == StepState::PlayingOutcome
+            || self.step_state == StepState::Open && waits;
+        self.saved_run.is_some() || !self.is_finished && goes_on
     }
 
     /// If the current question's run keeps playing after the answer to show the outcome, returns
@@ -36,9 +37,12 @@ impl Tutor {
     /// Returns the simulated time at which the current lesson step will complete if the learner
     /// does nothing more.
     pub fn due(&self) -> Option<Instant> {
-        let beside =
-            self.beside.as_ref().filter(|_| self.is_comparison_running()).map(|beside| beside.stop);
-        let ends = self.outcome_time().filter(|_| self.stage == StepState::Ending);
+        let beside = self
+            .compared_runs
+            .as_ref()
+            .filter(|_| self.is_comparison_running())
+            .map(|beside| beside.stop);
+        let ends = self.outcome_time().filter(|_| self.step_state == StepState::PlayingOutcome);
         ends.or(beside).or(self.completes_at).filter(|_| self.saved_run.is_none() && self.runs())
     }
 
@@ -50,11 +54,11 @@ impl Tutor {
         };
         let look = self.predicate_context(session);
         let mut nodes = session.scene().nodes.into_iter().map(|node| node.address);
-        nodes.find(|node| look.is(who, Some(*node)))
+        nodes.find(|node| look.matches_node(who, Some(*node)))
     }
 
     /// Returns the predicate that completes the current lesson step, if it has one.
-    fn awaited(&self) -> Option<&Predicate> {
+    fn completion_predicate(&self) -> Option<&Predicate> {
         match self.current_step() {
             LessonStep::Do(task) => Some(&task.goal),
             LessonStep::Watch(watch) => Some(&watch.until),
@@ -74,7 +78,7 @@ impl Tutor {
             return;
         }
         let end = match self.current_step() {
-            LessonStep::Watch(watch) => self.start().clock() + watch.limit,
+            LessonStep::Watch(watch) => self.step_start_snapshot().clock() + watch.limit,
             _ => session.clock() + GRACE,
         };
         let (mut tutor, mut ahead) = (self.clone(), session.clone());
@@ -91,7 +95,7 @@ impl Tutor {
             return Err("this step isn't a task");
         };
         let (moves, keys) = (solution_of(task, solution).to_vec(), task.keys.clone());
-        self.go_to(session, self.at)?;
+        self.rewind_to_step(session, self.step_index)?;
         let selected = self.selects(session);
         for step in moves {
             if let Move::Wait(span) = step {
@@ -100,12 +104,12 @@ impl Tutor {
             } else if let Some(command) = command_of(&step, &keys, selected) {
                 // Ignore errors. The tutor rejects further commands once the task's goal is met,
                 // and by then they are not needed.
-                let _ = self.carry_out(session, command);
+                let _ = self.execute_command(session, command);
             }
         }
         let end = session.clock() + GRACE;
         self.advance_until_complete(session, end, u64::MAX);
-        if self.stage == StepState::Closed {
+        if self.step_state == StepState::Complete {
             Ok(())
         } else {
             Err("the solution did not complete the task")
@@ -120,10 +124,10 @@ impl Tutor {
         if self.saved_run.is_some() {
             return Ok(());
         }
-        match (self.current_step(), self.stage) {
-            _ if self.over => Err("the lesson is over; F continues this run in free play"),
+        match (self.current_step(), self.step_state) {
+            _ if self.is_finished => Err("the lesson is over; F continues this run in free play"),
             (LessonStep::Do(_), StepState::Open) => {
-                let began = self.start().position().moves;
+                let began = self.step_start_snapshot().position().moves;
                 if session.in_past() && session.position().moves < began {
                     return Err("this is before the task began; End returns to the present");
                 }
@@ -133,12 +137,12 @@ impl Tutor {
                 Ok(())
             }
             (LessonStep::Do(_), _) => Err("the task is done; Enter continues"),
-            (LessonStep::Predict(_), StepState::Chosen(_)) => {
+            (LessonStep::Predict(_), StepState::AwaitingConfidence(_)) => {
                 Err("say how sure you are before you inject a fault")
             }
             (LessonStep::Predict(_), _) => Err("make a prediction before you inject a fault"),
             (LessonStep::Watch(_), StepState::Open) => Err("let this step finish first"),
-            (_, StepState::Ending) => Err("let this step finish first"),
+            (_, StepState::PlayingOutcome) => Err("let this step finish first"),
             _ if self.is_comparison_running() => Err("let this step finish first"),
             _ => Err("no task yet; F leaves the lesson to play freely"),
         }
@@ -150,11 +154,11 @@ impl Tutor {
         let LessonStep::Do(Task { faults: Some(most), .. }) = self.current_step() else {
             return None;
         };
-        let began = self.start().clock();
+        let began = self.step_start_snapshot().clock();
         let is_fault = |(at, command): &&(Instant, RunCommand)| {
             *at > began && matches!(command, RunCommand::Inject { .. })
         };
-        Some(most.saturating_sub(session.acts().iter().filter(is_fault).count() as u32))
+        Some(most.saturating_sub(session.commands().iter().filter(is_fault).count() as u32))
     }
 
     /// Applies a user command to the run. Returns the ID of the injected fault, if any.
@@ -173,17 +177,17 @@ impl Tutor {
             }
             _ => command,
         };
-        if self.repeats(session, &command) {
+        if self.is_duplicate_fault(session, &command) {
             return Err("that's already done: watch the result");
         }
-        let fault = self.carry_out(session, command)?;
+        let fault = self.execute_command(session, command)?;
         self.simulate_ahead(session);
         Ok(fault)
     }
 
     /// Returns whether `command` would inject a fault that is already present, which is treated as
     /// an accidental repeated key press. Tasks that limit the number of faults allow repeats.
-    fn repeats(&self, session: &Session, command: &RunCommand) -> bool {
+    fn is_duplicate_fault(&self, session: &Session, command: &RunCommand) -> bool {
         let (LessonStep::Do(Task { faults: None, .. }), RunCommand::Inject { fault, .. }) =
             (self.current_step(), command)
         else {
@@ -195,7 +199,7 @@ impl Tutor {
         self.saved_run.is_none() && self.acted && session.faults().iter().any(has_status)
     }
 
-    pub(super) fn carry_out(
+    pub(super) fn execute_command(
         &mut self,
         session: &mut Session,
         command: RunCommand,
@@ -216,15 +220,15 @@ impl Tutor {
         if !self.runs() {
             return true;
         }
-        if let (StepState::Ending, Some(end)) = (self.stage, self.outcome_time()) {
+        if let (StepState::PlayingOutcome, Some(end)) = (self.step_state, self.outcome_time()) {
             let arrived = session.advance_to(target.min(end), moves_max);
             if arrived && session.clock() >= end {
-                self.stage = StepState::Closed;
+                self.step_state = StepState::Complete;
             }
             return arrived;
         }
         if self.is_comparison_running() {
-            return self.advance_all(session, target, moves_max);
+            return self.advance_compared_runs(session, target, moves_max);
         }
         self.advance_until_complete(session, target, moves_max)
     }
@@ -237,7 +241,9 @@ impl Tutor {
         moves_max: u64,
     ) -> bool {
         let target = match self.current_step() {
-            LessonStep::Watch(watch) => target.min(self.start().clock() + watch.limit),
+            LessonStep::Watch(watch) => {
+                target.min(self.step_start_snapshot().clock() + watch.limit)
+            }
             _ => target,
         };
         // `is_first` forces one check of the lesson step's goal, which may already hold. It happens
@@ -255,7 +261,7 @@ impl Tutor {
                 self.judge(session);
                 self.miss_if_past_limit(session);
             }
-            if arrived || self.stage != StepState::Open {
+            if arrived || self.step_state != StepState::Open {
                 return true;
             }
         }
@@ -266,7 +272,7 @@ impl Tutor {
     /// Frequent events (messages, timers and disk writes) are ignored, unless the condition must be
     /// checked after every simulation step.
     fn may_affect_condition(&self, session: &Session, before: EventId, is_first: bool) -> bool {
-        let Some(awaited) = self.awaited() else { return false };
+        let Some(awaited) = self.completion_predicate() else { return false };
         if needs_check_at_every_step(awaited) {
             return true;
         }
@@ -281,24 +287,24 @@ impl Tutor {
     /// Completes the current lesson step if its goal or stop condition holds. Call this after
     /// changing the session directly.
     pub fn judge(&mut self, session: &Session) {
-        if self.stage != StepState::Open || self.saved_run.is_some() || session.in_past() {
+        if self.step_state != StepState::Open || self.saved_run.is_some() || session.in_past() {
             return;
         }
-        let start = self.start();
-        let Some(awaited) = self.awaited() else { return };
+        let start = self.step_start_snapshot();
+        let Some(awaited) = self.completion_predicate() else { return };
         let look = self.predicate_context(session).since(start.next_record(), start.clock());
         if let Some(found) = awaited.counted(&look) {
             self.record_event(self.current_step().name().to_owned(), found);
-            self.stage = StepState::Closed;
+            self.step_state = StepState::Complete;
         }
     }
 
     fn miss_if_past_limit(&mut self, session: &Session) {
         if let LessonStep::Watch(watch) = self.current_step()
-            && self.stage == StepState::Open
-            && session.clock() >= self.start().clock() + watch.limit
+            && self.step_state == StepState::Open
+            && session.clock() >= self.step_start_snapshot().clock() + watch.limit
         {
-            self.stage = StepState::Missed;
+            self.step_state = StepState::EventMissed;
         }
     }
 }

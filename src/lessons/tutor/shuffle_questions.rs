@@ -7,7 +7,7 @@ use crate::sim::rng::mix;
 
 /// Each attempt at an exam adds this much to the seeds. Lessons use seeds below this value, so an
 /// exam does not repeat their runs.
-const ATTEMPT_SEEDS: u64 = 1_000;
+const SEED_STRIDE: u64 = 1_000;
 /// Maximum number of seeds to try when looking for a run that contains the events that an exam
 /// question refers to.
 const SEEDS_MAX: u64 = 4;
@@ -35,8 +35,8 @@ pub(super) fn shuffle_options(step: &mut LessonStep, seed: u64) {
 
 /// Returns the exam as it appears on attempt `number`, with new seeds and with questions and
 /// options shuffled.
-pub(super) fn attempt(mut lesson: Lesson, number: u32) -> Lesson {
-    let first = (u64::from(number) + 1) * ATTEMPT_SEEDS;
+pub(super) fn shuffled_exam(mut lesson: Lesson, number: u32) -> Lesson {
+    let first = (u64::from(number) + 1) * SEED_STRIDE;
     let mut steps = std::mem::take(&mut lesson.beats);
     for step in &mut steps {
         shuffle_options(step, first);
@@ -47,7 +47,12 @@ pub(super) fn attempt(mut lesson: Lesson, number: u32) -> Lesson {
                 step
             });
             let is_fair = |step: &LessonStep| {
-                Tutor::ask(Lesson { beats: vec![step.clone()], ..lesson.clone() }, 0, 0).is_some()
+                Tutor::start_at_question(
+                    Lesson { beats: vec![step.clone()], ..lesson.clone() },
+                    0,
+                    0,
+                )
+                .is_some()
             };
             if let Some(fair) = reseeded.find(is_fair) {
                 *step = fair;

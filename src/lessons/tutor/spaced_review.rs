@@ -40,7 +40,7 @@ pub struct Card {
 /// reviews also practise the names of failure classes and mechanisms.
 pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
     let mut cards = due_answered_questions(lessons, today);
-    let mut vocabulary = vocabulary(lessons, today);
+    let mut vocabulary = vocabulary_cards(lessons, today);
     vocabulary.retain(|card| !cards.contains(card));
     for (index, card) in vocabulary.into_iter().take(VOCABULARY_CARDS).enumerate() {
         cards.insert((2 * index + 1).min(cards.len()), card);
@@ -50,7 +50,7 @@ pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> 
 
 /// Lists the exam questions that can be mixed into today's review. A question qualifies if the
 /// learner has finished the lesson that it covers and it is not scheduled for a later day.
-fn vocabulary(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
+fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
     let is_finished = |name: &str| lessons.get(name).is_some_and(|kept| kept.finished > 0);
     let exam = lessons.get(EXAM);
     // Offer no exam questions if one was already reviewed today. Without this check, finishing a
@@ -63,7 +63,9 @@ fn vocabulary(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Car
         |step: &LessonStep| exam.and_then(|kept| kept.due.get(step.name())).map(|due| due.day);
     let steps = built_in(EXAM).into_iter().flat_map(|exam| &exam.beats);
     let mut steps: Vec<&LessonStep> = steps
-        .filter(|step| step.revisits().is_some_and(is_finished) && due_on(step) <= Some(today))
+        .filter(|step| {
+            step.recommended_lesson().is_some_and(is_finished) && due_on(step) <= Some(today)
+        })
         .collect();
     steps.sort_by_key(|step| due_on(step));
     steps
@@ -114,7 +116,7 @@ impl Tutor {
         }
         let at =
             lesson.beats.iter().position(|known| known.name() == step && known.is_question())?;
-        let last = lesson.explanation(at).unwrap_or(at);
+        let last = lesson.explain_step_index(at).unwrap_or(at);
         // A different seed may elect a different leader, so keep the original seed if the
         // question's text names a node.
         let texts = extract_text::texts(&lesson);
@@ -131,24 +133,28 @@ impl Tutor {
             lesson.seed += offset;
             let scenes = lesson.beats.iter_mut().filter_map(LessonStep::scene_mut);
             scenes.for_each(|scene| scene.seed += offset);
-            Tutor::ask(lesson, at, last)
+            Tutor::start_at_question(lesson, at, last)
         })
     }
 
     /// Starts the lesson and skips to the question at index `at`. `last` is the index of the step
     /// that gives its feedback. Returns `None` if the run lacks an event that the feedback refers
     /// to.
-    pub(super) fn ask(lesson: Lesson, at: usize, last: usize) -> Option<(Tutor, Session)> {
-        let (mut tutor, mut session) = Tutor::as_written(lesson, LessonProgress::default());
+    pub(super) fn start_at_question(
+        lesson: Lesson,
+        at: usize,
+        last: usize,
+    ) -> Option<(Tutor, Session)> {
+        let (mut tutor, mut session) = Tutor::start_unshuffled(lesson, LessonProgress::default());
         tutor.review_end = Some(last);
         tutor.fast_forward(&mut session, at);
-        (tutor.at == at && tutor.can_be_answered(&session)).then_some((tutor, session))
+        (tutor.step_index == at && tutor.can_be_answered(&session)).then_some((tutor, session))
     }
 
     /// Returns whether the learner has answered the question under review and reached its feedback.
     pub fn is_reviewed(&self) -> bool {
-        self.review_end == Some(self.at)
-            && matches!(self.stage, StepState::Closed | StepState::Missed)
+        self.review_end == Some(self.step_index)
+            && matches!(self.step_state, StepState::Complete | StepState::EventMissed)
     }
 
     /// Returns the answer given in this attempt to the lesson step with this name.
@@ -159,15 +165,15 @@ impl Tutor {
     /// Fast-forwards to the lesson step at index `until`, completing each task with its first
     /// reference solution.
     pub(super) fn fast_forward(&mut self, session: &mut Session, until: usize) {
-        while self.at < until {
+        while self.step_index < until {
             if matches!(
                 self.current_step(),
                 LessonStep::Do(_) | LessonStep::Watch(_) | LessonStep::Compare(_)
             ) {
                 let _ = self.step(session, Input::Skip);
             }
-            self.leave(session);
-            self.enter(session, self.at + 1);
+            self.save_step_end(session);
+            self.enter_step(session, self.step_index + 1);
         }
     }
 
@@ -187,7 +193,7 @@ impl Tutor {
                 // that.
                 let _ = tutor.step(&mut session, Input::Skip);
             }
-            answered[0].is_ok() && tutor.is_reviewed() && tutor.write(&session).1.is_empty()
+            answered[0].is_ok() && tutor.is_reviewed() && tutor.build_page(&session).1.is_empty()
         })
     }
 }

@@ -3,7 +3,7 @@
 use super::Validator;
 use crate::lab::incidents;
 use crate::lab::incidents::Incident;
-use crate::lab::incidents::scenario_reference::unknown;
+use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::format::incident_steps::{Choose, Classify, right_answer};
@@ -18,30 +18,45 @@ impl Validator<'_> {
         incident
     }
 
-    pub(crate) fn classify(&mut self, asked: &Classify, path: &[Step]) {
-        self.text(&asked.text, path, "text", false);
+    pub(crate) fn check_classify_step(&mut self, asked: &Classify, path: &[Step]) {
+        self.check_text(&asked.text, path, "text", false);
         let Some(incident) = self.incident(path) else { return };
         if right_answer(incident, &asked.step).is_none() {
             let known = incident.cascade.iter().map(|step| step.id.as_str());
             let path = [path, &[Field("step")]].concat();
-            self.problems.push(unknown(&path, &asked.step, "a step of the cascade", known));
+            self.problems.push(unknown_name_error(
+                &path,
+                &asked.step,
+                "a step of the cascade",
+                known,
+            ));
         }
     }
 
-    pub(crate) fn choose(&mut self, task: &Choose, path: &[Step]) {
-        self.text(&task.task, path, "task", false);
+    pub(crate) fn check_choose_step(&mut self, task: &Choose, path: &[Step]) {
+        self.check_text(&task.task, path, "task", false);
         let Some(incident) = self.incident(path) else { return };
         let at = |steps: &[Step]| [path, steps].concat();
         self.problems.extend(incident.what_ifs_named(&task.offers, &at(&[Field("offers")])).err());
         for (index, name) in task.solution.iter().enumerate() {
             if !task.offers.contains(name) {
                 let (path, offers) = (at(&[Field("solution"), Item(index)]), task.offers.iter());
-                self.problems.push(unknown(&path, name, "on offer", offers.map(String::as_str)));
+                self.problems.push(unknown_name_error(
+                    &path,
+                    name,
+                    "on offer",
+                    offers.map(String::as_str),
+                ));
             }
         }
         for name in task.goal.keys().filter(|name| incident.figures.get(name).is_none()) {
             let path = at(&[Field("goal")]);
-            self.problems.push(unknown(&path, name, "a figure", incident.figures.names()));
+            self.problems.push(unknown_name_error(
+                &path,
+                name,
+                "a figure",
+                incident.figures.names(),
+            ));
         }
         if !(1..=task.budget).contains(&task.solution.len()) {
             let expected = format!("1 to {} changes", task.budget);

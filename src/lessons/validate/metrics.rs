@@ -8,34 +8,39 @@ use crate::lessons::format::diagrams_and_metrics::{LiveData, Measure};
 
 /// Maximum number of metrics that one step may display. More would not fit side by side in 80
 /// columns.
-const MEASURES_MAX: usize = 3;
+const METRICS_MAX: usize = 3;
 
 impl Validator<'_> {
     /// Validates the metrics that a lesson step displays (its `measures` field).
-    pub(crate) fn measures(&mut self, measures: &[Measure], path: &[Step]) {
-        if measures.len() > MEASURES_MAX {
+    pub(crate) fn check_metrics(&mut self, measures: &[Measure], path: &[Step]) {
+        if measures.len() > METRICS_MAX {
             let message = format!("{} measures are too many for one step", measures.len());
-            self.report(path, "measures", message, format!("at most {MEASURES_MAX}"));
+            self.report(path, "measures", message, format!("at most {METRICS_MAX}"));
         }
         for (index, measure) in measures.iter().enumerate() {
-            self.measure(measure, &[path, &[Field("measures"), Item(index)]].concat());
+            self.check_metric(measure, &[path, &[Field("measures"), Item(index)]].concat());
         }
     }
 
-    fn measure(&mut self, measure: &Measure, path: &[Step]) {
+    fn check_metric(&mut self, measure: &Measure, path: &[Step]) {
         let at = |index| [path, &[Item(index)]].concat();
         let (scope, problems) = (&self.scope, &mut self.problems);
         match measure {
-            Measure::Queue(who) => predicates::node_selector(who, &at(0), scope, problems),
+            Measure::Queue(who) => predicates::check_node_selector(who, &at(0), scope, problems),
             Measure::Count(_, condition) | Measure::Time(_, condition) => {
-                predicates::predicate(condition, &at(1), scope, problems);
+                predicates::check_predicate(condition, &at(1), scope, problems);
             }
             Measure::Ongoing(_, property) => {
-                predicates::predicate(&Predicate::Found(property.clone()), path, scope, problems);
+                predicates::check_predicate(
+                    &Predicate::Found(property.clone()),
+                    path,
+                    scope,
+                    problems,
+                );
             }
             Measure::After(name, measure) => {
-                predicates::event(name, &at(0), scope, problems);
-                self.measure(measure, &at(1));
+                predicates::check_event_exists(name, &at(0), scope, problems);
+                self.check_metric(measure, &at(1));
             }
             _ => {}
         }
@@ -49,10 +54,10 @@ impl Validator<'_> {
             match shown {
                 LiveData::Values { since, .. } => {
                     let path = [&path[..], &[Field("since")]].concat();
-                    predicates::event(since, &path, &self.scope, &mut self.problems);
+                    predicates::check_event_exists(since, &path, &self.scope, &mut self.problems);
                 }
                 LiveData::Queue(who) => {
-                    predicates::node_selector(
+                    predicates::check_node_selector(
                         who,
                         &[&path[..], &[Item(0)]].concat(),
                         &self.scope,

@@ -27,7 +27,7 @@ pub const MINUTES_MAX: u32 = 60;
 pub const OPTIONS_MAX: usize = 4;
 /// The largest time limit that a lesson step may set for waiting on a condition (`Watch` and
 /// `Compare` steps).
-pub const WATCH_MAX: Span = Span::secs(60);
+pub const TIME_LIMIT_MAX: Span = Span::secs(60);
 /// Maximum number of reference solutions for a task, and of actions in one solution.
 pub const SOLUTIONS_MAX: usize = 16;
 /// Maximum length of the name of a lesson step, event or run, in characters.
@@ -36,7 +36,7 @@ pub const NAME_CHARS_MAX: usize = 40;
 type Problems = Vec<Problem>;
 
 /// Returns all validation problems of a lesson, in file order.
-pub(super) fn lesson(lesson: &Lesson) -> Problems {
+pub(super) fn validate_lesson(lesson: &Lesson) -> Problems {
     let mut problems = Problems::new();
     check_metadata(lesson, &mut problems);
     let scenario = lesson.scenario();
@@ -48,18 +48,20 @@ pub(super) fn lesson(lesson: &Lesson) -> Problems {
         let message = format!("the number of steps, {}, is out of range", lesson.beats.len());
         problems.push(Problem::at(&path, message, format!("1 to {STEPS_MAX} steps")));
     }
-    let scope = Scope { nodes: scenario.nodes, ..Scope::default() };
+    let scope = Scope { node_count: scenario.nodes, ..Scope::default() };
     let (names, unresolved_predictions) = (BTreeSet::new(), Vec::new());
     let mut reader =
         Validator { scenario: scenario, scope, names, unresolved_predictions, problems };
     for (k, step) in lesson.beats.iter().enumerate() {
         let path = [path[0], Item(k)];
-        reader.from(step, &path);
+        reader.check_from_field(step, &path);
         reader.scope.events = match step.scene() {
             // A lesson step with its own separate run cannot refer to events of the lesson's main
             // run.
             Some(_) => BTreeSet::new(),
-            None => lesson.events(lesson.origin(k)).into_iter().map(str::to_owned).collect(),
+            None => {
+                lesson.event_names(lesson.start_state(k)).into_iter().map(str::to_owned).collect()
+            }
         };
         reader.lesson_step(step, &path);
         reader.scope.runs.insert(step.name().to_owned());
@@ -128,30 +130,30 @@ impl<'a> Validator<'a> {
     }
 
     fn lesson_step(&mut self, step: &'a LessonStep, path: &[Step]) {
-        self.name(step.name(), &[path, &[Field("name")]].concat());
+        self.check_name(step.name(), &[path, &[Field("name")]].concat());
         match step {
-            LessonStep::Say(say) => self.text(&say.text, path, "text", false),
+            LessonStep::Say(say) => self.check_text(&say.text, path, "text", false),
             LessonStep::Predict(question) => {
-                self.scene(question.scene.as_ref(), path);
-                self.probes(&question.probes, path);
+                self.check_question_run(question.scene.as_ref(), path);
+                self.check_experiments(&question.probes, path);
                 self.question(question.asked(), path, true);
                 self.unresolved_predictions.push((question, path.to_vec()));
             }
             LessonStep::Quiz(question) => {
-                self.scene(question.scene.as_ref(), path);
-                self.probes(&question.probes, path);
+                self.check_question_run(question.scene.as_ref(), path);
+                self.check_experiments(&question.probes, path);
                 self.question(question.asked(), path, false);
             }
-            LessonStep::Do(task) => self.task(task, path),
-            LessonStep::Watch(watch) => self.watch(watch, path),
-            LessonStep::Label(label) => self.label(label, path),
-            LessonStep::Explain(explain) => self.explain(explain, path),
-            LessonStep::Compare(compare) => self.compare(compare, path),
-            LessonStep::Classify(asked) => self.classify(asked, path),
-            LessonStep::Choose(task) => self.choose(task, path),
+            LessonStep::Do(task) => self.check_task_step(task, path),
+            LessonStep::Watch(watch) => self.check_watch_step(watch, path),
+            LessonStep::Label(label) => self.check_label_step(label, path),
+            LessonStep::Explain(explain) => self.check_explain_step(explain, path),
+            LessonStep::Compare(compare) => self.check_compare_step(compare, path),
+            LessonStep::Classify(asked) => self.check_classify_step(asked, path),
+            LessonStep::Choose(task) => self.check_choose_step(task, path),
             LessonStep::End(end) => {
-                self.text(&end.can, path, "can", false);
-                end.takeaway.iter().for_each(|text| self.text(text, path, "takeaway", false));
+                self.check_text(&end.can, path, "can", false);
+                end.takeaway.iter().for_each(|text| self.check_text(text, path, "takeaway", false));
                 if let Some(name) = &end.incident {
                     let known = incidents::INCIDENTS.iter().map(|(name, _)| *name);
                     let path = [path, &[Field("incident")]].concat();
@@ -165,13 +167,15 @@ impl<'a> Validator<'a> {
                 }
             }
         }
-        step.context().into_iter().for_each(|text| self.text(text, path, "context", false));
-        self.measures(step.picture_and_measures().1, path);
+        step.review_intro()
+            .into_iter()
+            .for_each(|text| self.check_text(text, path, "context", false));
+        self.check_metrics(step.picture_and_measures().1, path);
     }
 
     /// Checks that a lesson step's `from` field names an earlier step or a run of an earlier
     /// side-by-side comparison.
-    fn from(&mut self, step: &LessonStep, path: &[Step]) {
+    fn check_from_field(&mut self, step: &LessonStep, path: &[Step]) {
         let Some(from) = step.from() else { return };
         let path = [path, &[Field("from")]].concat();
         let runs = self.scope.runs.iter().map(String::as_str);
@@ -186,7 +190,7 @@ impl<'a> Validator<'a> {
     }
 
     /// Checks that the name of a step or event is valid and unique.
-    pub fn name(&mut self, name: &str, path: &[Step]) {
+    pub fn check_name(&mut self, name: &str, path: &[Step]) {
         let plain = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
         let fits = !name.is_empty() && name.chars().count() <= NAME_CHARS_MAX;
         let (message, expected) = if !fits || !name.chars().all(plain) {
@@ -203,7 +207,7 @@ impl<'a> Validator<'a> {
     }
 
     /// Checks that a text is not empty and that its placeholders are in scope.
-    pub fn text(&mut self, text: &str, path: &[Step], field: &'static str, seen: bool) {
+    pub fn check_text(&mut self, text: &str, path: &[Step], field: &'static str, seen: bool) {
         if text.trim().is_empty() {
             self.report(path, field, "this text is empty", "some text");
             return;
@@ -261,7 +265,7 @@ impl<'a> Validator<'a> {
     }
 
     pub fn question(&mut self, question: QuestionRef<'_>, path: &[Step], predicts: bool) {
-        self.text(question.question, path, "question", false);
+        self.check_text(question.question, path, "question", false);
         let count = question.options.len();
         if !(2..=OPTIONS_MAX).contains(&count) {
             let message = format!("the number of answers, {count}, is out of range");
@@ -279,7 +283,7 @@ impl<'a> Validator<'a> {
     }
 
     fn choice(&mut self, choice: &Choice, path: &[Step], predicts: bool) {
-        self.text(choice.text(), path, "text", false);
+        self.check_text(choice.text(), path, "text", false);
         if choice.misconception().is_some_and(|model| model.trim().is_empty()) {
             let expected = "a few words on the misconception behind this answer";
             self.report(path, "misconception", "the misconception is empty", expected);
@@ -289,7 +293,7 @@ impl<'a> Validator<'a> {
         // recorded by the steps in between.
         let events = choice.evidence();
         if !predicts {
-            self.reply(choice, path);
+            self.check_option_feedback(choice, path);
         } else if events.is_none() && !choice.is_right() {
             let message = "nothing in the run refutes this answer";
             let expected = "`refuted_by:` an event of the run";
@@ -299,32 +303,32 @@ impl<'a> Validator<'a> {
 
     /// Checks that an answer option's feedback text and predicate refer only to names that are in
     /// scope.
-    fn reply(&mut self, choice: &Choice, path: &[Step]) {
+    fn check_option_feedback(&mut self, choice: &Choice, path: &[Step]) {
         let seen = choice.evidence().is_some();
         // Validate the option's feedback (`reply`). The correct option may leave it empty if it has
         // a general explanation (`why`) instead.
         if choice.why().is_empty() || !choice.reply().is_empty() {
-            self.text(choice.reply(), path, "reply", seen);
+            self.check_text(choice.reply(), path, "reply", seen);
         }
         if !choice.why().is_empty() {
-            self.text(choice.why(), path, "why", seen);
+            self.check_text(choice.why(), path, "why", seen);
         }
         if let Some(predicate) = choice.evidence() {
             let field = if choice.is_right() { "shown_by" } else { "refuted_by" };
             let path = [path, &[Field(field)]].concat();
-            predicates::predicate(predicate, &path, &self.scope, &mut self.problems);
+            predicates::check_predicate(predicate, &path, &self.scope, &mut self.problems);
         }
     }
 
-    fn task(&mut self, task: &Task, path: &[Step]) {
+    fn check_task_step(&mut self, task: &Task, path: &[Step]) {
         if let Some(who) = &task.select {
             let path = [path, &[Field("select")]].concat();
-            predicates::node_selector(who, &path, &self.scope, &mut self.problems);
+            predicates::check_node_selector(who, &path, &self.scope, &mut self.problems);
         }
-        self.keys(&task.keys, path);
-        self.text(&task.task, path, "task", false);
+        self.check_key_bindings(&task.keys, path);
+        self.check_text(&task.task, path, "task", false);
         let goal = [path, &[Field("goal")]].concat();
-        predicates::predicate(&task.goal, &goal, &self.scope, &mut self.problems);
+        predicates::check_predicate(&task.goal, &goal, &self.scope, &mut self.problems);
         if task.hints.is_empty() {
             self.report(path, "hints", "there is no hint", "at least one");
         }
@@ -344,13 +348,13 @@ impl<'a> Validator<'a> {
                 self.problems.push(Problem::at(&path, message, expected));
             }
             for (k, step) in solution.iter().enumerate() {
-                self.scripted_move(step, &task.keys, &[&path[..], &[Item(k)]].concat());
+                self.check_scripted_action(step, &task.keys, &[&path[..], &[Item(k)]].concat());
             }
         }
         self.declare_event(&task.name);
     }
 
-    pub fn scripted_move(&mut self, step: &Move, keys: &[Key], path: &[Step]) {
+    pub fn check_scripted_action(&mut self, step: &Move, keys: &[Key], path: &[Step]) {
         match step {
             Move::Inject(fault) => self.fault(fault, &[path, &[Item(0)]].concat()),
             Move::For(_, fault) => self.fault(fault, &[path, &[Item(1)]].concat()),
@@ -370,7 +374,7 @@ impl<'a> Validator<'a> {
     }
 
     pub fn fault(&mut self, fault: &FaultSpec, path: &[Step]) {
-        if let Err(wrong) = faults::check(fault, self.scope.nodes) {
+        if let Err(wrong) = faults::check(fault, self.scope.node_count) {
             let mut path = [path, &[Field(wrong.field)]].concat();
             if let Some(member) = wrong.member {
                 path.extend([Item(0), Item(member)]);
@@ -381,40 +385,40 @@ impl<'a> Validator<'a> {
         }
     }
 
-    fn watch(&mut self, watch: &Watch, path: &[Step]) {
-        self.text(&watch.text, path, "text", false);
+    fn check_watch_step(&mut self, watch: &Watch, path: &[Step]) {
+        self.check_text(&watch.text, path, "text", false);
         let until = [path, &[Field("until")]].concat();
-        predicates::predicate(&watch.until, &until, &self.scope, &mut self.problems);
-        self.limit(watch.limit, path);
+        predicates::check_predicate(&watch.until, &until, &self.scope, &mut self.problems);
+        self.check_time_limit(watch.limit, path);
         self.live_data(&watch.shows, path);
         self.declare_event(&watch.name);
     }
 
-    fn label(&mut self, label: &Label, path: &[Step]) {
+    fn check_label_step(&mut self, label: &Label, path: &[Step]) {
         let event = [path, &[Field("event")]].concat();
-        predicates::predicate(&label.event, &event, &self.scope, &mut self.problems);
+        predicates::check_predicate(&label.event, &event, &self.scope, &mut self.problems);
         if label.boundary.trim().is_empty() {
             let expected = "a component, such as \"the disk\"";
             self.report(path, "boundary", "the boundary is empty", expected);
         }
         self.declare_event(&label.name);
-        self.text(&label.reason, path, "reason", false);
+        self.check_text(&label.reason, path, "reason", false);
     }
 
-    fn explain(&mut self, explain: &Explain, path: &[Step]) {
+    fn check_explain_step(&mut self, explain: &Explain, path: &[Step]) {
         for (k, event) in explain.events.iter().enumerate() {
             let path = [path, &[Field("events"), Item(k)]].concat();
-            self.name(&event.name, &[&path[..], &[Field("name")]].concat());
+            self.check_name(&event.name, &[&path[..], &[Field("name")]].concat());
             let is = [&path[..], &[Field("is")]].concat();
-            predicates::predicate(&event.is, &is, &self.scope, &mut self.problems);
+            predicates::check_predicate(&event.is, &is, &self.scope, &mut self.problems);
             self.declare_event(&event.name);
         }
         self.live_data(&explain.shows, path);
         for (k, lane) in explain.lanes.iter().enumerate() {
             let path = [path, &[Field("lanes"), Item(k), Field("is")]].concat();
-            predicates::predicate(&lane.is, &path, &self.scope, &mut self.problems);
+            predicates::check_predicate(&lane.is, &path, &self.scope, &mut self.problems);
         }
-        self.text(&explain.text, path, "text", false);
+        self.check_text(&explain.text, path, "text", false);
         let Some(name) = &explain.compares else { return };
         let Some(place) =
             self.unresolved_predictions.iter().position(|(open, _)| open.name == *name)
@@ -427,7 +431,7 @@ impl<'a> Validator<'a> {
         };
         let (question, path) = self.unresolved_predictions.remove(place);
         for (k, choice) in question.options.iter().enumerate() {
-            self.reply(choice, &[&path[..], &[Field("options"), Item(k)]].concat());
+            self.check_option_feedback(choice, &[&path[..], &[Field("options"), Item(k)]].concat());
         }
     }
 }

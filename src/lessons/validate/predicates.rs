@@ -17,7 +17,7 @@ use crate::sim::{Address, Span};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Scope {
     /// Number of nodes in the scenario.
-    pub nodes: u16,
+    pub node_count: u16,
     /// Names of the events that earlier lesson steps recorded in the current run.
     pub events: BTreeSet<String>,
     /// Names of the events that earlier lesson steps recorded in any run. Text placeholders may
@@ -36,7 +36,7 @@ type Problems = Vec<Problem>;
 
 /// Checks that every property, fault, node or event that `predicate` names exists. `path` is its
 /// location in the lesson file.
-pub(crate) fn predicate(
+pub(crate) fn check_predicate(
     predicate: &Predicate,
     path: &[Step],
     scope: &Scope,
@@ -62,10 +62,10 @@ fn check_nested(
         Predicate::All(whole) | Predicate::Any(whole) => {
             check_operands(whole, &inside(Item(0)), scope, depth, problems);
         }
-        Predicate::Event(name) => event(name, &inside(Item(0)), scope, problems),
+        Predicate::Event(name) => check_event_exists(name, &inside(Item(0)), scope, problems),
         Predicate::Not(part) => check_nested(part, &inside(Item(0)), scope, depth + 1, problems),
         Predicate::After(name, part) => {
-            event(name, &inside(Item(0)), scope, problems);
+            check_event_exists(name, &inside(Item(0)), scope, problems);
             check_nested(part, &inside(Item(1)), scope, depth + 1, problems);
         }
         Predicate::In(name, part) => {
@@ -105,25 +105,27 @@ fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mu
                     problems,
                 );
             }
-            node_selector(on, &inside(Field("on")), scope, problems);
+            check_node_selector(on, &inside(Field("on")), scope, problems);
         }
         Predicate::Contained { by, at } => {
             if mechanisms::find(by).is_none() {
                 let names = mechanisms::all().map(Mechanism::title);
                 require_one_of(by, "mechanism", names, &inside(Field("by")), problems);
             }
-            node_selector(at, &inside(Field("at")), scope, problems);
+            check_node_selector(at, &inside(Field("at")), scope, problems);
         }
         Predicate::Judged { node, .. } => {
-            node_selector(node, &inside(Field("node")), scope, problems)
+            check_node_selector(node, &inside(Field("node")), scope, problems)
         }
         Predicate::Life { who: whose, .. } => {
-            node_selector(whose, &inside(Field("who")), scope, problems);
+            check_node_selector(whose, &inside(Field("who")), scope, problems);
         }
         Predicate::Leads(whose)
         | Predicate::Returned(whose)
         | Predicate::Forgot(whose)
-        | Predicate::Appended(whose) => node_selector(whose, &inside(Item(0)), scope, problems),
+        | Predicate::Appended(whose) => {
+            check_node_selector(whose, &inside(Item(0)), scope, problems)
+        }
         Predicate::Answered { times, .. } if *times == 0 => {
             let message = "`times: 0` is always true";
             problems.push(Problem::at(&inside(Field("times")), message, "a number from 1"));
@@ -133,8 +135,8 @@ fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mu
             problems.push(Problem::at(&inside(Item(0)), message, "a duration such as \"2s\""));
         }
         Predicate::Heard { from, by } => {
-            node_selector(from, &inside(Field("from")), scope, problems);
-            node_selector(by, &inside(Field("by")), scope, problems);
+            check_node_selector(from, &inside(Field("from")), scope, problems);
+            check_node_selector(by, &inside(Field("by")), scope, problems);
         }
         Predicate::Parts => {
             let expected = "an event; only the `until` of a Compare may be `Parts`";
@@ -162,26 +164,36 @@ fn check_operands(
 }
 
 /// Checks that the nodes or the event that a node selector refers to exist.
-pub(crate) fn node_selector(who: &Who, path: &[Step], scope: &Scope, problems: &mut Problems) {
+pub(crate) fn check_node_selector(
+    who: &Who,
+    path: &[Step],
+    scope: &Scope,
+    problems: &mut Problems,
+) {
     let path = [path, &[Item(0)]].concat();
     let named = match who {
         Who::Node(node) => std::slice::from_ref(node),
         Who::Nodes(nodes) => nodes.as_slice(),
         _ => &[],
     };
-    let is_unknown = |node: &&Address| node.node().is_none_or(|number| number > scope.nodes);
+    let is_unknown = |node: &&Address| node.node().is_none_or(|number| number > scope.node_count);
     if let Some(node) = named.iter().find(is_unknown) {
         let message = format!("there is no node `{node}`");
-        let expected = format!("a node from n1 to n{}", scope.nodes);
+        let expected = format!("a node from n1 to n{}", scope.node_count);
         problems.push(Problem::at(&path, message, expected));
     }
     if let Who::Same(name) = who {
-        event(name, &path, scope, problems);
+        check_event_exists(name, &path, scope, problems);
     }
 }
 
 /// Checks that an earlier lesson step recorded an event called `name` in the current run.
-pub(crate) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
+pub(crate) fn check_event_exists(
+    name: &str,
+    path: &[Step],
+    scope: &Scope,
+    problems: &mut Problems,
+) {
     let names = scope.events.iter().map(String::as_str);
     let before = problems.len();
     require_one_of(name, "event that an earlier step named", names, path, problems);

@@ -1,7 +1,7 @@
 //! Validates `Compare` steps, the separate runs and experiments of questions, and the key bindings
 //! of tasks.
 
-use super::{Validator, WATCH_MAX, predicates};
+use super::{TIME_LIMIT_MAX, Validator, predicates};
 use crate::faults::FAULTS;
 use crate::lab::Problem;
 use crate::lab::parse::diagnostics::Wording;
@@ -19,7 +19,7 @@ pub const RUNS_MAX: usize = 5;
 
 impl Validator<'_> {
     /// Validates a `Compare` step, which plays several runs side by side.
-    pub fn compare(&mut self, compare: &Compare, path: &[Step]) {
+    pub fn check_compare_step(&mut self, compare: &Compare, path: &[Step]) {
         let count = compare.runs.len();
         if !(2..=RUNS_MAX).contains(&count) {
             let message = format!("the number of runs, {count}, is out of range");
@@ -27,25 +27,29 @@ impl Validator<'_> {
         }
         for (k, run) in compare.runs.iter().enumerate() {
             let path = [path, &[Field("runs"), Item(k)]].concat();
-            self.name(&run.name, &[&path[..], &[Field("name")]].concat());
+            self.check_name(&run.name, &[&path[..], &[Field("name")]].concat());
             self.scope.runs.insert(run.name.clone());
             self.scope.all_events.insert(run.name.clone());
-            self.with(run.with.as_deref(), &path);
+            self.check_override(run.with.as_deref(), &path);
             for (k, step) in run.change.iter().enumerate() {
-                self.scripted_move(step, &[], &[&path[..], &[Field("change"), Item(k)]].concat());
+                self.check_scripted_action(
+                    step,
+                    &[],
+                    &[&path[..], &[Field("change"), Item(k)]].concat(),
+                );
             }
         }
         if let Some(hidden) = &compare.hide {
             let path = [path, &[Field("hide")]].concat();
-            predicates::node_selector(hidden, &path, &self.scope, &mut self.problems);
+            predicates::check_node_selector(hidden, &path, &self.scope, &mut self.problems);
         }
         if compare.until != Predicate::Parts {
             let path = [path, &[Field("until")]].concat();
-            predicates::predicate(&compare.until, &path, &self.scope, &mut self.problems);
+            predicates::check_predicate(&compare.until, &path, &self.scope, &mut self.problems);
         }
-        self.limit(compare.limit, path);
+        self.check_time_limit(compare.limit, path);
         self.scope.all_events.insert(compare.name.clone());
-        self.text(&compare.text, path, "text", false);
+        self.check_text(&compare.text, path, "text", false);
         match (compare.asked(), compare.options.is_empty()) {
             (Some(asked), _) => self.question(asked, path, false),
             (None, false) => {
@@ -57,7 +61,7 @@ impl Validator<'_> {
 
     /// Validates a scenario override in `--set` syntax, from the `with` field of a comparison run
     /// or experiment.
-    pub fn with(&mut self, with: Option<&str>, path: &[Step]) {
+    pub fn check_override(&mut self, with: Option<&str>, path: &[Step]) {
         if let Some(Err(wrong)) = with.map(|with| overrides::set(self.scenario, with)) {
             let path = [path, &[Field("with")]].concat();
             let Wording { message, expected, help } = wrong.wording;
@@ -65,37 +69,37 @@ impl Validator<'_> {
         }
     }
 
-    /// Checks that a lesson step's time limit is positive and at most `WATCH_MAX`.
-    pub fn limit(&mut self, limit: Span, path: &[Step]) {
-        if limit == Span::ZERO || limit > WATCH_MAX {
+    /// Checks that a lesson step's time limit is positive and at most `TIME_LIMIT_MAX`.
+    pub fn check_time_limit(&mut self, limit: Span, path: &[Step]) {
+        if limit == Span::ZERO || limit > TIME_LIMIT_MAX {
             let message = format!("`{limit}` is out of range");
-            self.report(path, "limit", message, format!("a duration up to {WATCH_MAX}"));
+            self.report(path, "limit", message, format!("a duration up to {TIME_LIMIT_MAX}"));
         }
     }
 
     /// Validates the separate run that a question is about, if it has one.
-    pub fn scene(&mut self, scene: Option<&Scene>, path: &[Step]) {
+    pub fn check_question_run(&mut self, scene: Option<&Scene>, path: &[Step]) {
         let Some(scene) = scene else { return };
         let path = [path, &[Field("scene")]].concat();
         if let Some(Err(problem)) = scene.scenario.as_ref().map(|world| world.scenario().check()) {
             self.problems.push(problem.under(&[&path[..], &[Field("scenario")]].concat()));
         }
-        let nodes = scene.scenario.as_ref().map_or(self.scope.nodes, |it| it.scenario().nodes);
-        let lesson_nodes = std::mem::replace(&mut self.scope.nodes, nodes);
+        let nodes = scene.scenario.as_ref().map_or(self.scope.node_count, |it| it.scenario().nodes);
+        let lesson_nodes = std::mem::replace(&mut self.scope.node_count, nodes);
         if let Some(hidden) = &scene.hide {
             let path = [&path[..], &[Field("hide")]].concat();
-            predicates::node_selector(hidden, &path, &self.scope, &mut self.problems);
+            predicates::check_node_selector(hidden, &path, &self.scope, &mut self.problems);
         }
         for (k, planned) in scene.faults.iter().enumerate() {
             let path = [&path[..], &[Field("faults"), Item(k), Field("fault")]].concat();
             self.fault(&planned.fault, &path);
         }
-        self.scope.nodes = lesson_nodes;
+        self.scope.node_count = lesson_nodes;
     }
 
     /// Checks that each of a task's key bindings overrides an existing fault-injection key and
     /// defines a valid fault.
-    pub fn keys(&mut self, keys: &[Key], path: &[Step]) {
+    pub fn check_key_bindings(&mut self, keys: &[Key], path: &[Step]) {
         for (k, key) in keys.iter().enumerate() {
             let path = [path, &[Field("keys"), Item(k)]].concat();
             let letters = |digit| {
@@ -122,21 +126,25 @@ impl Validator<'_> {
     }
 
     /// Validates the experiments that the learner may run before answering a question.
-    pub fn probes(&mut self, probes: &[Probe], path: &[Step]) {
+    pub fn check_experiments(&mut self, probes: &[Probe], path: &[Step]) {
         if probes.len() > PROBES_MAX {
             let message = format!("the number of probes, {}, is out of range", probes.len());
             self.report(path, "probes", message, format!("at most {PROBES_MAX}"));
         }
         for (k, probe) in probes.iter().enumerate() {
             let path = [path, &[Field("probes"), Item(k)]].concat();
-            self.text(&probe.tries, &path, "tries", false);
-            self.text(&probe.text, &path, "text", true);
-            self.with(probe.with.as_deref(), &path);
+            self.check_text(&probe.tries, &path, "tries", false);
+            self.check_text(&probe.text, &path, "text", true);
+            self.check_override(probe.with.as_deref(), &path);
             for (k, step) in probe.change.iter().enumerate() {
-                self.scripted_move(step, &[], &[&path[..], &[Field("change"), Item(k)]].concat());
+                self.check_scripted_action(
+                    step,
+                    &[],
+                    &[&path[..], &[Field("change"), Item(k)]].concat(),
+                );
             }
             let path = [&path[..], &[Field("finds")]].concat();
-            predicates::predicate(&probe.finds, &path, &self.scope, &mut self.problems);
+            predicates::check_predicate(&probe.finds, &path, &self.scope, &mut self.problems);
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::mechanisms::Mechanism;
 
 const RAFT: &str = "D. Ongaro and J. Ousterhout, In search of an understandable consensus \
                     algorithm, 2014, section 5";
-const THESIS: &str = "D. Ongaro, Consensus: bridging theory and practice, 2014, section 9.6";
+const RAFT_THESIS: &str = "D. Ongaro, Consensus: bridging theory and practice, 2014, section 9.6";
 
 /// The leader election mechanisms.
 pub static ELECTIONS: [Mechanism; 5] = [
@@ -44,7 +44,7 @@ pub static ELECTIONS: [Mechanism; 5] = [
         misses: "A leader that can send but not receive: followers still get its heartbeats and \
                  refuse to replace it.",
         costs: "One more round in each election.",
-        source: THESIS,
+        source: RAFT_THESIS,
         switch: Some("pre_vote"),
     },
     Mechanism {

@@ -2,7 +2,7 @@
 
 use crate::mechanisms::Mechanism;
 
-const THESIS: &str = "D. Ongaro, Consensus: bridging theory and practice, 2014, section 4.3";
+const RAFT_THESIS: &str = "D. Ongaro, Consensus: bridging theory and practice, 2014, section 4.3";
 
 /// The membership change mechanisms.
 pub static MEMBERS: [Mechanism; 3] = [
@@ -21,7 +21,7 @@ pub static MEMBERS: [Mechanism; 3] = [
                    a majority of both the old and the new configuration.",
         misses: "A configuration that never had a majority.",
         costs: "Two entries for each change, and no decision while either majority is missing.",
-        source: THESIS,
+        source: RAFT_THESIS,
         switch: Some("joint_consensus"),
     },
     Mechanism {

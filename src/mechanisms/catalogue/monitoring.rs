@@ -2,7 +2,7 @@
 
 use crate::mechanisms::Mechanism;
 
-const HUANG: &str =
+const GRAY_FAILURE_PAPER: &str =
     "P. Huang et al., Gray failure: the Achilles' heel of cloud-scale systems, HotOS 2017";
 
 /// The monitoring mechanisms.
@@ -14,7 +14,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
         misses: "Intermittent failures, if only consecutive ones count; broken links between \
                  clients and the node; wrong values.",
         costs: "A periodic request to each node.",
-        source: HUANG,
+        source: GRAY_FAILURE_PAPER,
         switch: Some("deep_check"),
     },
     Mechanism {
@@ -23,7 +23,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
                    node and reads it back.",
         misses: "Problems that affect only other keys, or only the clients' links.",
         costs: "A periodic write and read on each node, in the same log and store as client data.",
-        source: HUANG,
+        source: GRAY_FAILURE_PAPER,
         switch: Some("synthetic"),
     },
     Mechanism {
@@ -33,7 +33,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
         misses: "Problems that were there from the start, that grow slowly, or that too few \
                  clients notice.",
         costs: "A report of each attempt, and false alarms when load or roles change.",
-        source: HUANG,
+        source: GRAY_FAILURE_PAPER,
         switch: Some("anomaly"),
     },
     Mechanism {

@@ -50,7 +50,7 @@ struct Accountability {
     needed: usize,
     accused_nodes: BTreeSet<Address>,
     /// The nodes that were Byzantine or lost their persisted state.
-    faulty: BTreeSet<Address>,
+    faulty_nodes: BTreeSet<Address>,
     /// The nodes that have booted at least once. Another boot of such a node is a restart.
     booted: BTreeSet<Address>,
     just_restarted: Option<Address>,
@@ -60,7 +60,7 @@ struct Accountability {
     /// The first decision that conflicted with an earlier one (a fork).
     fork: Option<EventId>,
     /// Start of the current period in which a fork exists and all nodes can communicate.
-    since: Option<Instant>,
+    fork_provable_since: Option<Instant>,
     reported: bool,
 }
 
@@ -70,24 +70,24 @@ impl Accountability {
             within,
             needed: usize::from(nodes.saturating_sub(1) / 3) + 1,
             accused_nodes: BTreeSet::new(),
-            faulty: BTreeSet::new(),
+            faulty_nodes: BTreeSet::new(),
             booted: BTreeSet::new(),
             just_restarted: None,
             disruptive_faults: BTreeSet::new(),
             down: BTreeMap::new(),
             fork: None,
-            since: None,
+            fork_provable_since: None,
             reported: false,
         }
     }
 
     /// Updates the node states and active faults from `record`.
-    fn fold(&mut self, record: &Record) {
+    fn update_state(&mut self, record: &Record) {
         if let Some(who) = self.just_restarted.take()
             && !(record.who == Some(who)
                 && matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_))))
         {
-            self.faulty.insert(who);
+            self.faulty_nodes.insert(who);
         }
         match (&record.what, record.who) {
             (EventKind::Booted, Some(who)) if !self.booted.insert(who) => {
@@ -102,7 +102,7 @@ impl Accountability {
                 if byzantine_nodes.is_empty() {
                     self.disruptive_faults.insert(*fault);
                 }
-                self.faulty.extend(byzantine_nodes);
+                self.faulty_nodes.extend(byzantine_nodes);
             }
             (EventKind::Healed(fault), _) => drop(self.disruptive_faults.remove(fault)),
             _ => {}
@@ -110,7 +110,7 @@ impl Accountability {
     }
 
     fn accused(&mut self, record: &Record, culprit: Address, out: &mut Vec<Signal>) {
-        if self.accused_nodes.insert(culprit) && !self.faulty.contains(&culprit) {
+        if self.accused_nodes.insert(culprit) && !self.faulty_nodes.contains(&culprit) {
             let text = format!("{culprit} is accused, but followed the protocol");
             out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
         }
@@ -123,7 +123,7 @@ impl Oracle for Accountability {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.fold(record);
+        self.update_state(record);
         match record.what {
             EventKind::Noted(ProtocolEvent::Accuses { culprit, .. }) => {
                 self.accused(record, culprit, out);
@@ -137,10 +137,10 @@ impl Oracle for Accountability {
         }
         let open = self.fork.is_some() && self.accused_nodes.len() < self.needed && !self.reported;
         if !open || !self.disruptive_faults.is_empty() || !self.down.is_empty() {
-            self.since = None;
+            self.fork_provable_since = None;
             return;
         }
-        let since = *self.since.get_or_insert(record.at);
+        let since = *self.fork_provable_since.get_or_insert(record.at);
         if record.at.since(since) >= self.within {
             self.reported = true;
             let (named, needed) = (self.accused_nodes.len(), self.needed);

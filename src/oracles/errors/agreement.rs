@@ -35,14 +35,14 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug)]
 pub(super) struct AgreementOracle {
     kind: &'static Kind,
-    broken: BTreeSet<u64>,
+    reported_slots: BTreeSet<u64>,
 }
 
 impl AgreementOracle {
     /// Creates the oracle so that it reports violations under the property name in `kind`. Raft,
     /// for example, calls agreement "state machine safety".
     pub(super) fn for_kind(kind: &'static Kind) -> AgreementOracle {
-        AgreementOracle { kind, broken: BTreeSet::new() }
+        AgreementOracle { kind, reported_slots: BTreeSet::new() }
     }
 }
 
@@ -54,7 +54,7 @@ impl Oracle for AgreementOracle {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let EventKind::Noted(ProtocolEvent::Decided { slot, entry }) = record.what else { return };
         let (Some(who), Some(first)) = (record.who, truth.decision()) else { return };
-        if !first.entry.holds_same(&entry) && self.broken.insert(slot) {
+        if !first.entry.holds_same(&entry) && self.reported_slots.insert(slot) {
             let (by, [old, new]) =
                 (first.by, describe_distinctly(first.entry, entry, describe_entry));
             let text = if self.kind.property == KIND.property {

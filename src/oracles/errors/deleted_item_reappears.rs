@@ -35,11 +35,17 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct Resurrection {
     deleted: OrdMap<(Address, u64), ((u64, Address), EventId)>,
-    broken: BTreeSet<u64>,
+    reported_keys: BTreeSet<u64>,
 }
 
 impl Resurrection {
-    fn held(&mut self, record: &Record, who: Address, held: &StoredVersion, out: &mut Vec<Signal>) {
+    fn check_stored_version(
+        &mut self,
+        record: &Record,
+        who: Address,
+        held: &StoredVersion,
+        out: &mut Vec<Signal>,
+    ) {
         let StoredVersion { key, version, value } = *held;
         let before = self.deleted.get(&(who, key)).copied();
         if value == DELETED {
@@ -51,7 +57,7 @@ impl Resurrection {
         let Some((deleted, event)) = before else { return };
         if version > deleted {
             self.deleted.remove(&(who, key));
-        } else if self.broken.insert(key) {
+        } else if self.reported_keys.insert(key) {
             let text = format!("{who} deleted k{key}, but has the older value {value} again");
             out.push(KIND.raised(record, Subject::Key(key), &[event, record.id], text));
         }
@@ -59,7 +65,7 @@ impl Resurrection {
 
     /// Forgets which keys a node had deleted when it restarts, because it then knows only what its
     /// disk retained.
-    fn forget(&mut self, who: Address) {
+    fn forget_deletions(&mut self, who: Address) {
         let after = (who, u64::MIN)..=(who, u64::MAX);
         let keys: Vec<_> = self.deleted.range(after).map(|(key, _)| *key).collect();
         for key in keys {
@@ -76,11 +82,13 @@ impl Oracle for Resurrection {
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
         let Some(who) = record.who else { return };
         match &record.what {
-            EventKind::Noted(ProtocolEvent::Holds(held)) => self.held(record, who, held, out),
-            EventKind::Noted(ProtocolEvent::Found(copies)) => {
-                copies.iter().for_each(|held| self.held(record, who, held, out));
+            EventKind::Noted(ProtocolEvent::Holds(held)) => {
+                self.check_stored_version(record, who, held, out)
             }
-            EventKind::Booted => self.forget(who),
+            EventKind::Noted(ProtocolEvent::Found(copies)) => {
+                copies.iter().for_each(|held| self.check_stored_version(record, who, held, out));
+            }
+            EventKind::Booted => self.forget_deletions(who),
             _ => {}
         }
     }

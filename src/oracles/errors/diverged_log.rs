@@ -35,9 +35,9 @@ pub(crate) static PROPERTY: Property = Property {
 /// The entries at the end of a node's log that the leader does not have. The oracle computes them
 /// when a leader is elected or the node restarts.
 #[derive(Clone, Copy, Debug)]
-struct Tail {
+struct DivergentSuffix {
     /// The last log index at which the node's log matches the leader's.
-    common: u64,
+    last_matching_index: u64,
     leader: Address,
     epoch: u64,
     elected: EventId,
@@ -47,7 +47,7 @@ struct Tail {
 /// currently reported as divergent.
 #[derive(Clone, Debug, Default)]
 struct DivergedLog {
-    tails: BTreeMap<Address, Tail>,
+    tails: BTreeMap<Address, DivergentSuffix>,
     divergent: BTreeSet<Address>,
 }
 
@@ -61,9 +61,14 @@ impl DivergedLog {
         };
         let leads = leader.role == Role::Leader && leader.epoch == epoch;
         if leads && led.by != who && member.lives() {
-            let common = member.log.common(&leader.log);
-            if common < member.log.len() {
-                let tail = Tail { common, leader: led.by, epoch, elected: leader.took_role };
+            let last_matching_index = member.log.common(&leader.log);
+            if last_matching_index < member.log.len() {
+                let tail = DivergentSuffix {
+                    last_matching_index,
+                    leader: led.by,
+                    epoch,
+                    elected: leader.took_role,
+                };
                 self.tails.insert(who, tail);
             }
         }
@@ -77,7 +82,8 @@ impl DivergedLog {
         out: &mut Vec<Signal>,
     ) {
         let Some(member) = truth.member(who) else { return };
-        let against_decided = member.log.held() < member.log.len().min(truth.logs().len());
+        let against_decided =
+            member.log.matching_prefix_len() < member.log.len().min(truth.logs().len());
         let tail = self.tails.get(&who);
         if !member.lives() || (!against_decided && tail.is_none()) {
             if !self.divergent.is_empty() && self.divergent.remove(&who) {
@@ -89,8 +95,8 @@ impl DivergedLog {
             return;
         }
         let slot = match tail {
-            Some(tail) if !against_decided => tail.common + 1,
-            _ => member.log.held() + 1,
+            Some(tail) if !against_decided => tail.last_matching_index + 1,
+            _ => member.log.matching_prefix_len() + 1,
         };
         let Some(entry) = member.log.get(slot) else { return };
         let (what, epoch) = (describe_entry(entry.slot), entry.slot.epoch);
@@ -131,15 +137,18 @@ impl Oracle for DivergedLog {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if let Some(reborn) = truth.reborn() {
+        if let Some(reborn) = truth.just_restarted() {
             self.compare(truth, reborn);
             self.check_log(record, truth, reborn, out);
         }
         let Some(who) = record.who else { return };
         match &record.what {
             EventKind::Noted(ProtocolEvent::Appended { .. } | ProtocolEvent::Truncated { .. }) => {
-                if let Some(cut) = truth.cut()
-                    && self.tails.get(&who).is_some_and(|tail| cut.slot <= tail.common + 1)
+                if let Some(cut) = truth.last_truncation()
+                    && self
+                        .tails
+                        .get(&who)
+                        .is_some_and(|tail| cut.slot <= tail.last_matching_index + 1)
                 {
                     self.tails.remove(&who);
                 }

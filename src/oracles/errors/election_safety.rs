@@ -28,7 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// `GroundTruth` records each term's leader.
 #[derive(Clone, Debug, Default)]
 struct ElectionSafety {
-    broken: BTreeSet<u64>,
+    reported_terms: BTreeSet<u64>,
 }
 
 impl Oracle for ElectionSafety {
@@ -41,8 +41,8 @@ impl Oracle for ElectionSafety {
         else {
             return;
         };
-        let (Some(who), Some(led)) = (record.who, truth.led(epoch)) else { return };
-        if led.by != who && self.broken.insert(epoch) {
+        let (Some(who), Some(led)) = (record.who, truth.epoch_leaders(epoch)) else { return };
+        if led.by != who && self.reported_terms.insert(epoch) {
             let (a, b) = (who.min(led.by), who.max(led.by));
             let text = format!("{a} and {b} were both elected in term {epoch}");
             out.push(KIND.raised(record, Subject::Epoch(epoch), &[led.event, record.id], text));

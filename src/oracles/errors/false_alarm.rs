@@ -48,7 +48,7 @@ impl Oracle for FalseAlarm {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let views = truth.views();
+        let views = truth.observed_health();
         for change in views.changes().iter().filter(|change| change.was == Cell::Alarm) {
             if self.active.remove(&(change.node, change.monitor)) {
                 out.push(KIND.cleared(record, Subject::Pair(change.node, change.monitor)));

@@ -40,7 +40,7 @@ struct FalseSuspicion {
 
 impl FalseSuspicion {
     /// Records a suspicion. Returns whether it is new.
-    fn begin(&mut self, who: Address, target: Address) -> bool {
+    fn record_suspicion(&mut self, who: Address, target: Address) -> bool {
         self.by_suspect.insert((target, who));
         self.by_observer.insert((who, target)).is_none()
     }
@@ -66,27 +66,27 @@ impl FalseSuspicion {
 
     /// Lists the suspicions about a node.
     fn suspicions_of(&self, target: Address) -> Vec<(Address, Address)> {
-        let pairs = self.by_suspect.range((target, FIRST)..=(target, LAST));
+        let pairs = self.by_suspect.range((target, MIN_ADDRESS)..=(target, MAX_ADDRESS));
         pairs.map(|(target, who)| (*who, *target)).collect()
     }
 
     /// Lists the suspicions held by a node.
     fn suspicions_by(&self, who: Address) -> Vec<(Address, Address)> {
-        self.by_observer.range((who, FIRST)..=(who, LAST)).copied().collect()
+        self.by_observer.range((who, MIN_ADDRESS)..=(who, MAX_ADDRESS)).copied().collect()
     }
 }
 
 /// The lowest possible address. The range `(node, FIRST)..=(node, LAST)` selects every pair that
 /// starts with `node`.
-const FIRST: Address = Address::Node(0);
-const LAST: Address = Address::Client(u16::MAX);
+const MIN_ADDRESS: Address = Address::Node(0);
+const MAX_ADDRESS: Address = Address::Client(u16::MAX);
 
 /// Returns whether `who`'s suspicion of `target` no longer matters, because `who` is now in an
 /// epoch whose leader is a different node.
-fn is_moot(truth: &GroundTruth, who: Address, target: Address) -> bool {
+fn is_obsolete(truth: &GroundTruth, who: Address, target: Address) -> bool {
     truth.member(who).is_some_and(|member| {
         matches!(member.role, Role::Follower | Role::Leader)
-            && truth.led(member.epoch).is_some_and(|led| led.by != target)
+            && truth.epoch_leaders(member.epoch).is_some_and(|led| led.by != target)
     })
 }
 
@@ -101,7 +101,7 @@ impl Oracle for FalseSuspicion {
             EventKind::Noted(ProtocolEvent::Suspects(target)) => {
                 let alive = truth.member(*target).filter(|member| member.lives() && *target != who);
                 if let Some(member) = alive
-                    && self.begin(who, *target)
+                    && self.record_suspicion(who, *target)
                 {
                     let text =
                         format!("{who} suspects {target}, which is {}", member.way_of_life());
@@ -112,7 +112,7 @@ impl Oracle for FalseSuspicion {
                 self.clear(record, (who, *target), out);
             }
             EventKind::Noted(ProtocolEvent::Role { .. }) if !self.by_observer.is_empty() => {
-                let moot = self.by_observer.iter().filter(|(by, of)| is_moot(truth, *by, *of));
+                let moot = self.by_observer.iter().filter(|(by, of)| is_obsolete(truth, *by, *of));
                 self.clear_all(record, moot.copied().collect(), out);
             }
             EventKind::Life(ProcessState::Down) | EventKind::Booted => {

@@ -34,8 +34,8 @@ pub(crate) static PROPERTY: Property = Property {
 /// decide and what it decided.
 #[derive(Clone, Debug, Default)]
 struct LieutenantAgreement {
-    first: OrdMap<u64, (Address, Slot, EventId)>,
-    broken: BTreeSet<u64>,
+    first_decisions: OrdMap<u64, (Address, Slot, EventId)>,
+    reported_slots: BTreeSet<u64>,
     /// The nodes that have ever been traitors.
     traitors: BTreeSet<Address>,
 }
@@ -54,7 +54,7 @@ pub(super) fn decision(
 
 /// Describes a general's order in words: the client request that it carries, or the default order
 /// to retreat.
-pub(super) fn order(slot: Slot) -> String {
+pub(super) fn describe_order(slot: Slot) -> String {
     if slot.value == 0 { "the default (retreat)".to_owned() } else { describe_entry(slot) }
 }
 
@@ -69,9 +69,10 @@ impl Oracle for LieutenantAgreement {
         if self.traitors.contains(&who) {
             return;
         }
-        let (by, first, event) = *self.first.entry(slot).or_insert((who, entry, record.id));
-        if !first.holds_same(&entry) && self.broken.insert(slot) {
-            let [first, other] = describe_distinctly(first, entry, order);
+        let (by, first, event) =
+            *self.first_decisions.entry(slot).or_insert((who, entry, record.id));
+        if !first.holds_same(&entry) && self.reported_slots.insert(slot) {
+            let [first, other] = describe_distinctly(first, entry, describe_order);
             let text = format!(
                 "lieutenant {by} decided {first} for order {slot}, but {who} decided {other}"
             );

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
-use super::generals_ic1::{decision, order};
+use super::generals_ic1::{decision, describe_order};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::describe_distinctly;
 use crate::oracles::oracle_set::new_traitors;
@@ -43,9 +43,9 @@ type Decision = (Address, Slot, EventId);
 /// The IC2 oracle. It tracks the commander's orders and the first decision by a lieutenant on each.
 #[derive(Clone, Debug, Default)]
 struct ObeysCommander {
-    ordered: OrdMap<u64, Decision>,
-    obeyed: OrdMap<u64, Decision>,
-    broken: BTreeSet<u64>,
+    commander_orders: OrdMap<u64, Decision>,
+    lieutenant_decisions: OrdMap<u64, Decision>,
+    reported_slots: BTreeSet<u64>,
     /// The nodes that have ever been traitors.
     traitors: BTreeSet<Address>,
 }
@@ -59,10 +59,10 @@ impl ObeysCommander {
         (by, ordered, order_event): Decision,
         (who, obeyed, done): Decision,
     ) -> Option<Signal> {
-        if ordered.holds_same(&obeyed) || !self.broken.insert(slot) {
+        if ordered.holds_same(&obeyed) || !self.reported_slots.insert(slot) {
             return None;
         }
-        let [ordered, obeyed] = describe_distinctly(ordered, obeyed, order);
+        let [ordered, obeyed] = describe_distinctly(ordered, obeyed, describe_order);
         let text =
             format!("commander {by} sent {ordered} as order {slot}, but {who} decided {obeyed}");
         Some(KIND.raised(record, Subject::Slot(slot), &[order_event, done], text))
@@ -78,24 +78,24 @@ impl Oracle for ObeysCommander {
         let turned = new_traitors(record);
         if !turned.is_empty() {
             self.traitors.extend(turned);
-            let ordered = std::mem::take(&mut self.ordered).into_iter();
-            self.ordered = ordered.filter(|(_, (by, ..))| !turned.contains(by)).collect();
+            let ordered = std::mem::take(&mut self.commander_orders).into_iter();
+            self.commander_orders = ordered.filter(|(_, (by, ..))| !turned.contains(by)).collect();
         }
         if record.who.is_some_and(|who| self.traitors.contains(&who)) {
             return;
         }
         if let Some((by, slot, entry)) = decision(record, truth, Role::Coordinator) {
             let ordered = (by, entry, record.id);
-            self.ordered.insert(slot, ordered);
-            let obeyed = self.obeyed.get(&slot).copied();
+            self.commander_orders.insert(slot, ordered);
+            let obeyed = self.lieutenant_decisions.get(&slot).copied();
             out.extend(
                 obeyed.and_then(|obeyed| self.check_decision(record, slot, ordered, obeyed)),
             );
         }
         if let Some((who, slot, entry)) = decision(record, truth, Role::Participant) {
             let obeyed = (who, entry, record.id);
-            self.obeyed.entry(slot).or_insert(obeyed);
-            let ordered = self.ordered.get(&slot).copied();
+            self.lieutenant_decisions.entry(slot).or_insert(obeyed);
+            let ordered = self.commander_orders.get(&slot).copied();
             out.extend(
                 ordered.and_then(|ordered| self.check_decision(record, slot, ordered, obeyed)),
             );

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, ClientReport, EventKind, Record};
@@ -42,7 +42,7 @@ impl Oracle for GrayFailure {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let views = truth.views();
+        let views = truth.observed_health();
         for change in views.changes().iter().filter(|change| change.was == Cell::Gray) {
             if self.active.remove(&(change.node, change.monitor)) {
                 out.push(KIND.cleared(record, Subject::Pair(change.node, change.monitor)));
@@ -63,7 +63,7 @@ impl Oracle for GrayFailure {
             }
             let users = views.users(node);
             let (monitor, probe, lasts) =
-                (monitor_config.monitor, monitor_config.probe, in_millis(lasts));
+                (monitor_config.monitor, monitor_config.probe, format_rounded(lasts));
             let text = format!(
                 "{} of {} requests to {node} failed or were slow, but {monitor} ({probe}) has \
                  reported it as healthy for {lasts}",

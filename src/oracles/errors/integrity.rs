@@ -44,13 +44,13 @@ struct Integrity {
     written: OrdMap<u64, u64>,
     /// Keys that a client deleted.
     deleted: OrdSet<u64>,
-    broken: BTreeSet<u64>,
+    reported_keys: BTreeSet<u64>,
     /// Whether a Byzantine fault has been injected, so that responses may be forged.
     has_byzantine_fault: bool,
 }
 
 impl Integrity {
-    fn called(&mut self, op: Op) {
+    fn record_request(&mut self, op: Op) {
         match op {
             Op::Write { key, value: DELETED } => drop(self.deleted.insert(key)),
             Op::Write { key, value } => drop(self.written.insert(value, key)),
@@ -65,10 +65,15 @@ impl Integrity {
         }
     }
 
-    fn held(&mut self, record: &Record, held: &StoredVersion, out: &mut Vec<Signal>) {
+    fn check_stored_version(
+        &mut self,
+        record: &Record,
+        held: &StoredVersion,
+        out: &mut Vec<Signal>,
+    ) {
         let StoredVersion { key, value, .. } = *held;
         let Some(who) = record.who else { return };
-        if self.was_written(key, value) || !self.broken.insert(key) {
+        if self.was_written(key, value) || !self.reported_keys.insert(key) {
             return;
         }
         let text = match value {
@@ -78,9 +83,9 @@ impl Integrity {
         out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
     }
 
-    fn read(&mut self, record: &Record, key: u64, value: u64, out: &mut Vec<Signal>) {
+    fn check_read(&mut self, record: &Record, key: u64, value: u64, out: &mut Vec<Signal>) {
         let Some(who) = record.who else { return };
-        if !self.was_written(key, value) && self.broken.insert(key) {
+        if !self.was_written(key, value) && self.reported_keys.insert(key) {
             let text = format!("{who} reads k{key} = {value}, which no client wrote");
             out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
         }
@@ -94,18 +99,20 @@ impl Oracle for Integrity {
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
         match &record.what {
-            EventKind::Client(ClientReport::Called { op, .. }) => self.called(*op),
+            EventKind::Client(ClientReport::Called { op, .. }) => self.record_request(*op),
             EventKind::Client(ClientReport::Returned {
                 op,
                 outcome: Outcome::Read(Some(value)),
                 ..
-            }) if !self.has_byzantine_fault => self.read(record, op.key(), *value, out),
+            }) if !self.has_byzantine_fault => self.check_read(record, op.key(), *value, out),
             EventKind::Pulled { lever: primitive, .. } => {
                 self.has_byzantine_fault |= matches!(**primitive, FaultPrimitive::Lie { .. });
             }
-            EventKind::Noted(ProtocolEvent::Holds(held)) => self.held(record, held, out),
+            EventKind::Noted(ProtocolEvent::Holds(held)) => {
+                self.check_stored_version(record, held, out)
+            }
             EventKind::Noted(ProtocolEvent::Found(copies)) => {
-                copies.iter().for_each(|held| self.held(record, held, out));
+                copies.iter().for_each(|held| self.check_stored_version(record, held, out));
             }
             _ => {}
         }

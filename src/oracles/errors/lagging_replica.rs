@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::oracles::display_names::Property;
-use crate::oracles::finding::{describe_entry, exact};
+use crate::oracles::finding::{describe_entry, format_exact};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventKind, Instant, Record, Span};
 
@@ -20,7 +20,7 @@ pub static KIND: Kind = Kind {
         .and(Subscriptions::CALLS)
         .and(Subscriptions::LIVES)
         .and(Subscriptions::ROLES),
-    make: |bounds, _| Box::new(LacksAcknowledgedData::new(bounds)),
+    make: |bounds, _| Box::new(LaggingReplica::new(bounds)),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -33,44 +33,44 @@ pub(crate) static PROPERTY: Property = Property {
 
 /// Tracks recent acknowledgements and the lagging replicas.
 #[derive(Clone, Debug)]
-struct LacksAcknowledgedData {
-    lag: Span,
+struct LaggingReplica {
+    lag_bound: Span,
     /// Acknowledgements that are still within the lag bound, so that replicas need not have them
     /// yet, as (time, highest acknowledged log index).
-    recent: VecDeque<(Instant, u64)>,
+    recent_acks: VecDeque<(Instant, u64)>,
     newest: u64,
-    due: u64,
+    required_index: u64,
     /// The log index that each lagging replica must reach to count as caught up.
     lagging: BTreeMap<Address, u64>,
 }
 
-impl LacksAcknowledgedData {
-    fn new(bounds: &Bounds) -> LacksAcknowledgedData {
-        LacksAcknowledgedData {
-            lag: bounds.lag,
-            recent: VecDeque::new(),
+impl LaggingReplica {
+    fn new(bounds: &Bounds) -> LaggingReplica {
+        LaggingReplica {
+            lag_bound: bounds.lag,
+            recent_acks: VecDeque::new(),
             newest: 0,
-            due: 0,
+            required_index: 0,
             lagging: BTreeMap::new(),
         }
     }
 
-    /// Updates `due`, the log index that every replica must have by now: the highest one
+    /// Updates `required_index`, the log index that every replica must have by now: the highest one
     /// acknowledged more than the lag bound ago. Returns whether it increased.
-    fn advance_due(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+    fn advance_required_index(&mut self, record: &Record, truth: &GroundTruth) -> bool {
         let acknowledged = truth.logs().acknowledged();
         if acknowledged > self.newest {
             self.newest = acknowledged;
-            self.recent.push_back((record.at, acknowledged));
+            self.recent_acks.push_back((record.at, acknowledged));
         }
-        let before = self.due;
-        while let Some(&(at, slot)) = self.recent.front()
-            && record.at.since(at) > self.lag
+        let before = self.required_index;
+        while let Some(&(at, slot)) = self.recent_acks.front()
+            && record.at.since(at) > self.lag_bound
         {
-            self.due = slot;
-            self.recent.pop_front();
+            self.required_index = slot;
+            self.recent_acks.pop_front();
         }
-        self.due > before
+        self.required_index > before
     }
 
     fn check_replica(
@@ -81,7 +81,7 @@ impl LacksAcknowledgedData {
         out: &mut Vec<Signal>,
     ) {
         let Some(member) = truth.member(who) else { return };
-        let held = member.log.held();
+        let held = member.log.matching_prefix_len();
         let is_asked = member.lives() && !member.only_listens();
         if held >= up_to || !is_asked || self.lagging.contains_key(&who) {
             return;
@@ -92,8 +92,8 @@ impl LacksAcknowledgedData {
         let Some((slot, decision)) = named else { return };
         let what = describe_entry(decision.entry);
         let ack_event = decision.acknowledged.unwrap_or(decision.event);
-        let reborn = truth.reborn() == Some(who);
-        let text = match (reborn, member.held_before >= slot, truth.cut()) {
+        let reborn = truth.just_restarted() == Some(who);
+        let text = match (reborn, member.held_before >= slot, truth.last_truncation()) {
             (true, true, _) => {
                 format!("{who} restarted without log entry {slot} ({what}), which it had stored")
             }
@@ -104,7 +104,7 @@ impl LacksAcknowledgedData {
                 format!("{who} deleted log entry {slot} ({what}), which was acknowledged")
             }
             _ => {
-                let lag = exact(self.lag);
+                let lag = format_exact(self.lag_bound);
                 format!("{who} lacks log entry {slot} ({what}), acknowledged more than {lag} ago")
             }
         };
@@ -117,7 +117,9 @@ impl LacksAcknowledgedData {
         let Some(who) = record.who else { return };
         let Some(target) = self.lagging.get(&who) else { return };
         let right = truth.member(who).is_none_or(|member| {
-            !member.lives() || member.only_listens() || member.log.held() >= self.due.max(*target)
+            !member.lives()
+                || member.only_listens()
+                || member.log.matching_prefix_len() >= self.required_index.max(*target)
         });
         if right {
             self.lagging.remove(&who);
@@ -126,7 +128,7 @@ impl LacksAcknowledgedData {
     }
 }
 
-impl Oracle for LacksAcknowledgedData {
+impl Oracle for LaggingReplica {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
@@ -137,16 +139,16 @@ impl Oracle for LacksAcknowledgedData {
         {
             self.clear_if_caught_up(record, truth, out);
         }
-        if self.advance_due(record, truth) {
+        if self.advance_required_index(record, truth) {
             for (who, _) in truth.members() {
-                self.check_replica(record, truth, (who, self.due), out);
+                self.check_replica(record, truth, (who, self.required_index), out);
             }
         }
-        if let Some(who) = truth.reborn() {
+        if let Some(who) = truth.just_restarted() {
             self.check_replica(record, truth, (who, truth.logs().acknowledged()), out);
         }
-        if let (Some(_), Some(who)) = (truth.cut(), record.who) {
-            self.check_replica(record, truth, (who, self.due), out);
+        if let (Some(_), Some(who)) = (truth.last_truncation(), record.who) {
+            self.check_replica(record, truth, (who, self.required_index), out);
         }
     }
 

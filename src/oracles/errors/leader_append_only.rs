@@ -30,7 +30,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// reported once.
 #[derive(Clone, Debug, Default)]
 struct LeaderAppendOnly {
-    broken: BTreeSet<Address>,
+    reported_nodes: BTreeSet<Address>,
 }
 
 impl Oracle for LeaderAppendOnly {
@@ -39,9 +39,9 @@ impl Oracle for LeaderAppendOnly {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let (Some(cut), Some(who)) = (truth.cut(), record.who) else { return };
+        let (Some(cut), Some(who)) = (truth.last_truncation(), record.who) else { return };
         let Some(member) = truth.member(who) else { return };
-        if member.role == Role::Leader && self.broken.insert(who) {
+        if member.role == Role::Leader && self.reported_nodes.insert(who) {
             let (slot, epoch, what) = (cut.slot, member.epoch, describe_entry(cut.entry.slot));
             let text = format!(
                 "{who}, the leader of term {epoch}, removed entry {slot} ({what}) from its log"

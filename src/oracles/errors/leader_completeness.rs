@@ -35,7 +35,7 @@ pub(crate) static PROPERTY: Property = Property {
 struct LeaderCompleteness {
     /// The first leader of each term.
     first_leaders: OrdMap<u64, Address>,
-    broken: BTreeSet<u64>,
+    reported_terms: BTreeSet<u64>,
 }
 
 impl LeaderCompleteness {
@@ -48,9 +48,9 @@ impl LeaderCompleteness {
         out: &mut Vec<Signal>,
     ) {
         let Some(member) = truth.member(who) else { return };
-        let slot = member.log.held() + 1;
+        let slot = member.log.matching_prefix_len() + 1;
         let Some(decision) = truth.logs().get(slot).filter(|_| slot <= up_to) else { return };
-        if self.broken.insert(member.epoch) {
+        if self.reported_terms.insert(member.epoch) {
             let (epoch, earlier) = (member.epoch, decision.epoch);
             let what = describe_entry(decision.entry);
             let text = format!(
@@ -84,7 +84,7 @@ impl Oracle for LeaderCompleteness {
                 if truth.first_decided().is_some() =>
             {
                 let epoch = truth.member(by).map_or(0, |member| member.epoch);
-                for &who in truth.leading() {
+                for &who in truth.current_leaders() {
                     if truth.member(who).is_some_and(|leader| leader.epoch > epoch) {
                         self.check_leader(
                             record,

@@ -36,33 +36,35 @@ pub(crate) static PROPERTY: Property = Property {
 };
 
 /// The log matching oracle. For each (index, term), it stores a hash of the log up to that entry.
-/// `first` holds the hash for the first term seen at each index, which is usually the only one.
-/// `later` holds the hashes for any other terms.
+/// `first_hash_by_index` holds the hash for the first term seen at each index, which is usually the only one.
+/// `other_term_hashes` holds the hashes for any other terms.
 #[derive(Clone, Debug, Default)]
 struct LogMatching {
-    first: ChunkedList<(u64, u64)>,
-    later: OrdMap<(u64, u64), u64>,
-    broken: BTreeSet<(Address, Address)>,
+    first_hash_by_index: ChunkedList<(u64, u64)>,
+    other_term_hashes: OrdMap<(u64, u64), u64>,
+    reported_pairs: BTreeSet<(Address, Address)>,
 }
 
 impl LogMatching {
     /// Stores the hash of the log up to and including this entry. Returns whether a different hash
     /// was already stored for the same index and term.
-    fn differs(&mut self, slot: u64, entry: &Entry) -> bool {
+    fn record_hash_conflicts(&mut self, slot: u64, entry: &Entry) -> bool {
         let (epoch, chain) = (entry.slot.epoch, entry.chain);
         let index = slot as usize - 1;
-        if index == self.first.len() {
-            self.first.push((epoch, chain));
+        if index == self.first_hash_by_index.len() {
+            self.first_hash_by_index.push((epoch, chain));
             return false;
         }
-        match self.first.get(index) {
+        match self.first_hash_by_index.get(index) {
             Some(&(seen, old)) if seen == epoch => {
                 if old != chain {
-                    self.first[index] = (epoch, chain);
+                    self.first_hash_by_index[index] = (epoch, chain);
                 }
                 old != chain
             }
-            _ => self.later.insert((slot, epoch), chain).is_some_and(|old| old != chain),
+            _ => {
+                self.other_term_hashes.insert((slot, epoch), chain).is_some_and(|old| old != chain)
+            }
         }
     }
 
@@ -73,7 +75,7 @@ impl LogMatching {
         (who, slot, entry): (Address, u64, &Entry),
         out: &mut Vec<Signal>,
     ) {
-        if !self.differs(slot, entry) {
+        if !self.record_hash_conflicts(slot, entry) {
             return;
         }
         for (other, member) in truth.members().filter(|(other, m)| *other != who && m.lives()) {
@@ -81,7 +83,7 @@ impl LogMatching {
             let pair = (who.min(other), who.max(other));
             if theirs.slot.epoch == entry.slot.epoch
                 && theirs.chain != entry.chain
-                && self.broken.insert(pair)
+                && self.reported_pairs.insert(pair)
             {
                 let [ours, theirs_is] =
                     describe_distinctly(entry.slot, theirs.slot, describe_entry);
@@ -105,7 +107,7 @@ impl LogMatching {
     /// at its last entry.
     fn is_already_checked(&self, log: &Log) -> bool {
         let Some(last) = log.get(log.len()) else { return true };
-        self.first.get(log.len() as usize - 1) == Some(&(last.slot.epoch, last.chain))
+        self.first_hash_by_index.get(log.len() as usize - 1) == Some(&(last.slot.epoch, last.chain))
     }
 }
 

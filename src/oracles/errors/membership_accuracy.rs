@@ -34,24 +34,29 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug)]
 struct Accuracy {
     /// Grace period after a restart, during which stale death reports are tolerated.
-    within: Span,
+    grace_period: Span,
     /// The nodes that have crashed, with their restart time if they have restarted.
     crashed: BTreeMap<Address, Option<Instant>>,
-    broken: BTreeSet<Address>,
+    reported_nodes: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine.
     byzantine: BTreeSet<Address>,
 }
 
 impl Accuracy {
     fn new(bounds: &Bounds) -> Accuracy {
-        let (crashed, broken, byzantine_nodes) =
+        let (crashed, reported_nodes, byzantine_nodes) =
             (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-        Accuracy { within: bounds.progress_within, crashed, broken, byzantine: byzantine_nodes }
+        Accuracy {
+            grace_period: bounds.progress_within,
+            crashed,
+            reported_nodes,
+            byzantine: byzantine_nodes,
+        }
     }
 
     fn restarted_recently(&self, target: Address, now: Instant) -> bool {
         let back = self.crashed.get(&target).copied().flatten();
-        back.is_some_and(|back| now.since(back) <= self.within)
+        back.is_some_and(|back| now.since(back) <= self.grace_period)
     }
 }
 
@@ -79,7 +84,7 @@ impl Oracle for Accuracy {
             && target != who
             && !self.byzantine.contains(&target)
             && !self.restarted_recently(target, record.at);
-        if is_false && self.broken.insert(target) {
+        if is_false && self.reported_nodes.insert(target) {
             let text = format!("{who} declares {target} dead, but it is {}", member.way_of_life());
             out.push(KIND.raised(record, Subject::Node(target), &[record.id], text));
         }

@@ -44,7 +44,7 @@ impl Oracle for NoLeader {
         // Report nothing until the first leader has been elected, because a new cluster always
         // starts without one.
         let Some((epoch, led)) = truth.last_led() else { return };
-        let is_led = !truth.leading().is_empty();
+        let is_led = !truth.current_leaders().is_empty();
         if is_led == self.is_leaderless {
             self.is_leaderless = !is_led;
             if is_led {

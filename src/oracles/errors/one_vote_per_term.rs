@@ -18,7 +18,7 @@ pub static KIND: Kind = Kind {
     grade: Severity::Breach,
     says: "A node votes for at most one candidate in a term (Raft §5.2, Fig. 2 votedFor).",
     hears: Subscriptions::VOTES,
-    make: |_, _| Box::new(OneVoteATerm::default()),
+    make: |_, _| Box::new(OneVotePerTerm::default()),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -31,12 +31,12 @@ pub(crate) static PROPERTY: Property = Property {
 
 /// Tracks each node's first vote in each term.
 #[derive(Clone, Debug, Default)]
-struct OneVoteATerm {
+struct OneVotePerTerm {
     votes: OrdMap<(Address, u64), (Address, EventId)>,
-    broken: BTreeSet<Address>,
+    reported_nodes: BTreeSet<Address>,
 }
 
-impl Oracle for OneVoteATerm {
+impl Oracle for OneVotePerTerm {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
@@ -47,7 +47,7 @@ impl Oracle for OneVoteATerm {
         };
         let Some(who) = record.who else { return };
         let first = *self.votes.entry((who, epoch)).or_insert((candidate, record.id));
-        if first.0 != candidate && self.broken.insert(who) {
+        if first.0 != candidate && self.reported_nodes.insert(who) {
             let text = format!("{who} voted for both {} and {candidate} in term {epoch}", first.0);
             out.push(KIND.raised(record, Subject::Node(who), &[first.1, record.id], text));
         }

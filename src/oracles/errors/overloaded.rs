@@ -28,7 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the overloaded nodes.
 #[derive(Clone, Debug, Default)]
 struct Overloaded {
-    full: Vec<Subject>,
+    overloaded_nodes: Vec<Subject>,
 }
 
 impl Oracle for Overloaded {
@@ -41,27 +41,27 @@ impl Oracle for Overloaded {
         let subject = Subject::Node(who);
         match record.what {
             EventKind::Noted(ProtocolEvent::Overloaded { waiting })
-                if !self.full.contains(&subject) =>
+                if !self.overloaded_nodes.contains(&subject) =>
             {
-                self.full.push(subject);
+                self.overloaded_nodes.push(subject);
                 let text = format!(
                     "{who}'s queue is full ({waiting} waiting), so it rejects new requests"
                 );
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
             EventKind::Noted(ProtocolEvent::Taken { connections, waiting })
-                if !self.full.contains(&subject) =>
+                if !self.overloaded_nodes.contains(&subject) =>
             {
-                self.full.push(subject);
+                self.overloaded_nodes.push(subject);
                 let text = format!(
                     "{who}'s connection pool is exhausted ({connections} in use, {waiting} waiting)"
                 );
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
             EventKind::Noted(ProtocolEvent::Relieved) | EventKind::Life(ProcessState::Down) => {
-                let before = self.full.len();
-                self.full.retain(|full| *full != subject);
-                if self.full.len() < before {
+                let before = self.overloaded_nodes.len();
+                self.overloaded_nodes.retain(|full| *full != subject);
+                if self.overloaded_nodes.len() < before {
                     out.push(KIND.cleared(record, subject));
                 }
             }

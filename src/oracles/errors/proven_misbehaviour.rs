@@ -19,7 +19,7 @@ pub static KIND: Kind = Kind {
     says: "No node has signed messages that violate the protocol (CometBFT, fork \
            accountability).",
     hears: Subscriptions::EVIDENCE,
-    make: |_, _| Box::new(ProvenCulprit::default()),
+    make: |_, _| Box::new(ProvenMisbehaviour::default()),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -32,11 +32,11 @@ pub(crate) static PROPERTY: Property = Property {
 
 /// Tracks the nodes already accused of misbehaviour, so that each is reported once.
 #[derive(Clone, Debug, Default)]
-struct ProvenCulprit {
+struct ProvenMisbehaviour {
     accused: BTreeSet<Address>,
 }
 
-impl Oracle for ProvenCulprit {
+impl Oracle for ProvenMisbehaviour {
     fn kind(&self) -> &'static Kind {
         &KIND
     }

@@ -50,7 +50,7 @@ impl Oracle for StaleLeader {
             }
             is_stale(who)
         });
-        for &who in truth.leading().iter().filter(|who| is_stale(**who)) {
+        for &who in truth.current_leaders().iter().filter(|who| is_stale(**who)) {
             let Some(member) = truth.member(who) else { continue };
             if self.stale.insert(who) {
                 let (by, term, old) = (led.by, truth.epoch_word(), member.epoch);

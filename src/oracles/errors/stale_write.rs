@@ -32,7 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct StaleWrite {
     newest: OrdMap<Address, (u64, EventId)>,
-    broken: OrdMap<Address, ()>,
+    reported_nodes: OrdMap<Address, ()>,
 }
 
 impl Oracle for StaleWrite {
@@ -49,7 +49,7 @@ impl Oracle for StaleWrite {
         let newest = self.newest.entry(who).or_insert((*epoch, record.id));
         if *epoch > newest.0 {
             *newest = (*epoch, record.id);
-        } else if *epoch < newest.0 && self.broken.insert(who, ()).is_none() {
+        } else if *epoch < newest.0 && self.reported_nodes.insert(who, ()).is_none() {
             let text = format!(
                 "{who} accepted a write from epoch {epoch} after one from epoch {}",
                 newest.0

@@ -19,7 +19,7 @@ pub static KIND: Kind = Kind {
     says: "Within a view, at most one request is prepared for each sequence number (Castro and \
            Liskov 1999, §4.2).",
     hears: Subscriptions::VOTES,
-    make: |_, _| Box::new(OneCertificate::default()),
+    make: |_, _| Box::new(UniqueCertificate::default()),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -33,7 +33,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Maximum number of prepared certificates to remember. Those with the lowest sequence numbers are
 /// dropped first. No protocol here has this many sequence numbers in progress at once (its
 /// watermark window).
-const NUMBERS_MAX: usize = 4_096;
+const CERTIFICATES_MAX: usize = 4_096;
 
 /// The first certificate for a sequence number in a view.
 #[derive(Clone, Copy, Debug)]
@@ -46,12 +46,12 @@ struct FirstCertificate {
 /// The oracle for unique certificates. It remembers the first prepared request for each sequence
 /// number and view.
 #[derive(Clone, Debug, Default)]
-struct OneCertificate {
+struct UniqueCertificate {
     first: imbl::OrdMap<(u64, u64), FirstCertificate>,
-    broken: BTreeSet<u64>,
+    reported_slots: BTreeSet<u64>,
 }
 
-impl Oracle for OneCertificate {
+impl Oracle for UniqueCertificate {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
@@ -61,7 +61,7 @@ impl Oracle for OneCertificate {
         let Some(who) = record.who else { return };
         let first = FirstCertificate { entry, by: who, event: record.id };
         let known = *self.first.entry((slot, entry.epoch)).or_insert(first);
-        if !known.entry.holds_same(&entry) && self.broken.insert(slot) {
+        if !known.entry.holds_same(&entry) && self.reported_slots.insert(slot) {
             let (by, view) = (known.by, entry.epoch);
             let [old, new] = describe_distinctly(known.entry, entry, describe_entry);
             let text = format!(
@@ -70,7 +70,7 @@ impl Oracle for OneCertificate {
             );
             out.push(KIND.raised(record, Subject::Slot(slot), &[known.event, record.id], text));
         }
-        if self.first.len() > NUMBERS_MAX {
+        if self.first.len() > CERTIFICATES_MAX {
             self.first = self.first.without_min().1;
         }
     }

@@ -32,22 +32,22 @@ pub(crate) static PROPERTY: Property = Property {
 struct Validity {
     /// Contiguous ranges of request keys (`CallId::key`), as first and last key. Clients number
     /// requests sequentially, so each usually needs one range.
-    called: BTreeMap<u64, u64>,
-    broken: BTreeSet<u64>,
+    requested_ranges: BTreeMap<u64, u64>,
+    reported_slots: BTreeSet<u64>,
 }
 
 impl Validity {
-    fn call(&mut self, key: u64) {
-        match self.called.range_mut(..=key).next_back() {
+    fn record_request(&mut self, key: u64) {
+        match self.requested_ranges.range_mut(..=key).next_back() {
             Some((_, last)) if key <= *last + 1 => *last = key.max(*last),
             _ => {
-                self.called.insert(key, key);
+                self.requested_ranges.insert(key, key);
             }
         }
     }
 
-    fn was_called(&self, key: u64) -> bool {
-        self.called.range(..=key).next_back().is_some_and(|(_, last)| key <= *last)
+    fn was_requested(&self, key: u64) -> bool {
+        self.requested_ranges.range(..=key).next_back().is_some_and(|(_, last)| key <= *last)
     }
 }
 
@@ -58,12 +58,15 @@ impl Oracle for Validity {
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
         let (slot, entry) = match record.what {
-            EventKind::Client(ClientReport::Called { call, .. }) => return self.call(call.key()),
+            EventKind::Client(ClientReport::Called { call, .. }) => {
+                return self.record_request(call.key());
+            }
             EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => (slot, entry),
             _ => return,
         };
         let Some(who) = record.who else { return };
-        if entry.value != 0 && !self.was_called(entry.value) && self.broken.insert(slot) {
+        if entry.value != 0 && !self.was_requested(entry.value) && self.reported_slots.insert(slot)
+        {
             let what = describe_entry(entry);
             let text =
                 format!("{who} decided {what} in slot {slot}, which no client had requested");
@@ -105,10 +108,10 @@ mod tests {
     fn numbers_that_a_client_left_out_were_not_called() {
         let mut oracle = Validity::default();
         for key in [5, 6, 7, 7, 9, 10, 3] {
-            oracle.call(key);
+            oracle.record_request(key);
         }
-        let called: Vec<u64> = (0..=12).filter(|key| oracle.was_called(*key)).collect();
+        let called: Vec<u64> = (0..=12).filter(|key| oracle.was_requested(*key)).collect();
         assert_eq!(called, [3, 5, 6, 7, 9, 10]);
-        assert_eq!(oracle.called.len(), 3);
+        assert_eq!(oracle.requested_ranges.len(), 3);
     }
 }

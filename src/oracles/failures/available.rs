@@ -7,7 +7,7 @@
 use imbl::Vector;
 
 use crate::oracles::display_names::{FailureClass, Property};
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 use crate::oracles::{
     Bounds, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -62,7 +62,7 @@ impl Available {
         }
     }
 
-    fn reject(&mut self, record: &Record, write: Operation, out: &mut Vec<Signal>) {
+    fn record_rejection(&mut self, record: &Record, write: Operation, out: &mut Vec<Signal>) {
         let (since, count) = self.rejections.get_or_insert((record.at, 0));
         *count += 1;
         self.unreported.push_back(write);
@@ -74,7 +74,7 @@ impl Available {
             let ((client, serial), op) = (write.call, write.op);
             let text = format!(
                 "request {client}#{serial} ({op}) was rejected, and no write has succeeded for {}",
-                in_millis(lasted)
+                format_rounded(lasted)
             );
             let evidence = [write.called, write.witness()];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
@@ -90,7 +90,8 @@ impl Oracle for Available {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.has_transactions |=
             matches!(record.what, EventKind::Noted(ProtocolEvent::TransactionBegan { .. }));
-        let (EventKind::Client(report), Some(closed)) = (&record.what, truth.history().closed())
+        let (EventKind::Client(report), Some(closed)) =
+            (&record.what, truth.history().just_completed())
         else {
             return;
         };
@@ -100,7 +101,7 @@ impl Oracle for Available {
                 if outcome == Outcome::Busy
                     || outcome == Outcome::Refused && self.has_transactions =>
             {
-                return self.reject(record, *closed, out);
+                return self.record_rejection(record, *closed, out);
             }
             ClientReport::Returned { op: Op::Write { .. }, .. } => {
                 (self.rejections, self.unreported) = (None, Vector::new());
@@ -111,7 +112,7 @@ impl Oracle for Available {
         let waited = record.at.since(closed.called_at);
         let (client, serial) = closed.call;
         let how = if waited >= self.deadline { "timed out" } else { "failed" };
-        let text = format!("request {call} ({op}) {how} after {}", in_millis(waited));
+        let text = format!("request {call} ({op}) {how} after {}", format_rounded(waited));
         let evidence = [closed.called, record.id];
         out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
     }

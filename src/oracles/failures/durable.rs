@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
-use crate::oracles::finding::{call_of, describe_entry};
+use crate::oracles::finding::{describe_entry, request_for_key};
 use crate::oracles::state::log_tracker::Decision;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record, Role};
@@ -32,7 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
 
 /// Maximum number of lost writes reported per election, oldest first. One election can lose a whole
 /// log.
-const NAMED_MAX: usize = 8;
+const REPORTED_WRITES_MAX: usize = 8;
 
 /// The durability oracle. It records the acknowledged writes that were later lost.
 #[derive(Clone, Debug, Default)]
@@ -48,7 +48,7 @@ impl Durable {
         how: &str,
         out: &mut Vec<Signal>,
     ) {
-        let Some((client, serial)) = call_of(decision.entry.value) else { return };
+        let Some((client, serial)) = request_for_key(decision.entry.value) else { return };
         if self.lost.insert(decision.entry.value) {
             let text = format!("write {client}#{serial} was acknowledged, but {how}");
             let subject = Subject::Call(client, serial);
@@ -71,9 +71,9 @@ impl Durable {
             member.log.get(slot).is_none_or(|entry| entry.slot != decision.entry)
         };
         let lost = log_tracker
-            .acknowledged_in(member.log.held(), up_to)
+            .acknowledged_in(member.log.matching_prefix_len(), up_to)
             .filter(|(slot, decision)| missing(*slot, decision));
-        for (slot, decision) in lost.take(NAMED_MAX) {
+        for (slot, decision) in lost.take(REPORTED_WRITES_MAX) {
             let term = truth.epoch_word();
             let how = format!("{who}, the leader of {term} {epoch}, lacks it (log entry {slot})");
             if let Some(ack_event) = decision.acknowledged {

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use crate::oracles::display_names::{FailureClass, Property};
-use crate::oracles::finding::against_slo;
+use crate::oracles::finding::format_with_slo;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -19,7 +19,7 @@ pub static KIND: Kind = Kind {
     grade: Severity::Failure,
     says: "Every response arrives within the latency SLO (timing failures, Cristian 1991).",
     hears: Subscriptions::CALLS,
-    make: |bounds, _| Box::new(OnTime::new(bounds)),
+    make: |bounds, _| Box::new(LatencySlo::new(bounds)),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -33,30 +33,32 @@ pub(crate) static PROPERTY: Property = Property {
 /// The latency SLO oracle. It tracks pending requests, so that it can report those that are
 /// overdue.
 #[derive(Clone, Debug)]
-struct OnTime {
+struct LatencySlo {
     within: Span,
     /// The pending requests and their operations, oldest first.
-    open: VecDeque<(EventId, Instant, CallId, Op)>,
+    pending_requests: VecDeque<(EventId, Instant, CallId, Op)>,
 }
 
-impl OnTime {
-    fn new(bounds: &Bounds) -> OnTime {
-        OnTime { within: bounds.on_time, open: VecDeque::new() }
+impl LatencySlo {
+    fn new(bounds: &Bounds) -> LatencySlo {
+        LatencySlo { within: bounds.on_time, pending_requests: VecDeque::new() }
     }
 }
 
-impl Oracle for OnTime {
+impl Oracle for LatencySlo {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         if let EventKind::Client(ClientReport::Called { call, op }) = record.what {
-            self.open.push_back((record.id, record.at, call, op));
+            self.pending_requests.push_back((record.id, record.at, call, op));
         }
-        let Some(closed) = truth.history().closed() else { return };
-        if let Ok(place) = self.open.binary_search_by_key(&closed.called, |(called, ..)| *called) {
-            self.open.remove(place);
+        let Some(closed) = truth.history().just_completed() else { return };
+        if let Ok(place) =
+            self.pending_requests.binary_search_by_key(&closed.called, |(called, ..)| *called)
+        {
+            self.pending_requests.remove(place);
         }
         let EventKind::Client(ClientReport::Returned { call, op, .. }) = record.what else {
             return;
@@ -64,7 +66,7 @@ impl Oracle for OnTime {
         let took = record.at.since(closed.called_at);
         if took > self.within {
             let (client, serial) = closed.call;
-            let text = format!("request {call} ({op}) took {}", against_slo(took, self.within));
+            let text = format!("request {call} ({op}) took {}", format_with_slo(took, self.within));
             let evidence = [closed.called, record.id];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
@@ -75,10 +77,10 @@ impl Oracle for OnTime {
     }
 
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let (called, since, call, op) = self.open.front()?;
+        let (called, since, call, op) = self.pending_requests.front()?;
         let waited = now.since(*since);
         (waited > self.within).then(|| {
-            let waited = against_slo(waited, self.within);
+            let waited = format_with_slo(waited, self.within);
             let text = format!("request {call} ({op}) has been pending for {waited}");
             let subject = Subject::Call(call.client, call.serial);
             KIND.finding(*since + self.within, *called, subject, &[*called], text)

@@ -10,9 +10,9 @@ use std::collections::BTreeSet;
 use imbl::OrdMap;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
-use crate::oracles::finding::call_of;
+use crate::oracles::finding::request_for_key;
 use crate::oracles::state::register_linearizability::{
-    Cycle, FIRST, OPEN, Register, RegisterOp, Violation,
+    Cycle, FIRST_TIME, PENDING, Register, RegisterOp, Violation,
 };
 use crate::oracles::{
     Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
@@ -43,7 +43,7 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct Linearizable {
     registers: OrdMap<u64, Register>,
-    broken: BTreeSet<u64>,
+    reported_keys: BTreeSet<u64>,
 }
 
 /// The completion of an operation, with the event at which it began.
@@ -63,32 +63,38 @@ impl Linearizable {
         self.registers.get_mut(&key).expect("it was put there")
     }
 
-    fn began(&mut self, key: u64, event: EventId, op: Op) {
+    fn record_invocation(&mut self, key: u64, event: EventId, op: Op) {
         if let Op::Write { key: register, value } = op
-            && !self.broken.contains(&register)
+            && !self.reported_keys.contains(&register)
         {
-            let began = FIRST + u64::from(event.0);
-            let write = RegisterOp { key, began, ended: OPEN, is_read: false };
+            let invoked_at = FIRST_TIME + u64::from(event.0);
+            let write = RegisterOp { key, invoked_at, responded_at: PENDING, is_read: false };
             self.register(register).write_began(value, write);
         }
     }
 
-    fn ended(&mut self, completion: Completion, op: Op, outcome: Outcome) -> Option<Finding> {
+    fn check_completion(
+        &mut self,
+        completion: Completion,
+        op: Op,
+        outcome: Outcome,
+    ) -> Option<Finding> {
         let register = op.key();
-        if self.broken.contains(&register) {
+        if self.reported_keys.contains(&register) {
             return None;
         }
-        let ended = FIRST + u64::from(completion.event.0);
-        let began = FIRST + u64::from(completion.began.0);
-        let operation = |is_read| RegisterOp { key: completion.key, began, ended, is_read };
+        let responded_at = FIRST_TIME + u64::from(completion.event.0);
+        let invoked_at = FIRST_TIME + u64::from(completion.began.0);
+        let operation =
+            |is_read| RegisterOp { key: completion.key, invoked_at, responded_at, is_read };
         let place = self.register(register);
         let (value, result) = match (op, outcome) {
             (Op::Write { value, .. }, Outcome::Written) => {
-                place.write_ended(value, ended);
+                place.write_ended(value, responded_at);
                 return None;
             }
             (Op::Write { value, .. }, Outcome::Refused) => {
-                (Some(value), place.write_refused(value, operation(false)))
+                (Some(value), place.write_rejected(value, operation(false)))
             }
             (Op::Read { .. }, Outcome::Read(value)) => {
                 (value, place.read_ended(value, operation(true)))
@@ -97,16 +103,17 @@ impl Linearizable {
         };
         let wrong = result.err()?;
         self.registers.remove(&register);
-        self.broken.insert(register);
+        self.reported_keys.insert(register);
         let value = value.map_or_else(String::new, |value| value.to_string());
         let (text, parties) = match wrong {
             Violation::Unwritten => {
                 let (read, from) = (operation(true), format!("{value} from k{register}"));
-                let text = format!("{} read {from}, which no client had written", name(read));
+                let text =
+                    format!("{} read {from}, which no client had written", format_request_id(read));
                 (text, vec![read])
             }
-            Violation::Refused(write, read) => {
-                let (who, writer) = (name(read), name(write));
+            Violation::RejectedWriteRead(write, read) => {
+                let (who, writer) = (format_request_id(read), format_request_id(write));
                 let text = format!(
                     "{who} read {value} from k{register}, but the write {writer} was rejected"
                 );
@@ -119,19 +126,29 @@ impl Linearizable {
     }
 }
 
-fn name(operation: RegisterOp) -> String {
-    call_of(operation.key).map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
+fn format_request_id(operation: RegisterOp) -> String {
+    request_for_key(operation.key)
+        .map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
 }
 
 /// Returns the event that represents an operation in the evidence: its response, or its request if
 /// it is still open.
 fn witness(operation: RegisterOp) -> EventId {
-    let time = if operation.ended == OPEN { operation.began } else { operation.ended };
-    EventId((time - FIRST) as u32)
+    let time = if operation.responded_at == PENDING {
+        operation.invoked_at
+    } else {
+        operation.responded_at
+    };
+    EventId((time - FIRST_TIME) as u32)
 }
 
 fn operations_in(cycle: &Cycle) -> Vec<RegisterOp> {
-    let all = [cycle.there.0, cycle.there.1, cycle.back.0, cycle.back.1];
+    let all = [
+        cycle.first_before_second.0,
+        cycle.first_before_second.1,
+        cycle.second_before_first.0,
+        cycle.second_before_first.1,
+    ];
     all.into_iter().filter(|operation| operation.key != 0).collect()
 }
 
@@ -140,12 +157,12 @@ fn describe_conflict(register: u64, cycle: &Cycle) -> String {
     // If one of the two conflicting values is `None` (the key is unset), describe it first, because
     // it can only be the key's initial state.
     let (values, there, back) = match cycle.values {
-        (_, None) => ((None, cycle.values.0), cycle.back, cycle.there),
-        values => (values, cycle.there, cycle.back),
+        (_, None) => ((None, cycle.values.0), cycle.second_before_first, cycle.first_before_second),
+        values => (values, cycle.first_before_second, cycle.second_before_first),
     };
     let format_value = |value: Option<u64>| value.map_or("nothing".to_owned(), |v| v.to_string());
     let (one, other) = (format_value(values.0), format_value(values.1));
-    let (late, between) = (name(back.1), name(back.0));
+    let (late, between) = (format_request_id(back.1), format_request_id(back.0));
     let one_write = !back.0.is_read && back.0.key == there.1.key;
     if back.1.is_read && (one_write || values.0.is_none()) {
         let did = if back.0.is_read { "read" } else { "written" };
@@ -153,7 +170,7 @@ fn describe_conflict(register: u64, cycle: &Cycle) -> String {
             "{late} read {one} from k{register}, but {between} had already {did} {other}"
         );
     }
-    let (early, since) = (name(there.0), name(there.1));
+    let (early, since) = (format_request_id(there.0), format_request_id(there.1));
     format!(
         "k{register} has no valid order: {one} precedes {other} ({early} ended before {since} \
          began), but {other} precedes {one} ({between} ended before {late} began)"
@@ -168,13 +185,13 @@ impl Oracle for Linearizable {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match record.what {
             EventKind::Client(ClientReport::Called { call, op }) => {
-                self.began(call.key(), record.id, op);
+                self.record_invocation(call.key(), record.id, op);
             }
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
-                let Some(closed) = truth.history().closed() else { return };
+                let Some(closed) = truth.history().just_completed() else { return };
                 let (key, began) = (call.key(), closed.called);
                 let completion = Completion { key, began, at: record.at, event: record.id };
-                out.extend(self.ended(completion, op, outcome).map(Signal::Raised));
+                out.extend(self.check_completion(completion, op, outcome).map(Signal::Raised));
             }
             _ => {}
         }
@@ -201,10 +218,10 @@ pub fn check(history: &[Operation]) -> Result<(), Box<Finding>> {
         let (client, serial) = operation.call;
         let key = CallId { client, serial, attempt: 1 }.key();
         if !is_end {
-            oracle.began(key, event, operation.op);
+            oracle.record_invocation(key, event, operation.op);
         } else if let Some((at, outcome)) = operation.returned {
             let completion = Completion { key, began: operation.called, at, event };
-            if let Some(finding) = oracle.ended(completion, operation.op, outcome) {
+            if let Some(finding) = oracle.check_completion(completion, operation.op, outcome) {
                 return Err(Box::new(finding));
             }
         }

@@ -36,7 +36,7 @@ pub(crate) static PROPERTY: Property = Property {
 };
 
 /// Maximum number of keys for which a lost write is reported after one node restart.
-const NAMED_MAX: usize = 8;
+const REPORTED_KEYS_MAX: usize = 8;
 
 /// How long after its acknowledgement a write may still be on its way to the replicas.
 const IN_FLIGHT_MAX: Span = Span::millis(100);
@@ -59,7 +59,7 @@ struct UnstoredWrite {
     value: u64,
     call: (Address, u32),
     earlier: AckedWrite,
-    called: EventId,
+    invocation_event: EventId,
     acknowledged: (Instant, EventId),
 }
 
@@ -92,8 +92,8 @@ impl NoLostUpdate {
         acked.get(low.checked_sub(1)?).copied()
     }
 
-    fn written(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(closed) = truth.history().closed() else { return };
+    fn record_acked_write(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let Some(closed) = truth.history().just_completed() else { return };
         let Op::Write { key, value } = closed.op else { return };
         let (client, serial) = closed.call;
         let Some(version) = self.versions.get(&value).copied() else {
@@ -128,8 +128,15 @@ impl NoLostUpdate {
         let Some(earlier) = self.highest_before(key, closed.called_at) else { return };
         let held = self.stored.values().filter_map(|held| held.get(&key));
         if held.max().is_some_and(|newest| *newest <= earlier.version) {
-            let (call, called, acknowledged) = (closed.call, closed.called, (record.at, record.id));
-            self.unstored.push_back(UnstoredWrite { value, call, earlier, called, acknowledged });
+            let (call, invocation_event, acknowledged) =
+                (closed.call, closed.called, (record.at, record.id));
+            self.unstored.push_back(UnstoredWrite {
+                value,
+                call,
+                earlier,
+                invocation_event,
+                acknowledged,
+            });
         }
     }
 
@@ -147,7 +154,7 @@ impl NoLostUpdate {
                 "write {client}#{serial} was acknowledged, but no replica stored it: all keep the \
                  older write {by}#{number}"
             );
-            let evidence = [write.earlier.event, write.called, write.acknowledged.1];
+            let evidence = [write.earlier.event, write.invocation_event, write.acknowledged.1];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
     }
@@ -164,7 +171,7 @@ impl NoLostUpdate {
                 let kept = self.stored.values().any(|held| holds(held, *key, acked.version));
                 !kept && self.lost.get(key) != Some(&acked.call)
             })
-            .take(NAMED_MAX)
+            .take(REPORTED_KEYS_MAX)
             .collect();
         for (key, acked) in gone {
             self.lost.insert(key, acked.call);
@@ -197,11 +204,11 @@ impl Oracle for NoLostUpdate {
                 self.stored.insert(who, found);
             }
             (EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }), _) => {
-                self.written(record, truth, out);
+                self.record_acked_write(record, truth, out);
             }
             _ => {}
         }
-        if let Some(reborn) = truth.reborn() {
+        if let Some(reborn) = truth.just_restarted() {
             let found = matches!(record.what, EventKind::Noted(ProtocolEvent::Found(_)));
             if !(found && record.who == Some(reborn)) {
                 self.stored.remove(&reborn);

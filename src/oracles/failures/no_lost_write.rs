@@ -33,7 +33,7 @@ pub(crate) static PROPERTY: Property = Property {
 };
 
 /// Maximum number of lost writes that a finding cites as evidence. The oldest are chosen.
-const NAMED_MAX: usize = 8;
+const CITED_WRITES_MAX: usize = 8;
 
 /// Maximum number of acknowledged writes tracked per key. The newest are kept.
 const ACKED_MAX: usize = 4_096;
@@ -82,7 +82,7 @@ impl Oracle for NoLostWrite {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match (&record.what, record.who) {
             (EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }), _) => {
-                let Some(closed) = truth.history().closed() else { return };
+                let Some(closed) = truth.history().just_completed() else { return };
                 let acked = self.acked.entry(closed.op.key()).or_default();
                 if acked.len() == ACKED_MAX {
                     acked.pop_front();
@@ -115,7 +115,7 @@ fn report_loss(who: Address, lost: &[Operation], record: &Record) -> Option<Sign
             )
         }
     };
-    let acked = lost.iter().take(NAMED_MAX).map(Operation::witness);
+    let acked = lost.iter().take(CITED_WRITES_MAX).map(Operation::witness);
     let evidence: Vec<EventId> = acked.chain([record.id]).collect();
     let (client, serial) = first.call;
     Some(KIND.raised(record, Subject::Call(client, serial), &evidence, text))

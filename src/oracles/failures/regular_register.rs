@@ -19,7 +19,7 @@ pub static KIND: Kind = Kind {
     says: "A read returns the latest write that completed before it began, or a concurrent write \
            (Lamport 1986).",
     hears: Subscriptions::CALLS,
-    make: |_, _| Box::new(Regular::default()),
+    make: |_, _| Box::new(RegularRegister::default()),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -44,15 +44,15 @@ struct CompletedWrite {
 
 /// Tracks the completion time of each written value, and the latest writes of each key.
 #[derive(Clone, Debug, Default)]
-struct Regular {
-    ended: OrdMap<u64, Instant>,
+struct RegularRegister {
+    completion_times: OrdMap<u64, Instant>,
     invoked: OrdMap<u64, ()>,
     newest: OrdMap<u64, Vector<CompletedWrite>>,
 }
 
-impl Regular {
-    fn written(&mut self, record: &Record, key: u64, value: u64, begun: Instant) {
-        self.ended.insert(value, record.at);
+impl RegularRegister {
+    fn record_completed_write(&mut self, record: &Record, key: u64, value: u64, begun: Instant) {
+        self.completion_times.insert(value, record.at);
         let ended = CompletedWrite { at: record.at, begun, event: record.id, value };
         let writes = self.newest.entry(key).or_default();
         let last = writes.last().copied().filter(|last| last.begun > begun);
@@ -76,7 +76,7 @@ impl Regular {
     }
 }
 
-impl Oracle for Regular {
+impl Oracle for RegularRegister {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
@@ -90,10 +90,10 @@ impl Oracle for Regular {
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => (call, op, outcome),
             _ => return,
         };
-        let Some(closed) = truth.history().closed() else { return };
+        let Some(closed) = truth.history().just_completed() else { return };
         match (op, outcome) {
             (Op::Write { key, value }, Outcome::Written) => {
-                self.written(record, key, value, closed.called_at);
+                self.record_completed_write(record, key, value, closed.called_at);
             }
             (Op::Read { key }, Outcome::Read(read)) => {
                 let subject = Subject::Call(call.client, call.serial);
@@ -104,7 +104,9 @@ impl Oracle for Regular {
                 }
                 let Some(newest) = self.newest_before(key, closed.called_at) else { return };
                 let is_old = match read {
-                    Some(value) => self.ended.get(&value).is_some_and(|end| *end < newest.begun),
+                    Some(value) => {
+                        self.completion_times.get(&value).is_some_and(|end| *end < newest.begun)
+                    }
                     None => true,
                 };
                 if is_old {

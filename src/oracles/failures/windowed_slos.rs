@@ -64,17 +64,17 @@ pub(crate) static FRESH_PROPERTY: Property = Property {
 };
 
 /// Describes the oracle that checks that a fault does not make responses many times slower.
-pub(crate) static FAST: Kind = Kind {
+pub(crate) static SLOWDOWN_KIND: Kind = Kind {
     property: "responsive",
     grade: Severity::Failure,
     says: "At most 10% of the responses in any 10 s window take both longer than `on_time` and ten \
            times the mean latency before the first fault.",
     hears: Subscriptions::CALLS,
-    make: |bounds, _| Box::new(ServiceLevel::new(&FAST, Criterion::Fast(bounds.on_time))),
+    make: |bounds, _| Box::new(ServiceLevel::new(&SLOWDOWN_KIND, Criterion::Fast(bounds.on_time))),
 };
 
 pub(crate) static FAST_PROPERTY: Property = Property {
-    kind: &FAST,
+    kind: &SLOWDOWN_KIND,
     guarantee: "usual latency",
     violation: "slowdown",
     class: Some(FailureClass::Timing),
@@ -87,13 +87,13 @@ pub(crate) static FAST_PROPERTY: Property = Property {
 
 /// The mean latency of a run before its first fault.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct UsualLatency {
+pub(crate) struct BaselineLatency {
     responses: u64,
     total: u64,
     is_frozen: bool,
 }
 
-impl UsualLatency {
+impl BaselineLatency {
     /// Stops updating the mean latency. Call this once a fault has been injected.
     pub(crate) const fn freeze(&mut self) {
         self.is_frozen = true;
@@ -113,12 +113,12 @@ impl UsualLatency {
 pub const WINDOW: Span = Span::secs(10);
 /// Minimum number of requests in the sliding window over which the SLO is checked. If requests are
 /// rare, the window reaches further back to include this many.
-const CALLS_MIN: usize = 10;
+const WINDOW_REQUESTS_MIN: usize = 10;
 /// Minimum number of failures for a single request type or traffic source to violate the SLO by
 /// itself.
 const KIND_FAILURES_MIN: usize = 5;
 /// Maximum percentage of requests in the sliding window that may be failed, incomplete or slow.
-const PERCENT_MAX: usize = 10;
+const BAD_PERCENT_MAX: usize = 10;
 
 /// The SLO criterion that each request is checked against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,7 +153,7 @@ impl Criterion {
 
     /// Returns the percentage of requests that may fail the criterion.
     const fn tolerated_percent(self) -> usize {
-        if matches!(self, Criterion::Fresh) { 0 } else { PERCENT_MAX }
+        if matches!(self, Criterion::Fresh) { 0 } else { BAD_PERCENT_MAX }
     }
 
     const fn description(self) -> &'static str {
@@ -170,24 +170,24 @@ impl Criterion {
 /// it failed the SLO criterion.
 #[derive(Clone, Debug, Default)]
 struct Window {
-    newest: Vector<(Instant, EventId, bool)>,
+    requests: Vector<(Instant, EventId, bool)>,
     bad: usize,
 }
 
 impl Window {
     fn push(&mut self, record: &Record, wrong: bool) {
-        self.newest.push_back((record.at, record.id, wrong));
+        self.requests.push_back((record.at, record.id, wrong));
         self.bad += usize::from(wrong);
-        while self.newest.len() > CALLS_MIN
-            && self.newest.front().is_some_and(|(at, ..)| record.at.since(*at) > WINDOW)
+        while self.requests.len() > WINDOW_REQUESTS_MIN
+            && self.requests.front().is_some_and(|(at, ..)| record.at.since(*at) > WINDOW)
         {
-            let passed = self.newest.pop_front();
+            let passed = self.requests.pop_front();
             self.bad -= usize::from(passed.is_some_and(|(.., wrong)| wrong));
         }
     }
 
     fn exceeds(&self, percent: usize) -> bool {
-        self.bad * 100 > self.newest.len() * percent && self.newest.len() >= CALLS_MIN
+        self.bad * 100 > self.requests.len() * percent && self.requests.len() >= WINDOW_REQUESTS_MIN
     }
 }
 
@@ -196,20 +196,29 @@ impl Window {
 struct ServiceLevel {
     kind: &'static Kind,
     criterion: Criterion,
-    all: Window,
+    overall_window: Window,
     /// A separate sliding window for each request type, so that a rare type cannot fail unnoticed.
-    kinds: BTreeMap<u64, Window>,
+    windows_by_type: BTreeMap<u64, Window>,
     /// A separate sliding window for each traffic source, so that a low-volume source cannot fail
     /// unnoticed.
-    sources: BTreeMap<Address, Window>,
-    usual: UsualLatency,
+    windows_by_source: BTreeMap<Address, Window>,
+    baseline_latency: BaselineLatency,
     is_violated: bool,
 }
 
 impl ServiceLevel {
     fn new(kind: &'static Kind, criterion: Criterion) -> ServiceLevel {
-        let (all, kinds, sources, usual) = Default::default();
-        ServiceLevel { kind, criterion, all, kinds, sources, usual, is_violated: false }
+        let (overall_window, windows_by_type, windows_by_source, baseline_latency) =
+            Default::default();
+        ServiceLevel {
+            kind,
+            criterion,
+            overall_window,
+            windows_by_type,
+            windows_by_source,
+            baseline_latency,
+            is_violated: false,
+        }
     }
 
     fn is_bad(&mut self, note: &ClientReport, truth: &GroundTruth) -> Option<bool> {
@@ -217,11 +226,11 @@ impl ServiceLevel {
             return self.criterion.is_violated_by(note);
         };
         if truth.faults().next().is_some() {
-            self.usual.freeze();
+            self.baseline_latency.freeze();
         }
-        let request = truth.history().closed()?;
+        let request = truth.history().just_completed()?;
         let latency = request.returned?.0.since(request.called_at);
-        Some(self.usual.is_exceeded(latency) && latency > bound)
+        Some(self.baseline_latency.is_exceeded(latency) && latency > bound)
     }
 }
 
@@ -233,18 +242,22 @@ impl Oracle for ServiceLevel {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let EventKind::Client(note) = &record.what else { return };
         let Some(wrong) = self.is_bad(note, truth) else { return };
-        self.all.push(record, wrong);
-        if let (Criterion::Success, Some(request)) = (self.criterion, truth.history().closed()) {
-            self.kinds.entry(request.op.key()).or_default().push(record, wrong);
-            self.sources.entry(request.call.0).or_default().push(record, wrong);
+        self.overall_window.push(record, wrong);
+        if let (Criterion::Success, Some(request)) =
+            (self.criterion, truth.history().just_completed())
+        {
+            self.windows_by_type.entry(request.op.key()).or_default().push(record, wrong);
+            self.windows_by_source.entry(request.call.0).or_default().push(record, wrong);
         }
         // Check a single request type or traffic source only if it has `KIND_FAILURES_MIN`
         // failures. With few requests, one or two failures would exceed the allowed percentage by
         // chance.
-        let kinds = self.kinds.values().map(|it| (it, ", counting only one kind of request"));
-        let sources = self.sources.values().map(|it| (it, ", counting only one traffic source"));
+        let kinds =
+            self.windows_by_type.values().map(|it| (it, ", counting only one kind of request"));
+        let sources =
+            self.windows_by_source.values().map(|it| (it, ", counting only one traffic source"));
         let groups = kinds.chain(sources).filter(|(window, _)| window.bad >= KIND_FAILURES_MIN);
-        let mut windows = [(&self.all, "")].into_iter().chain(groups);
+        let mut windows = [(&self.overall_window, "")].into_iter().chain(groups);
         let bad = windows.find(|(window, _)| window.exceeds(self.criterion.tolerated_percent()));
         if bad.is_some() == std::mem::replace(&mut self.is_violated, bad.is_some()) {
             return;
@@ -252,10 +265,10 @@ impl Oracle for ServiceLevel {
         let Some((window, scope)) = bad else {
             return out.push(self.kind.cleared(record, Subject::World));
         };
-        let (wrong, all) = (window.bad, window.newest.len());
+        let (wrong, all) = (window.bad, window.requests.len());
         let text = format!("{wrong} of the last {all} {}{scope}", self.criterion.description());
         // Cite only the most recent request that failed the criterion as evidence.
-        let last = window.newest.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
+        let last = window.requests.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
         let evidence: Vec<EventId> = last.into_iter().collect();
         out.push(self.kind.raised(record, Subject::World, &evidence, text));
     }

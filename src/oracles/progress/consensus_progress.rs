@@ -47,7 +47,7 @@ struct PendingRequests {
 }
 
 impl PendingRequests {
-    fn called(&mut self, record: &Record, within: Span) {
+    fn record_request(&mut self, record: &Record, within: Span) {
         if self.idle_since.take().is_some_and(|quiet| record.at.since(quiet) >= within) {
             self.since = None;
         }
@@ -55,19 +55,19 @@ impl PendingRequests {
         self.since.get_or_insert((record.at, record.id));
     }
 
-    fn gave_up(&mut self, record: &Record) {
+    fn record_timeout(&mut self, record: &Record) {
         self.open = self.open.saturating_sub(1);
         self.idle_since = (self.open == 0).then_some(record.at);
     }
 
-    fn served(&mut self, record: &Record) {
+    fn record_progress(&mut self, record: &Record) {
         self.since = (self.open > 0).then_some((record.at, record.id));
         self.idle_since = None;
     }
 
     /// Returns when requests began waiting without progress, if they have waited for at least
     /// `within`.
-    fn unmet(&self, now: Instant, within: Span) -> Option<(Instant, EventId)> {
+    fn stalled_since(&self, now: Instant, within: Span) -> Option<(Instant, EventId)> {
         let waits = self.open > 0 || self.idle_since == Some(now);
         self.since.filter(|(since, _)| waits && now.since(*since) >= within)
     }
@@ -84,7 +84,7 @@ struct ConsensusProgress {
     has_served: bool,
     /// Whether requests were still stalled after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
-    unforgiven: bool,
+    missed_recovery: bool,
 }
 
 impl ConsensusProgress {
@@ -95,7 +95,7 @@ impl ConsensusProgress {
             reads: PendingRequests::default(),
             is_stalled: false,
             has_served: false,
-            unforgiven: false,
+            missed_recovery: false,
         }
     }
 
@@ -106,32 +106,34 @@ impl ConsensusProgress {
         }
     }
 
-    fn unmet(&self, now: Instant) -> Option<(Instant, EventId)> {
-        let (writes, reads) =
-            (self.writes.unmet(now, self.within), self.reads.unmet(now, self.within));
+    fn stalled_since(&self, now: Instant) -> Option<(Instant, EventId)> {
+        let (writes, reads) = (
+            self.writes.stalled_since(now, self.within),
+            self.reads.stalled_since(now, self.within),
+        );
         writes.into_iter().chain(reads).min()
     }
 
     /// Updates the pending requests from `record`. Returns whether the record shows progress: a
     /// response or a new commit.
-    fn fold(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+    fn update_pending(&mut self, record: &Record, truth: &GroundTruth) -> bool {
         let within = self.within;
         match record.what {
             EventKind::Client(ClientReport::Called { op, .. }) => {
-                self.pending_for(op).called(record, within);
+                self.pending_for(op).record_request(record, within);
             }
             EventKind::Client(ClientReport::GaveUp { op, .. }) => {
-                self.pending_for(op).gave_up(record)
+                self.pending_for(op).record_timeout(record)
             }
             EventKind::Client(ClientReport::Returned { op, .. }) => {
                 let demand = self.pending_for(op);
                 demand.open = demand.open.saturating_sub(1);
-                demand.served(record);
+                demand.record_progress(record);
                 return true;
             }
             _ if truth.first_decided().is_some() => {
-                self.writes.served(record);
-                self.reads.served(record);
+                self.writes.record_progress(record);
+                self.reads.record_progress(record);
                 return true;
             }
             _ => {}
@@ -142,9 +144,9 @@ impl ConsensusProgress {
 
 /// Returns a clause that describes the cluster's state during a stall, such as "with 2 of 3 nodes
 /// not running (n2, n3)".
-fn circumstances(now: Instant, truth: &GroundTruth) -> String {
+fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> String {
     if let Some(since) = truth.stable_since() {
-        let span = crate::oracles::finding::in_millis(now.since(since));
+        let span = crate::oracles::finding::format_rounded(now.since(since));
         return format!("although there has been no fault for {span}");
     }
     let not_up: Vec<Address> = truth
@@ -155,14 +157,14 @@ fn circumstances(now: Instant, truth: &GroundTruth) -> String {
     if not_up.is_empty() {
         return "although all nodes are running".to_owned();
     }
-    let names: Vec<String> = not_up.iter().take(NAMED_MAX).map(Address::to_string).collect();
-    let more = if not_up.len() > NAMED_MAX { ", …" } else { "" };
-    let nodes = crate::oracles::finding::counted(truth.nodes(), "node");
+    let names: Vec<String> = not_up.iter().take(LISTED_NODES_MAX).map(Address::to_string).collect();
+    let more = if not_up.len() > LISTED_NODES_MAX { ", …" } else { "" };
+    let nodes = crate::oracles::finding::format_count(truth.nodes(), "node");
     format!("with {} of {nodes} not running ({}{more})", not_up.len(), names.join(", "))
 }
 
 /// Maximum number of nodes listed in a finding.
-const NAMED_MAX: usize = 5;
+const LISTED_NODES_MAX: usize = 5;
 
 impl Oracle for ConsensusProgress {
     fn kind(&self) -> &'static Kind {
@@ -172,11 +174,11 @@ impl Oracle for ConsensusProgress {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
         if self.is_stalled && truth.settled_for(now) > self.within {
-            self.unforgiven = true;
+            self.missed_recovery = true;
         }
-        let served = self.fold(record, truth);
+        let served = self.update_pending(record, truth);
         self.has_served |= served;
-        let unmet = self.unmet(now);
+        let unmet = self.stalled_since(now);
         if self.is_stalled {
             if served && unmet.is_none() {
                 self.is_stalled = false;
@@ -184,8 +186,8 @@ impl Oracle for ConsensusProgress {
             }
         } else if let Some((since, event)) = unmet {
             self.is_stalled = true;
-            self.unforgiven |= truth.settled_for(now) > self.within;
-            let why = circumstances(now, truth);
+            self.missed_recovery |= truth.settled_for(now) > self.within;
+            let why = describe_cluster_state(now, truth);
             let text = if self.has_served {
                 format!("requests are pending, but nothing has been committed since {since}, {why}")
             } else {
@@ -200,11 +202,11 @@ impl Oracle for ConsensusProgress {
     }
 
     fn unforgiven(&self, _: Instant) -> bool {
-        self.unforgiven
+        self.missed_recovery
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        self.is_stalled || self.unforgiven || self.unmet(now).is_some()
+        self.is_stalled || self.missed_recovery || self.stalled_since(now).is_some()
     }
 }
 

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 
-use super::partition_detector::Sides;
+use super::partition_detector::PartitionDetector;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
@@ -50,36 +50,38 @@ type Version = (u64, Address);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct KeyState {
     /// The version stored by each replica.
-    held: BTreeMap<Address, Version>,
+    stored_versions: BTreeMap<Address, Version>,
     /// The versions that some replica lacks, in the order in which they were first stored.
-    open: Vec<(Version, Instant, EventId)>,
+    unreplicated: Vec<(Version, Instant, EventId)>,
     /// Time since which at least one running replica has been lagging on this key, without
     /// interruption.
     lagging_since: Option<Instant>,
 }
 
 impl KeyState {
-    fn hold(&mut self, record: &Record, who: Address, version: Version, nodes: usize) {
-        self.held.insert(who, version);
-        let newest = self.open.iter().all(|(other, ..)| *other < version);
-        let key_state = self.held.iter().any(|(other, held)| *other != who && *held >= version);
+    fn record_stored(&mut self, record: &Record, who: Address, version: Version, nodes: usize) {
+        self.stored_versions.insert(who, version);
+        let newest = self.unreplicated.iter().all(|(other, ..)| *other < version);
+        let key_state =
+            self.stored_versions.iter().any(|(other, held)| *other != who && *held >= version);
         if newest && !key_state {
-            self.open.push((version, record.at, record.id));
-            if self.open.len() > VERSIONS_MAX {
-                self.open.remove(1);
+            self.unreplicated.push((version, record.at, record.id));
+            if self.unreplicated.len() > VERSIONS_MAX {
+                self.unreplicated.remove(1);
             }
         }
-        if self.held.len() == nodes {
-            let least = self.held.values().min().copied();
-            self.open.retain(|(version, ..)| Some(*version) > least);
+        if self.stored_versions.len() == nodes {
+            let least = self.stored_versions.values().min().copied();
+            self.unreplicated.retain(|(version, ..)| Some(*version) > least);
         }
     }
 
     /// Returns when, and in which trace record, the oldest version that replica `who` lacks was
     /// first stored.
-    fn lacks(&self, who: Address) -> Option<(Instant, EventId)> {
-        let held = self.held.get(&who);
-        let missing = self.open.iter().find(|(version, ..)| held.is_none_or(|held| held < version));
+    fn oldest_missing(&self, who: Address) -> Option<(Instant, EventId)> {
+        let held = self.stored_versions.get(&who);
+        let missing =
+            self.unreplicated.iter().find(|(version, ..)| held.is_none_or(|held| held < version));
         missing.map(|(_, at, event)| (*at, *event))
     }
 }
@@ -97,10 +99,10 @@ struct Converges {
     /// Each running replica that lags on a key, as (start of the lag, replica, key), oldest first.
     behind: BTreeSet<(Instant, Address, u64)>,
     reported: BTreeSet<(Address, u64)>,
-    sides: Sides,
+    partition_detector: PartitionDetector,
     /// The key on which two sides of a partition differed at the last check.
     divergent_key: Option<u64>,
-    unforgiven: bool,
+    missed_recovery: bool,
 }
 
 impl Converges {
@@ -112,9 +114,9 @@ impl Converges {
             up: (1..=nodes).map(|node| (Address::Node(node), Instant::ZERO)).collect(),
             behind: BTreeSet::new(),
             reported: BTreeSet::new(),
-            sides: Sides::new(bounds.progress_within),
+            partition_detector: PartitionDetector::new(bounds.progress_within),
             divergent_key: None,
-            unforgiven: false,
+            missed_recovery: false,
         }
     }
 
@@ -124,7 +126,7 @@ impl Converges {
         let Some(key_state) = self.keys.get(&key) else { return };
         let mut alike = true;
         for (who, up) in &self.up {
-            if let Some((since, _)) = key_state.lacks(*who) {
+            if let Some((since, _)) = key_state.oldest_missing(*who) {
                 alike = false;
                 self.behind.insert((since.max(*up), *who, key));
             } else if self.reported.remove(&(*who, key)) {
@@ -140,8 +142,11 @@ impl Converges {
     /// Returns whether a running replica has the newest version of `key`.
     fn is_up_with_newest(&self, key: u64) -> bool {
         let Some(key_state) = self.keys.get(&key) else { return false };
-        let newest = key_state.held.values().max();
-        key_state.held.iter().any(|(who, held)| Some(held) == newest && self.up.contains_key(who))
+        let newest = key_state.stored_versions.values().max();
+        key_state
+            .stored_versions
+            .iter()
+            .any(|(who, held)| Some(held) == newest && self.up.contains_key(who))
     }
 
     /// Reports that the convergence violation has ended, unless a replica is still overdue or the
@@ -161,7 +166,7 @@ impl Converges {
         text: String,
         out: &mut Vec<Signal>,
     ) {
-        let lacked = self.keys.get(&key).and_then(|key_state| key_state.lacks(who));
+        let lacked = self.keys.get(&key).and_then(|key_state| key_state.oldest_missing(who));
         let event = lacked.map_or(record.id, |(_, event)| event);
         out.push(KIND.raised(record, Subject::World, &[event], text));
     }
@@ -169,7 +174,7 @@ impl Converges {
     fn partitioned_key(&self, now: Instant) -> Option<u64> {
         let since = |key: &u64| Some((self.keys.get(key)?.lagging_since?, *key));
         let unlike = self.behind.iter().filter_map(|(.., key)| since(key));
-        self.sides.longest_divergence(unlike, self.up.keys().copied(), now)
+        self.partition_detector.longest_divergence(unlike, self.up.keys().copied(), now)
     }
 
     /// Checks whether a partition has split the replicas into two diverging sides.
@@ -188,9 +193,15 @@ impl Converges {
         }
     }
 
-    fn hold(&mut self, record: &Record, who: Address, held: &StoredVersion, out: &mut Vec<Signal>) {
+    fn record_stored(
+        &mut self,
+        record: &Record,
+        who: Address,
+        held: &StoredVersion,
+        out: &mut Vec<Signal>,
+    ) {
         let nodes = self.honest.len();
-        self.keys.entry(held.key).or_default().hold(record, who, held.version, nodes);
+        self.keys.entry(held.key).or_default().record_stored(record, who, held.version, nodes);
         self.update_lagging(record, held.key, out);
     }
 
@@ -205,23 +216,24 @@ impl Converges {
         let keys: Vec<u64> = self.keys.keys().copied().collect();
         for key in keys {
             if let Some(key_state) = self.keys.get_mut(&key) {
-                let was = key_state.held.remove(&who);
+                let was = key_state.stored_versions.remove(&who);
                 // A restart can lose data. Track the newest version again, in case this replica now
                 // lacks it. Then stop tracking versions newer than any replica still stores,
                 // because they can no longer spread.
-                let newest = was.into_iter().chain(key_state.held.values().copied()).max();
+                let newest =
+                    was.into_iter().chain(key_state.stored_versions.values().copied()).max();
                 if let Some(newest) = newest
-                    && key_state.open.is_empty()
+                    && key_state.unreplicated.is_empty()
                 {
-                    key_state.open.push((newest, record.at, record.id));
+                    key_state.unreplicated.push((newest, record.at, record.id));
                 }
-                let still = key_state.held.values().copied().max();
-                key_state.open.retain(|(version, ..)| Some(*version) <= still);
+                let still = key_state.stored_versions.values().copied().max();
+                key_state.unreplicated.retain(|(version, ..)| Some(*version) <= still);
             }
             self.update_lagging(record, key, out);
         }
         for held in copies {
-            self.hold(record, who, held, out);
+            self.record_stored(record, who, held, out);
         }
     }
 
@@ -245,7 +257,7 @@ impl Converges {
         }
         if let Some(up) = self.up.get(&who) {
             let lacking = self.keys.iter().filter_map(|(key, key_state)| {
-                let (since, _) = key_state.lacks(who)?;
+                let (since, _) = key_state.oldest_missing(who)?;
                 Some((since.max(*up), who, *key))
             });
             self.behind.extend(lacking);
@@ -293,28 +305,28 @@ impl Oracle for Converges {
                 self.raise(record, (who, key), text, out);
             }
         }
-        if self.sides.is_check_due(record.at) {
+        if self.partition_detector.is_check_due(record.at) {
             self.check_partition(record, out);
         }
         let behind = !self.reported.is_empty() || self.divergent_key.is_some();
         if behind && truth.settled_for(record.at) > self.within {
-            self.unforgiven = true;
+            self.missed_recovery = true;
         }
         for byzantine in newly_byzantine(record) {
             self.exclude_byzantine_node(record, *byzantine, out);
         }
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Holds(held)), Some(who)) => {
-                self.sides.record_write(who, held.version.1, record.at);
-                self.hold(record, who, held, out);
+                self.partition_detector.record_write(who, held.version.1, record.at);
+                self.record_stored(record, who, held, out);
             }
             (EventKind::Life(process_state), Some(who)) if who.is_node() => {
-                self.sides.record_up(who, record.at);
+                self.partition_detector.record_up(who, record.at);
                 self.on_process_state(record, who, *process_state, out);
             }
             _ => {}
         }
-        if let Some(reborn) = truth.reborn().filter(|who| self.honest.contains(who)) {
+        if let Some(reborn) = truth.just_restarted().filter(|who| self.honest.contains(who)) {
             match &record.what {
                 EventKind::Noted(ProtocolEvent::Found(copies)) if record.who == Some(reborn) => {
                     self.restore_replica(record, reborn, copies, out);
@@ -329,11 +341,13 @@ impl Oracle for Converges {
     }
 
     fn unforgiven(&self, _: Instant) -> bool {
-        self.unforgiven
+        self.missed_recovery
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        self.unforgiven || self.overdue(now).next().is_some() || self.partitioned_key(now).is_some()
+        self.missed_recovery
+            || self.overdue(now).next().is_some()
+            || self.partitioned_key(now).is_some()
     }
 }
 

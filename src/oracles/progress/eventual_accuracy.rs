@@ -46,10 +46,10 @@ struct EventualAccuracy {
     reported: BTreeSet<(Address, Address)>,
     /// The most recently started false suspicion, with its start. It is kept after all false
     /// suspicions end, so that the verdict can cite it.
-    newest: Option<((Address, Address), (Instant, EventId))>,
+    latest_false_suspicion: Option<((Address, Address), (Instant, EventId))>,
     wrong_at: Option<Instant>,
     wrong_now: bool,
-    unforgiven: bool,
+    missed_recovery: bool,
 }
 
 impl EventualAccuracy {
@@ -59,14 +59,14 @@ impl EventualAccuracy {
             suspicions: BTreeMap::new(),
             byzantine: BTreeSet::new(),
             reported: BTreeSet::new(),
-            newest: None,
+            latest_false_suspicion: None,
             wrong_at: None,
             wrong_now: false,
-            unforgiven: false,
+            missed_recovery: false,
         }
     }
 
-    fn fold(&mut self, record: &Record) {
+    fn update_suspicions(&mut self, record: &Record) {
         self.byzantine.extend(newly_byzantine(record));
         let Some(who) = record.who else { return };
         match &record.what {
@@ -85,7 +85,7 @@ impl EventualAccuracy {
 }
 
 /// Returns whether a suspicion is false, which requires both nodes to be running.
-fn is_mistake(truth: &GroundTruth, (who, target): (Address, Address)) -> bool {
+fn is_false_suspicion(truth: &GroundTruth, (who, target): (Address, Address)) -> bool {
     let up = |who| truth.member(who).is_some_and(|member| member.life == ProcessState::Up);
     up(who) && up(target)
 }
@@ -101,7 +101,7 @@ impl Oracle for EventualAccuracy {
         if self.wrong_now {
             self.wrong_at = Some(record.at);
         }
-        self.fold(record);
+        self.update_suspicions(record);
         if self.suspicions.is_empty() && self.reported.is_empty() {
             self.wrong_now = false;
             return;
@@ -110,13 +110,13 @@ impl Oracle for EventualAccuracy {
         let honest = |(who, target): &(Address, Address)| {
             !byzantine_nodes.contains(who) && !byzantine_nodes.contains(target)
         };
-        let wrong = |pair: &(Address, Address)| honest(pair) && is_mistake(truth, *pair);
+        let wrong = |pair: &(Address, Address)| honest(pair) && is_false_suspicion(truth, *pair);
         let mistakes: Vec<_> = self.suspicions.keys().copied().filter(wrong).collect();
         self.wrong_now = !mistakes.is_empty();
         if self.wrong_now {
             self.wrong_at = Some(record.at);
             let since = mistakes.iter().map(|pair| (*pair, self.suspicions[pair]));
-            self.newest = since.max_by_key(|(_, since)| *since);
+            self.latest_false_suspicion = since.max_by_key(|(_, since)| *since);
         }
         let active = std::mem::take(&mut self.reported);
         for (who, target) in &active {
@@ -130,9 +130,9 @@ impl Oracle for EventualAccuracy {
             return;
         }
         for (who, target) in mistakes {
-            self.unforgiven = true;
+            self.missed_recovery = true;
             if self.reported.insert((who, target)) {
-                let span = crate::oracles::finding::in_millis(stable);
+                let span = crate::oracles::finding::format_rounded(stable);
                 let text =
                     format!("{who} suspects {target}, although there has been no fault for {span}");
                 out.push(KIND.raised(record, Subject::Pair(who, target), &[record.id], text));
@@ -145,16 +145,17 @@ impl Oracle for EventualAccuracy {
     }
 
     fn unforgiven(&self, _: Instant) -> bool {
-        self.unforgiven
+        self.missed_recovery
     }
 
     fn stalled(&self, now: Instant) -> bool {
         let lately = self.wrong_at.is_some_and(|at| now.since(at) < self.within);
-        self.unforgiven || self.wrong_now || lately
+        self.missed_recovery || self.wrong_now || lately
     }
 
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let ((who, target), (at, event)) = self.newest.filter(|_| self.stalled(now))?;
+        let ((who, target), (at, event)) =
+            self.latest_false_suspicion.filter(|_| self.stalled(now))?;
         let text = match self.wrong_at {
             Some(until) if !self.wrong_now => {
                 format!("{who} suspected {target}, which is running, until {until}")
@@ -168,7 +169,7 @@ impl Oracle for EventualAccuracy {
 #[cfg(test)]
 mod tests {
     use crate::oracles::State;
-    use crate::oracles::test_support::{play, signals, verdict};
+    use crate::oracles::test_support::{run_oracles, signals, verdict};
     use crate::sim::Instant;
 
     #[test]
@@ -197,7 +198,7 @@ mod tests {
     fn a_run_that_ends_in_a_mistake_names_it() {
         let script = "1000 F1 injected; 1500 n3 suspects n2; 3000 n1 suspects n2";
         let named = |script: &str, now| {
-            let verdicts = play(3, script).0.verdicts(Instant(now));
+            let verdicts = run_oracles(3, script).0.verdicts(Instant(now));
             let mut of_this = verdicts.into_iter().filter(|v| v.property == "eventual accuracy");
             let first = of_this.next().and_then(|verdict| verdict.first);
             first.map(|first| format!("{} {}", first.at, first.text))

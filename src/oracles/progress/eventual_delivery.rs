@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 
-use super::partition_detector::Sides;
+use super::partition_detector::PartitionDetector;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{
@@ -45,11 +45,11 @@ pub(crate) static PROPERTY: Property = Property {
 };
 
 /// Maximum number of nodes listed in a finding.
-const NAMED_MAX: usize = 5;
+const LISTED_NODES_MAX: usize = 5;
 
 type Version = (u64, Address);
 /// A version lower than any real one.
-const NOTHING: Version = (0, Address::Node(0));
+const MIN_VERSION: Version = (0, Address::Node(0));
 
 /// The replication state of one key.
 #[derive(Clone, Debug)]
@@ -57,17 +57,17 @@ struct KeyState {
     newest: Version,
     event: EventId,
     /// The version stored by each node, by node index.
-    held: Vec<Version>,
+    stored_versions: Vec<Version>,
     /// The versions that some running node lacks, oldest first, each with the time from which its
     /// delivery delay is measured.
-    due: Vec<(Version, Instant)>,
+    undelivered_versions: Vec<(Version, Instant)>,
     /// Time since which at least one node has lacked the newest version, without interruption.
     lagging_since: Option<Instant>,
 }
 
 /// A version of a key that has not yet reached every running node.
 #[derive(Clone, Copy, Debug)]
-struct Due {
+struct PendingDelivery {
     /// The event at which the version was first stored on any node.
     event: EventId,
     /// Number of running nodes that lack the version.
@@ -82,7 +82,7 @@ struct Undelivered {
     /// The event at which the update was first stored.
     event: EventId,
     /// The overdue version, or `None` if the key differs between the sides of a partition.
-    lacked: Option<Version>,
+    overdue_version: Option<Version>,
 }
 
 /// Tracks the versions stored by each node.
@@ -93,16 +93,16 @@ struct EventualDelivery {
     /// The nodes that have ever been Byzantine. Their state is unknown, and they need not receive
     /// updates.
     byzantine: BTreeSet<Address>,
-    count: u32,
+    running_count: u32,
     keys: OrdMap<u64, KeyState>,
-    due: BTreeMap<(Instant, u64, Version), Due>,
-    sides: Sides,
+    pending_deliveries: BTreeMap<(Instant, u64, Version), PendingDelivery>,
+    partition_detector: PartitionDetector,
     /// The key on which two sides of a partition differed at the last check.
     divergent_key: Option<u64>,
     reported: Option<Subject>,
     /// Whether an update was still overdue after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
-    unforgiven: bool,
+    missed_recovery: bool,
 }
 
 impl EventualDelivery {
@@ -111,26 +111,26 @@ impl EventualDelivery {
             within: bounds.progress_within,
             up: vec![true; usize::from(nodes)],
             byzantine: BTreeSet::new(),
-            count: u32::from(nodes),
+            running_count: u32::from(nodes),
             keys: OrdMap::new(),
-            due: BTreeMap::new(),
-            sides: Sides::new(bounds.progress_within),
+            pending_deliveries: BTreeMap::new(),
+            partition_detector: PartitionDetector::new(bounds.progress_within),
             divergent_key: None,
             reported: None,
-            unforgiven: false,
+            missed_recovery: false,
         }
     }
 
     /// Returns the oldest overdue update. If there is none, falls back to `divergent_key`, the key
     /// on which the sides of a partition differ although no single update is overdue.
-    fn unmet(&self, divergent_key: Option<u64>, now: Instant) -> Option<Undelivered> {
-        let ((since, key, version), due) = self.due.first_key_value()?;
+    fn oldest_overdue(&self, divergent_key: Option<u64>, now: Instant) -> Option<Undelivered> {
+        let ((since, key, version), due) = self.pending_deliveries.first_key_value()?;
         if now.since(*since) >= self.within {
             return Some(Undelivered {
                 key: *key,
                 since: *since,
                 event: due.event,
-                lacked: Some(*version),
+                overdue_version: Some(*version),
             });
         }
         let key = divergent_key?;
@@ -139,7 +139,7 @@ impl EventualDelivery {
             key,
             since: replicas.lagging_since?,
             event: replicas.event,
-            lacked: None,
+            overdue_version: None,
         })
     }
 
@@ -147,32 +147,32 @@ impl EventualDelivery {
         let unlike =
             self.keys.iter().filter_map(|(key, replicas)| Some((replicas.lagging_since?, *key)));
         let up = (1..).map(Address::Node).zip(&self.up).filter(|(_, up)| **up);
-        self.sides.longest_divergence(unlike, up.map(|(who, _)| who), now)
+        self.partition_detector.longest_divergence(unlike, up.map(|(who, _)| who), now)
     }
 
-    fn holds(&mut self, record: &Record, index: usize, held: &StoredVersion) {
+    fn record_stored(&mut self, record: &Record, index: usize, held: &StoredVersion) {
         let StoredVersion { key, version, .. } = *held;
         if index >= self.up.len() {
             return;
         }
         let nodes = self.up.len();
         let blank = || KeyState {
-            newest: NOTHING,
+            newest: MIN_VERSION,
             event: record.id,
-            held: vec![NOTHING; nodes],
-            due: Vec::new(),
+            stored_versions: vec![MIN_VERSION; nodes],
+            undelivered_versions: Vec::new(),
             lagging_since: None,
         };
         let replicas = self.keys.entry(key).or_insert_with(blank);
-        let before = std::mem::replace(&mut replicas.held[index], version);
+        let before = std::mem::replace(&mut replicas.stored_versions[index], version);
         if version > replicas.newest {
             (replicas.newest, replicas.event) = (version, record.id);
             // Count every running node as lacking the new version. `update_missing_counts` below
             // then subtracts the node that has just stored it.
-            if self.count > 1 {
-                replicas.due.push((version, record.at));
-                let due = Due { event: record.id, missing: self.count };
-                self.due.insert((record.at, key, version), due);
+            if self.running_count > 1 {
+                replicas.undelivered_versions.push((version, record.at));
+                let due = PendingDelivery { event: record.id, missing: self.running_count };
+                self.pending_deliveries.insert((record.at, key, version), due);
             }
         }
         if self.up[index] {
@@ -187,21 +187,26 @@ impl EventualDelivery {
         if before == after {
             return;
         }
-        if after < replicas.newest && replicas.due.last().is_none_or(|(v, _)| *v < replicas.newest)
+        if after < replicas.newest
+            && replicas.undelivered_versions.last().is_none_or(|(v, _)| *v < replicas.newest)
         {
-            replicas.due.push((replicas.newest, now));
-            let due = Due { event: replicas.event, missing: 0 };
-            self.due.insert((now, key, replicas.newest), due);
+            replicas.undelivered_versions.push((replicas.newest, now));
+            let due = PendingDelivery { event: replicas.event, missing: 0 };
+            self.pending_deliveries.insert((now, key, replicas.newest), due);
         }
         let (low, high) = (before.min(after), before.max(after));
-        for (version, since) in replicas.due.iter().filter(|(v, _)| (low..=high).contains(v)) {
-            let Some(due) = self.due.get_mut(&(*since, key, *version)) else { continue };
+        for (version, since) in
+            replicas.undelivered_versions.iter().filter(|(v, _)| (low..=high).contains(v))
+        {
+            let Some(due) = self.pending_deliveries.get_mut(&(*since, key, *version)) else {
+                continue;
+            };
             if *version > low {
                 due.missing = if after > before { due.missing - 1 } else { due.missing + 1 };
             }
         }
-        let all = &mut self.due;
-        replicas.due.retain(|(version, since)| {
+        let all = &mut self.pending_deliveries;
+        replicas.undelivered_versions.retain(|(version, since)| {
             let at = (*since, key, *version);
             let lacked = all.get(&at).is_some_and(|due| due.missing > 0);
             if !lacked {
@@ -209,8 +214,8 @@ impl EventualDelivery {
             }
             lacked
         });
-        replicas.lagging_since =
-            (!replicas.due.is_empty()).then(|| replicas.lagging_since.unwrap_or(now));
+        replicas.lagging_since = (!replicas.undelivered_versions.is_empty())
+            .then(|| replicas.lagging_since.unwrap_or(now));
     }
 
     fn on_process_state(&mut self, who: Address, lifetime: ProcessState, now: Instant) {
@@ -220,7 +225,7 @@ impl EventualDelivery {
         let was = std::mem::replace(up, lifetime == ProcessState::Up);
         let keys: Vec<u64> = self.keys.keys().copied().collect();
         if was && lifetime != ProcessState::Up {
-            self.count -= 1;
+            self.running_count -= 1;
             for key in &keys {
                 let (held, newest) = self.stored_and_newest(*key, index);
                 self.update_missing_counts(*key, held, newest.max(held), now);
@@ -229,13 +234,13 @@ impl EventualDelivery {
         if lifetime == ProcessState::Down {
             for key in &keys {
                 if let Some(replicas) = self.keys.get_mut(key) {
-                    replicas.held[index] = NOTHING;
+                    replicas.stored_versions[index] = MIN_VERSION;
                 }
             }
         }
         if !was && lifetime == ProcessState::Up {
-            self.count += 1;
-            self.sides.record_up(who, now);
+            self.running_count += 1;
+            self.partition_detector.record_up(who, now);
             for key in &keys {
                 let (held, newest) = self.stored_and_newest(*key, index);
                 self.update_missing_counts(*key, newest.max(held), held, now);
@@ -244,10 +249,12 @@ impl EventualDelivery {
     }
 
     fn stored_and_newest(&self, key: u64, index: usize) -> (Version, Version) {
-        self.keys.get(&key).map_or((NOTHING, NOTHING), |c| (c.held[index], c.newest))
+        self.keys
+            .get(&key)
+            .map_or((MIN_VERSION, MIN_VERSION), |c| (c.stored_versions[index], c.newest))
     }
 
-    fn fold(&mut self, record: &Record) {
+    fn update_state(&mut self, record: &Record) {
         if let EventKind::Pulled { lever: primitive, .. } = &record.what
             && let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } =
                 &**primitive
@@ -260,11 +267,11 @@ impl EventualDelivery {
         let Some(who) = record.who.filter(|who| who.is_node()) else { return };
         match &record.what {
             EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.sides.record_write(who, held.version.1, record.at);
-                self.holds(record, who.index(), held);
+                self.partition_detector.record_write(who, held.version.1, record.at);
+                self.record_stored(record, who.index(), held);
             }
             EventKind::Noted(ProtocolEvent::Found(replicas)) => {
-                replicas.iter().for_each(|held| self.holds(record, who.index(), held));
+                replicas.iter().for_each(|held| self.record_stored(record, who.index(), held));
             }
             EventKind::Life(lifetime) => self.on_process_state(who, *lifetime, record.at),
             _ => {}
@@ -273,22 +280,23 @@ impl EventualDelivery {
 
     /// Describes an undelivered update.
     fn describe(&self, unmet: Undelivered) -> String {
-        let Undelivered { key, since, lacked, .. } = unmet;
-        let Some(version) = lacked else {
+        let Undelivered { key, since, overdue_version, .. } = unmet;
+        let Some(version) = overdue_version else {
             return format!(
                 "replicas of k{key} on the two sides of a partition have differed since {since}"
             );
         };
-        let held = self.keys.get(&key).map(|replicas| replicas.held.iter());
+        let held = self.keys.get(&key).map(|replicas| replicas.stored_versions.iter());
         let up = held.into_iter().flatten().zip(&self.up).zip(1..);
         let lack = up.filter(|((held, up), _)| **up && **held < version);
         let names: Vec<String> = lack.map(|(_, k)| Address::Node(k).to_string()).collect();
-        let (missing, more) = (names.len(), if names.len() > NAMED_MAX { ", …" } else { "" });
-        let named = names[..missing.min(NAMED_MAX)].join(", ");
+        let (missing, more) =
+            (names.len(), if names.len() > LISTED_NODES_MAX { ", …" } else { "" });
+        let named = names[..missing.min(LISTED_NODES_MAX)].join(", ");
         format!(
             "an update of k{key} has been missing on {missing} of {} nodes ({named}{more}) since \
              {since}",
-            self.count
+            self.running_count
         )
     }
 }
@@ -300,12 +308,12 @@ impl Oracle for EventualDelivery {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
-        self.fold(record);
-        if self.sides.is_check_due(now) {
+        self.update_state(record);
+        if self.partition_detector.is_check_due(now) {
             self.divergent_key = self.partitioned_key(now);
         }
         let late = truth.settled_for(now) > self.within;
-        match (self.unmet(self.divergent_key, now), self.reported) {
+        match (self.oldest_overdue(self.divergent_key, now), self.reported) {
             (None, Some(subject)) => {
                 self.reported = None;
                 out.push(KIND.cleared(record, subject));
@@ -313,10 +321,10 @@ impl Oracle for EventualDelivery {
             (Some(unmet), None) => {
                 let subject = Subject::Key(unmet.key);
                 self.reported = Some(subject);
-                self.unforgiven |= late;
+                self.missed_recovery |= late;
                 out.push(KIND.raised(record, subject, &[unmet.event], self.describe(unmet)));
             }
-            (Some(_), Some(_)) => self.unforgiven |= late,
+            (Some(_), Some(_)) => self.missed_recovery |= late,
             (None, None) => {}
         }
     }
@@ -326,12 +334,12 @@ impl Oracle for EventualDelivery {
     }
 
     fn unforgiven(&self, _: Instant) -> bool {
-        self.unforgiven
+        self.missed_recovery
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        let unmet = || self.unmet(self.partitioned_key(now), now).is_some();
-        self.reported.is_some() || self.unforgiven || unmet()
+        let unmet = || self.oldest_overdue(self.partitioned_key(now), now).is_some();
+        self.reported.is_some() || self.missed_recovery || unmet()
     }
 }
 

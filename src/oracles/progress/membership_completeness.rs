@@ -49,7 +49,7 @@ struct Completeness {
     declared_dead_by: OrdMap<Address, OrdSet<Address>>,
     /// The crashed nodes that some running node has not yet declared dead, ordered by when the wait
     /// for that declaration began.
-    due: OrdMap<(Instant, Address), EventId>,
+    undetected_crashes: OrdMap<(Instant, Address), EventId>,
     /// For each crashed node, when the wait for its death to be declared began, and its crash
     /// event.
     down: OrdMap<Address, (Instant, EventId)>,
@@ -59,7 +59,7 @@ struct Completeness {
     reported: Option<Subject>,
     /// Whether a crash was still undetected after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
-    unforgiven: bool,
+    missed_recovery: bool,
 }
 
 impl Completeness {
@@ -69,15 +69,15 @@ impl Completeness {
             up: (1..=nodes).map(Address::Node).collect(),
             byzantine: BTreeSet::new(),
             declared_dead_by: OrdMap::new(),
-            due: OrdMap::new(),
+            undetected_crashes: OrdMap::new(),
             down: OrdMap::new(),
             paused: OrdMap::new(),
             reported: None,
-            unforgiven: false,
+            missed_recovery: false,
         }
     }
 
-    fn missing(&self, target: Address) -> usize {
+    fn unaware_node_count(&self, target: Address) -> usize {
         self.up.len() - self.declared_dead_by.get(&target).map_or(0, OrdSet::len)
     }
 
@@ -86,11 +86,11 @@ impl Completeness {
     /// set.
     fn update_deadline(&mut self, target: Address, now: Instant) {
         let Some((since, event)) = self.down.get(&target).copied() else { return };
-        if self.missing(target) == 0 {
-            self.due.remove(&(since, target));
-        } else if !self.due.contains_key(&(since, target)) {
+        if self.unaware_node_count(target) == 0 {
+            self.undetected_crashes.remove(&(since, target));
+        } else if !self.undetected_crashes.contains_key(&(since, target)) {
             self.down.insert(target, (now, event));
-            self.due.insert((now, target), event);
+            self.undetected_crashes.insert((now, target), event);
         }
     }
 
@@ -101,7 +101,7 @@ impl Completeness {
         }
     }
 
-    fn trust(&mut self, who: Address, target: Address, now: Instant) {
+    fn retract_declaration(&mut self, who: Address, target: Address, now: Instant) {
         if let Some(by) = self.declared_dead_by.get_mut(&target) {
             by.remove(&who);
             self.update_deadline(target, now);
@@ -110,11 +110,11 @@ impl Completeness {
 
     /// Discards the death declarations made by `who`, because it has stopped or become Byzantine.
     /// Returns the nodes that it had declared dead.
-    fn forget(&mut self, who: Address, now: Instant) -> Vec<Address> {
+    fn discard_declarations(&mut self, who: Address, now: Instant) -> Vec<Address> {
         let by_it = self.declared_dead_by.iter().filter(|(_, by)| by.contains(&who));
         let declared_dead: Vec<Address> = by_it.map(|(target, _)| *target).collect();
         for target in &declared_dead {
-            self.trust(who, *target, now);
+            self.retract_declaration(who, *target, now);
         }
         declared_dead
     }
@@ -129,7 +129,7 @@ impl Completeness {
     fn on_process_state(&mut self, record: &Record, who: Address, process_state: ProcessState) {
         let now = record.at;
         if let Some((since, _)) = self.down.remove(&who) {
-            self.due.remove(&(since, who));
+            self.undetected_crashes.remove(&(since, who));
         }
         match process_state {
             ProcessState::Up if self.byzantine.contains(&who) => {}
@@ -141,12 +141,12 @@ impl Completeness {
             }
             // A paused node cannot detect crashes, so it is not counted until it resumes.
             ProcessState::Paused => {
-                let declared_dead = self.forget(who, now);
+                let declared_dead = self.discard_declarations(who, now);
                 self.paused.insert(who, declared_dead);
                 self.up.remove(&who);
             }
             ProcessState::Down => {
-                self.forget(who, now);
+                self.discard_declarations(who, now);
                 self.paused.remove(&who);
                 self.up.remove(&who);
                 self.down.insert(who, (now, record.id));
@@ -159,15 +159,15 @@ impl Completeness {
         if let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } = primitive {
             for byzantine in byzantine_nodes {
                 self.byzantine.insert(*byzantine);
-                self.forget(*byzantine, now);
+                self.discard_declarations(*byzantine, now);
                 self.up.remove(byzantine);
             }
             self.update_all_deadlines(now);
         }
     }
 
-    fn unmet(&self, now: Instant) -> Option<(Instant, Address, EventId)> {
-        let ((since, target), event) = self.due.get_min()?;
+    fn oldest_overdue(&self, now: Instant) -> Option<(Instant, Address, EventId)> {
+        let ((since, target), event) = self.undetected_crashes.get_min()?;
         (now.since(*since) >= self.within).then_some((*since, *target, *event))
     }
 }
@@ -187,7 +187,7 @@ impl Oracle for Completeness {
                 EventKind::Noted(ProtocolEvent::Trusts(target) | ProtocolEvent::Suspects(target)),
                 Some(who),
             ) => {
-                self.trust(who, *target, now);
+                self.retract_declaration(who, *target, now);
             }
             (EventKind::Life(process_state), Some(who)) => {
                 self.on_process_state(record, who, *process_state)
@@ -197,7 +197,7 @@ impl Oracle for Completeness {
             }
             _ => {}
         }
-        match (self.unmet(now), self.reported) {
+        match (self.oldest_overdue(now), self.reported) {
             (None, Some(subject)) => {
                 self.reported = None;
                 out.push(KIND.cleared(record, subject));
@@ -205,17 +205,17 @@ impl Oracle for Completeness {
             (Some((since, target, event)), None) => {
                 let subject = Subject::Node(target);
                 self.reported = Some(subject);
-                let (missing, up) = (self.missing(target), self.up.len());
+                let (missing, up) = (self.unaware_node_count(target), self.up.len());
                 let text = format!(
                     "{target} has been down since {since}, but only {} of {} declared it dead",
                     up - missing,
-                    crate::oracles::finding::counted(up, "running node")
+                    crate::oracles::finding::format_count(up, "running node")
                 );
                 out.push(KIND.raised(record, subject, &[event], text));
             }
             _ => {}
         }
-        self.unforgiven |= self.reported.is_some() && truth.settled_for(now) > self.within;
+        self.missed_recovery |= self.reported.is_some() && truth.settled_for(now) > self.within;
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
@@ -223,11 +223,11 @@ impl Oracle for Completeness {
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        self.reported.is_some() || self.unforgiven || self.unmet(now).is_some()
+        self.reported.is_some() || self.missed_recovery || self.oldest_overdue(now).is_some()
     }
 
     fn unforgiven(&self, _: Instant) -> bool {
-        self.unforgiven
+        self.missed_recovery
     }
 }
 

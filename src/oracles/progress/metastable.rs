@@ -52,36 +52,36 @@ const LOAD_PERCENT_MAX: u64 = 150;
 /// overload.
 const TRIES_PERCENT_MIN: u64 = 150;
 /// Minimum number of responses that a period needs to serve as the baseline for normal goodput.
-const ANSWERED_MIN: u64 = 5;
+const BASELINE_RESPONSES_MIN: u64 = 5;
 /// Number of buckets in the sliding window.
 const BUCKETS: usize = 10;
 
 /// The numbers of requests, attempts and responses in a period.
 #[derive(Clone, Copy, Debug, Default)]
-struct Count {
-    called: u64,
-    tried: u64,
-    answered: u64,
+struct TrafficCounts {
+    requests: u64,
+    attempts: u64,
+    responses: u64,
 }
 
-impl Count {
+impl TrafficCounts {
     fn add(&mut self, note: &ClientReport) {
         match note {
             ClientReport::Called { .. } => {
-                self.called += 1;
-                self.tried += 1;
+                self.requests += 1;
+                self.attempts += 1;
             }
-            ClientReport::Retried { .. } => self.tried += 1,
-            ClientReport::Returned { .. } => self.answered += 1,
+            ClientReport::Retried { .. } => self.attempts += 1,
+            ClientReport::Returned { .. } => self.responses += 1,
             _ => {}
         }
     }
 
-    fn plus(self, other: Count) -> Count {
-        Count {
-            called: self.called + other.called,
-            tried: self.tried + other.tried,
-            answered: self.answered + other.answered,
+    fn plus(self, other: TrafficCounts) -> TrafficCounts {
+        TrafficCounts {
+            requests: self.requests + other.requests,
+            attempts: self.attempts + other.attempts,
+            responses: self.responses + other.responses,
         }
     }
 }
@@ -100,7 +100,7 @@ struct Conditions {
 /// Request statistics for a period in which the active faults and the stopped nodes did not change.
 #[derive(Clone, Copy, Debug, Default)]
 struct Period {
-    count: Count,
+    count: TrafficCounts,
     /// Time of the first request in this measurement period.
     begun: Option<Instant>,
     span: Span,
@@ -115,7 +115,7 @@ struct Metastable {
     starting: BTreeMap<Address, bool>,
     within: Span,
     deadline: Span,
-    backlog: Span,
+    backlog_drain_time: Span,
     conditions: Conditions,
     /// Time at which the active faults or the stopped nodes last changed.
     since: Instant,
@@ -123,7 +123,7 @@ struct Metastable {
     /// For each combination of faults and stopped nodes, the statistics of its first period with
     /// enough responses. Later goodput is compared with this baseline.
     baselines: BTreeMap<Conditions, Period>,
-    buckets: [Count; BUCKETS],
+    buckets: [TrafficCounts; BUCKETS],
     /// Index of the sliding window's newest bucket, counted from the start of the run.
     newest_bucket: u64,
     /// The earlier, healthy period that goodput is compared with to detect recovery. `None` unless
@@ -132,9 +132,9 @@ struct Metastable {
     /// Whether goodput ever collapsed. A later recovery does not reset this.
     has_collapsed: bool,
     /// The trace record of the most recent request that timed out, cited as evidence.
-    given_up: Option<EventId>,
+    last_timeout: Option<EventId>,
     /// The nodes whose queue is full.
-    full: Vec<Address>,
+    full_queues: Vec<Address>,
     /// The impairments that nodes have reported and not yet recovered from.
     impaired: BTreeSet<(Address, &'static str)>,
 }
@@ -144,17 +144,17 @@ impl Metastable {
         Metastable {
             within: bounds.progress_within,
             deadline: bounds.deadline,
-            backlog: bounds.backlog,
+            backlog_drain_time: bounds.backlog,
             conditions: Conditions::default(),
             since: Instant::ZERO,
             current_period: Period::default(),
             baselines: BTreeMap::new(),
-            buckets: [Count::default(); BUCKETS],
+            buckets: [TrafficCounts::default(); BUCKETS],
             newest_bucket: 0,
             recovery_baseline: None,
             has_collapsed: false,
-            given_up: None,
-            full: Vec::new(),
+            last_timeout: None,
+            full_queues: Vec::new(),
             impaired: BTreeSet::new(),
             starting: BTreeMap::new(),
         }
@@ -162,7 +162,7 @@ impl Metastable {
 
     /// Updates the active faults and stopped nodes from `record`. If they changed, ends the current
     /// statistics period, which may become a baseline.
-    fn conditions_change(&mut self, record: &Record, truth: &GroundTruth) {
+    fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) {
         let mut now = self.conditions.clone();
         match &record.what {
             EventKind::Injected(fault) => {
@@ -175,7 +175,7 @@ impl Metastable {
             _ => {
                 if let (Some(who), EventKind::Life(ProcessState::Down)) = (record.who, &record.what)
                 {
-                    self.full.retain(|full| *full != who);
+                    self.full_queues.retain(|full| *full != who);
                 }
                 let stopped = truth.members().filter(|(_, member)| member.life != ProcessState::Up);
                 now.stopped = stopped.map(|(who, _)| who).collect();
@@ -186,7 +186,9 @@ impl Metastable {
         }
         let old = std::mem::replace(&mut self.conditions, now);
         let period = std::mem::take(&mut self.current_period);
-        if let Some(begun) = period.begun.filter(|_| period.count.answered >= ANSWERED_MIN) {
+        if let Some(begun) =
+            period.begun.filter(|_| period.count.responses >= BASELINE_RESPONSES_MIN)
+        {
             self.baselines.entry(old).or_insert(Period { span: record.at.since(begun), ..period });
         }
         self.since = record.at;
@@ -207,8 +209,10 @@ impl Metastable {
             {
                 self.since = at;
             }
-            ProtocolEvent::Overloaded { .. } if !self.full.contains(&who) => self.full.push(who),
-            ProtocolEvent::Relieved => self.full.retain(|full| *full != who),
+            ProtocolEvent::Overloaded { .. } if !self.full_queues.contains(&who) => {
+                self.full_queues.push(who)
+            }
+            ProtocolEvent::Relieved => self.full_queues.retain(|full| *full != who),
             ProtocolEvent::Impaired { by } => drop(self.impaired.insert((who, by))),
             ProtocolEvent::Mended { by } => drop(self.impaired.remove(&(who, by))),
             _ => {}
@@ -223,27 +227,27 @@ impl Metastable {
         let passed = bucket.saturating_sub(self.newest_bucket);
         for old in 0..passed.min(BUCKETS as u64) {
             self.buckets[((self.newest_bucket + 1 + old) % BUCKETS as u64) as usize] =
-                Count::default();
+                TrafficCounts::default();
         }
         self.newest_bucket = bucket.max(self.newest_bucket);
         passed > 0
     }
 
-    fn fold(&mut self, record: &Record, note: &ClientReport) {
+    fn count_traffic(&mut self, record: &Record, note: &ClientReport) {
         self.current_period.begun.get_or_insert(record.at);
         self.current_period.count.add(note);
         self.buckets[(self.newest_bucket % BUCKETS as u64) as usize].add(note);
         if let ClientReport::GaveUp { .. } = note {
-            self.given_up = Some(record.id);
+            self.last_timeout = Some(record.id);
         }
     }
 
     /// Returns the request counts in the sliding window and the time that they cover. Excludes the
     /// newest bucket, which is still filling.
-    fn window(&self) -> (Count, Span) {
+    fn window(&self) -> (TrafficCounts, Span) {
         let newest = (self.newest_bucket % BUCKETS as u64) as usize;
         let others = self.buckets.iter().enumerate().filter(|(k, _)| *k != newest);
-        let sum = others.fold(Count::default(), |sum, (_, bucket)| sum.plus(*bucket));
+        let sum = others.fold(TrafficCounts::default(), |sum, (_, bucket)| sum.plus(*bucket));
         (sum, Span(self.within.0 / BUCKETS as u64 * (BUCKETS as u64 - 1)))
     }
 
@@ -254,22 +258,22 @@ impl Metastable {
         let (now, window) = self.window();
         let scaled =
             |count: u64| (u128::from(count) * u128::from(window.0) / u128::from(span.0)) as u64;
-        let (called, answered) = (scaled(before.count.called), scaled(before.count.answered));
-        let load = now.called * 100 <= called * LOAD_PERCENT_MAX;
-        let tried = now.tried * 100 >= now.called * TRIES_PERCENT_MIN;
+        let (called, answered) = (scaled(before.count.requests), scaled(before.count.responses));
+        let load = now.requests * 100 <= called * LOAD_PERCENT_MAX;
+        let tried = now.attempts * 100 >= now.requests * TRIES_PERCENT_MIN;
         // For stateless services (no node ever took a role) that report no impairment, blame low
         // goodput on a request backlog even if no queue is full. Nothing else could explain it.
         let is_stateless = truth.members().all(|(_, member)| member.took_role == EventId(0));
         let is_backlog = is_stateless && self.impaired.is_empty();
-        let sustained = now.called > 0 && (tried || !self.full.is_empty() || is_backlog);
-        let none = now.answered * COLLAPSE_FACTOR < answered;
-        let recovered = now.answered * 2 >= answered;
+        let sustained = now.requests > 0 && (tried || !self.full_queues.is_empty() || is_backlog);
+        let none = now.responses * COLLAPSE_FACTOR < answered;
+        let recovered = now.responses * 2 >= answered;
         Some(Assessment { now, stuck: load && sustained && none, recovered })
     }
 }
 
 struct Assessment {
-    now: Count,
+    now: TrafficCounts,
     stuck: bool,
     recovered: bool,
 }
@@ -291,16 +295,16 @@ impl Oracle for Metastable {
                     | EventKind::Healed(_)
                     | EventKind::Life(_)
             ) {
-                self.conditions_change(record, truth);
+                self.update_conditions(record, truth);
             }
             return;
         };
         let turned = self.advance_window(record.at);
-        self.fold(record, note);
+        self.count_traffic(record, note);
         // After the triggering fault ends, allow time for pending requests to time out and for
         // queues to drain. Low goodput counts as a metastable failure only if it outlasts that
         // time.
-        let aftermath = self.within + self.deadline + self.backlog;
+        let aftermath = self.within + self.deadline + self.backlog_drain_time;
         let over =
             record.at.since(self.since) >= aftermath && !self.starting.values().any(|it| *it);
         let known = self.baselines.get(&self.conditions).filter(|_| over).copied();
@@ -313,23 +317,23 @@ impl Oracle for Metastable {
             out.push(KIND.cleared(record, Subject::World));
         } else if self.recovery_baseline.is_none() && stuck {
             (self.recovery_baseline, self.has_collapsed) = (Some(before), true);
-            let tries = now.tried / now.called.max(1);
-            let kept = match self.full.first().filter(|_| tries < 2) {
+            let tries = now.attempts / now.requests.max(1);
+            let kept = match self.full_queues.first().filter(|_| tries < 2) {
                 Some(full) => format!("{full}'s queue is full"),
-                None if tries < 2 && now.tried * 100 < now.called * TRIES_PERCENT_MIN => {
+                None if tries < 2 && now.attempts * 100 < now.requests * TRIES_PERCENT_MIN => {
                     "the services have not recovered".to_owned()
                 }
                 None => format!(
                     "each is attempted {:.1} times on average",
-                    now.tried as f64 / now.called.max(1) as f64
+                    now.attempts as f64 / now.requests.max(1) as f64
                 ),
             };
             let text = format!(
                 "the trigger is over and the load is back to normal, but only {} of {} requests \
                  succeeded, and {kept}",
-                now.answered, now.called
+                now.responses, now.requests
             );
-            let evidence: Vec<EventId> = self.given_up.into_iter().chain([record.id]).collect();
+            let evidence: Vec<EventId> = self.last_timeout.into_iter().chain([record.id]).collect();
             out.push(KIND.raised(record, Subject::World, &evidence, text));
         }
     }
@@ -347,11 +351,11 @@ impl Oracle for Metastable {
 mod tests {
     use std::fmt::Write;
 
-    use crate::oracles::test_support::{play_within, signals, verdict};
+    use crate::oracles::test_support::{run_with_bounds, signals, verdict};
     use crate::oracles::{Bounds, Signal, State};
     use crate::sim::Span;
 
-    /// Appends requests to a test trace at ten per second. Each succeeds at once if `answered`, and
+    /// Appends requests to a test trace at ten per second. Each succeeds at once if `responses`, and
     /// otherwise fails after three attempts.
     fn calls(script: &mut String, serials: std::ops::Range<u64>, answered: bool) {
         for k in serials {
@@ -409,7 +413,7 @@ mod tests {
     fn time_to_drain_queues_is_allowed_for() {
         let raised = |backlog: u64| {
             let bounds = Bounds { backlog: Span::secs(backlog), ..Bounds::default() };
-            let (_, lines) = play_within(&bounds, 3, &script_of(40, 120));
+            let (_, lines) = run_with_bounds(&bounds, 3, &script_of(40, 120));
             lines.iter().filter(|signal| signal.property() == "metastable").cloned().collect()
         };
         let soon: Vec<Signal> = raised(3);

@@ -14,7 +14,7 @@ const CHECK_INTERVAL: Span = Span::millis(250);
 
 /// Tracks when each node last stored a write from each other node.
 #[derive(Clone, Debug)]
-pub(super) struct Sides {
+pub(super) struct PartitionDetector {
     /// Two groups of nodes count as partitioned if they exchange no writes for this long. This is
     /// twice the delivery time bound, so that a write made in the first half of the period has had
     /// time to arrive.
@@ -27,11 +27,16 @@ pub(super) struct Sides {
     last_check: Instant,
 }
 
-impl Sides {
+impl PartitionDetector {
     /// Creates an empty tracker. `within` is the time allowed for an update to reach every node.
-    pub fn new(within: Span) -> Sides {
+    pub fn new(within: Span) -> PartitionDetector {
         let (last_received, up_since) = (OrdMap::new(), OrdMap::new());
-        Sides { silence_min: within + within, last_received, up_since, last_check: Instant::ZERO }
+        PartitionDetector {
+            silence_min: within + within,
+            last_received,
+            up_since,
+            last_check: Instant::ZERO,
+        }
     }
 
     /// Records that `who` stored a write from `writer`.
@@ -67,38 +72,39 @@ impl Sides {
         now: Instant,
     ) -> Option<u64> {
         let (since, key) = differing.min()?;
-        (self.is_long(since, now) && self.are_partitioned(up, now)).then_some(key)
+        (self.exceeds_silence_min(since, now) && self.are_partitioned(up, now)).then_some(key)
     }
 
     /// Returns whether enough time has passed since `since` for a lack of exchanged writes to
     /// indicate a partition.
-    fn is_long(&self, since: Instant, now: Instant) -> bool {
+    fn exceeds_silence_min(&self, since: Instant, now: Instant) -> bool {
         now.since(since) >= self.silence_min
     }
 
     /// Returns whether `nodes` form at least two groups that have not recently exchanged writes.
     fn are_partitioned(&self, nodes: impl Iterator<Item = Address>, now: Instant) -> bool {
         let settled = |who: &Address| {
-            self.up_since.get(who).is_none_or(|up_since| self.is_long(*up_since, now))
+            self.up_since.get(who).is_none_or(|up_since| self.exceeds_silence_min(*up_since, now))
         };
         // Union-find: nodes that recently exchanged writes are on the same side.
         let mut joined = Table::default();
-        for ((one, two), _) in self.last_received.iter().filter(|(_, at)| !self.is_long(**at, now))
+        for ((one, two), _) in
+            self.last_received.iter().filter(|(_, at)| !self.exceeds_silence_min(**at, now))
         {
-            let (one, two) = (side_of(&mut joined, *one), side_of(&mut joined, *two));
-            *joined.get_or(one.max(two), || one) = one.min(two);
+            let (one, two) = (find_root(&mut joined, *one), find_root(&mut joined, *two));
+            *joined.get_or_insert_with(one.max(two), || one) = one.min(two);
         }
-        let mut sides = nodes.filter(settled).map(|who| side_of(&mut joined, who));
+        let mut sides = nodes.filter(settled).map(|who| find_root(&mut joined, who));
         sides.next().is_some_and(|first| sides.any(|side| side != first))
     }
 }
 
 /// Returns the union-find representative of the group that contains `who`, with path compression.
-fn side_of(joined: &mut Table<Address, Address>, who: Address) -> Address {
+fn find_root(joined: &mut Table<Address, Address>, who: Address) -> Address {
     let mut side = who;
     while let Some(next) = joined.get(side).copied().filter(|next| *next != side) {
         side = next;
     }
-    *joined.get_or(who, || side) = side;
+    *joined.get_or_insert_with(who, || side) = side;
     side
 }

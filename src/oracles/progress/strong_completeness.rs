@@ -41,7 +41,7 @@ pub(crate) static PROPERTY: Property = Property {
 struct StrongCompleteness {
     within: Span,
     down: BTreeMap<Address, (Instant, EventId)>,
-    watching: BTreeMap<Address, Instant>,
+    observers: BTreeMap<Address, Instant>,
     /// The observers (nodes that run a failure detector) that are currently paused.
     paused: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine. Their reports are ignored, so they are not required
@@ -57,7 +57,7 @@ impl StrongCompleteness {
         StrongCompleteness {
             within: bounds.progress_within,
             down: BTreeMap::new(),
-            watching: BTreeMap::new(),
+            observers: BTreeMap::new(),
             paused: BTreeSet::new(),
             byzantine: BTreeSet::new(),
             suspicions: BTreeSet::new(),
@@ -70,7 +70,7 @@ impl StrongCompleteness {
     fn overdue(&self, now: Instant) -> impl Iterator<Item = (Address, Address, EventId)> + '_ {
         self.down.iter().flat_map(move |(target, (since, crash))| {
             let late = move |watching: Instant| now.since(watching.max(*since)) >= self.within;
-            let due = self.watching.iter().filter(move |(_, watching)| late(**watching));
+            let due = self.observers.iter().filter(move |(_, watching)| late(**watching));
             let missing = due.filter(|(who, _)| !self.suspicions.contains(&(**who, *target)));
             missing.map(|(who, _)| (*who, *target, *crash))
         })
@@ -101,19 +101,19 @@ impl StrongCompleteness {
         match process_state {
             ProcessState::Up => {
                 if self.paused.remove(&who) {
-                    self.watching.insert(who, record.at);
+                    self.observers.insert(who, record.at);
                 }
                 self.down.remove(&who);
                 self.clear(record, out, |_, target| target == who);
             }
             ProcessState::Paused => {
-                if self.watching.remove(&who).is_some() {
+                if self.observers.remove(&who).is_some() {
                     self.paused.insert(who);
                 }
                 self.clear(record, out, |by, _| by == who);
             }
             ProcessState::Down => {
-                self.watching.remove(&who);
+                self.observers.remove(&who);
                 self.paused.remove(&who);
                 self.suspicions.retain(|(by, _)| *by != who);
                 self.down.insert(who, (record.at, record.id));
@@ -135,7 +135,7 @@ impl Oracle for StrongCompleteness {
         for (who, target, crash) in overdue {
             if self.reported.insert((who, target)) {
                 self.was_violated = true;
-                let span = crate::oracles::finding::exact(self.within);
+                let span = crate::oracles::finding::format_exact(self.within);
                 let text =
                     format!("{who} does not suspect {target}, which has been down for {span}");
                 out.push(KIND.raised(record, Subject::Pair(who, target), &[crash], text));
@@ -143,7 +143,7 @@ impl Oracle for StrongCompleteness {
         }
         for byzantine in newly_byzantine(record) {
             self.byzantine.insert(*byzantine);
-            self.watching.remove(byzantine);
+            self.observers.remove(byzantine);
             self.paused.remove(byzantine);
             self.clear(record, out, |by, _| by == *byzantine);
         }
@@ -157,7 +157,7 @@ impl Oracle for StrongCompleteness {
                 self.suspicions.remove(&(who, *target));
             }
             EventKind::Noted(ProtocolEvent::Role { role: Role::Member, .. }) => {
-                self.watching.entry(who).or_insert(record.at);
+                self.observers.entry(who).or_insert(record.at);
             }
             EventKind::Life(process_state) if who.is_node() => {
                 self.on_process_state(record, who, *process_state, out);

@@ -37,8 +37,8 @@ struct ServiceCompleteness {
     within: Span,
     suspicions: BTreeSet<(Address, Address)>,
     /// The time and event of the first request in the current series of failed requests.
-    unserved: Option<(Instant, EventId)>,
-    last: Instant,
+    failing_since: Option<(Instant, EventId)>,
+    last_failure_at: Instant,
     is_violated: bool,
     was_violated: bool,
 }
@@ -48,20 +48,20 @@ impl ServiceCompleteness {
         ServiceCompleteness {
             within: bounds.progress_within,
             suspicions: BTreeSet::new(),
-            unserved: None,
-            last: Instant::ZERO,
+            failing_since: None,
+            last_failure_at: Instant::ZERO,
             is_violated: false,
             was_violated: false,
         }
     }
 
-    fn gave_up(&mut self, record: &Record, out: &mut Vec<Signal>) {
+    fn record_failed_request(&mut self, record: &Record, out: &mut Vec<Signal>) {
         let now = record.at;
-        if now.since(self.last) >= self.within {
-            self.unserved = None;
+        if now.since(self.last_failure_at) >= self.within {
+            self.failing_since = None;
         }
-        self.last = now;
-        let (since, first) = *self.unserved.get_or_insert((now, record.id));
+        self.last_failure_at = now;
+        let (since, first) = *self.failing_since.get_or_insert((now, record.id));
         if now.since(since) >= self.within && !self.is_violated {
             (self.is_violated, self.was_violated) = (true, true);
             let text =
@@ -88,12 +88,12 @@ impl Oracle for ServiceCompleteness {
                 self.suspicions.retain(|(by, _)| *by != who);
             }
             (EventKind::Client(ClientReport::GaveUp { .. }), _) if self.suspicions.is_empty() => {
-                self.gave_up(record, out);
+                self.record_failed_request(record, out);
             }
             _ => {}
         }
         if !self.suspicions.is_empty() {
-            self.unserved = None;
+            self.failing_since = None;
             if std::mem::take(&mut self.is_violated) {
                 out.push(KIND.cleared(record, Subject::World));
             }

@@ -54,14 +54,14 @@ pub struct History {
     totals: Totals,
     open: BTreeMap<u64, Operation>,
     recent: VecDeque<Operation>,
-    closed: Option<Operation>,
+    just_completed: Option<Operation>,
 }
 
 impl History {
     /// Updates the history with one trace record.
     #[inline]
     pub fn observe(&mut self, record: &Record) {
-        self.closed = None;
+        self.just_completed = None;
         let EventKind::Client(note) = &record.what else { return };
         if matches!(record.who, Some(Address::Monitor(_))) {
             return; // A monitor's probe is not a user request.
@@ -94,7 +94,7 @@ impl History {
             }
             None => self.totals.unanswered += 1,
         }
-        self.closed = Some(ended);
+        self.just_completed = Some(ended);
         if self.recent.len() == RECENT_MAX {
             self.recent.pop_front();
         }
@@ -102,15 +102,15 @@ impl History {
     }
 
     /// Records the slot in which a pending request was decided. Only the first slot is kept.
-    pub(crate) fn decided(&mut self, value: u64, slot: u64) {
+    pub(crate) fn record_decided_slot(&mut self, value: u64, slot: u64) {
         if let Some(open) = self.open.get_mut(&value) {
             open.slot.get_or_insert(slot);
         }
     }
 
     /// Returns the operation that the last observed record completed, if any.
-    pub fn closed(&self) -> Option<&Operation> {
-        self.closed.as_ref()
+    pub fn just_completed(&self) -> Option<&Operation> {
+        self.just_completed.as_ref()
     }
 
     /// Returns the totals over all completed operations.
@@ -139,7 +139,7 @@ impl History {
         let mut whole = Vec::new();
         for record in records {
             history.observe(record);
-            whole.extend(history.closed);
+            whole.extend(history.just_completed);
         }
         whole.extend(history.open.values());
         whole.sort_by_key(|operation| operation.called);

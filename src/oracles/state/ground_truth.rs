@@ -82,11 +82,11 @@ pub struct Cut {
 /// The global state of a run.
 #[derive(Clone, Debug)]
 pub struct GroundTruth {
-    epoch: &'static str,
+    epoch_noun: &'static str,
     members: Vec<Member>,
-    leading: Vec<Address>,
-    led: OrdMap<u64, EpochLeader>,
-    active: BTreeMap<FaultId, EventId>,
+    current_leaders: Vec<Address>,
+    epoch_leaders: OrdMap<u64, EpochLeader>,
+    active_faults: BTreeMap<FaultId, EventId>,
     not_up: u32,
     stable_since: Option<Instant>,
     /// The number of unavailable nodes that the cluster must tolerate, and the time within which it
@@ -95,14 +95,14 @@ pub struct GroundTruth {
     settled_since: Option<Instant>,
     logs: LogTracker,
     history: History,
-    views: ObservedHealth,
+    observed_health: ObservedHealth,
     /// The nodes that each fault affects, directly or through their links.
     affected_nodes: BTreeMap<FaultId, Vec<Address>>,
     /// For each node, the last time that a fault affecting it was healed.
     last_healed: BTreeMap<Address, Instant>,
     booting: Option<Address>,
-    reborn: Option<Address>,
-    cut: Option<Cut>,
+    just_restarted: Option<Address>,
+    last_truncation: Option<Cut>,
     first_decided: Option<u64>,
     decision: Option<Decision>,
     appended: Option<Entry>,
@@ -112,23 +112,23 @@ impl GroundTruth {
     /// Creates the initial state, with `nodes` running nodes and no faults.
     pub fn new(nodes: u16, bounds: &Bounds) -> GroundTruth {
         GroundTruth {
-            epoch: bounds.epoch,
+            epoch_noun: bounds.epoch,
             members: vec![Member::default(); usize::from(nodes)],
-            leading: Vec::new(),
-            led: OrdMap::new(),
-            active: BTreeMap::new(),
+            current_leaders: Vec::new(),
+            epoch_leaders: OrdMap::new(),
+            active_faults: BTreeMap::new(),
             not_up: 0,
             stable_since: Some(Instant::ZERO),
             tolerance: (0, bounds.progress_within),
             settled_since: Some(Instant::ZERO),
             logs: LogTracker::default(),
             history: History::default(),
-            views: ObservedHealth::new(nodes, bounds.on_time),
+            observed_health: ObservedHealth::new(nodes, bounds.on_time),
             affected_nodes: BTreeMap::new(),
             last_healed: BTreeMap::new(),
             booting: None,
-            reborn: None,
-            cut: None,
+            just_restarted: None,
+            last_truncation: None,
             first_decided: None,
             decision: None,
             appended: None,
@@ -142,7 +142,7 @@ impl GroundTruth {
 
     /// Returns the protocol's name for an epoch, such as `term` or `view`.
     pub const fn epoch_word(&self) -> &'static str {
-        self.epoch
+        self.epoch_noun
     }
 
     /// Returns the number of nodes.
@@ -161,23 +161,23 @@ impl GroundTruth {
     }
 
     /// Returns the live nodes that act as leader, in the order in which they became leader.
-    pub fn leading(&self) -> &[Address] {
-        &self.leading
+    pub fn current_leaders(&self) -> &[Address] {
+        &self.current_leaders
     }
 
     /// Returns the first leader of `epoch`.
-    pub fn led(&self, epoch: u64) -> Option<EpochLeader> {
-        self.led.get(&epoch).copied()
+    pub fn epoch_leaders(&self, epoch: u64) -> Option<EpochLeader> {
+        self.epoch_leaders.get(&epoch).copied()
     }
 
     /// Returns the highest epoch that has had a leader, and its first leader.
     pub fn last_led(&self) -> Option<(u64, EpochLeader)> {
-        self.led.get_max().map(|(epoch, led)| (*epoch, *led))
+        self.epoch_leaders.get_max().map(|(epoch, led)| (*epoch, *led))
     }
 
     /// Iterates over the active faults and their injection events.
     pub fn faults(&self) -> impl Iterator<Item = (FaultId, EventId)> {
-        self.active.iter().map(|(fault, event)| (*fault, *event))
+        self.active_faults.iter().map(|(fault, event)| (*fault, *event))
     }
 
     /// Returns the time since which the system has been stable, meaning that no fault is active and
@@ -216,8 +216,8 @@ impl GroundTruth {
     }
 
     /// Returns node health as observed by clients and monitors.
-    pub fn views(&self) -> &ObservedHealth {
-        &self.views
+    pub fn observed_health(&self) -> &ObservedHealth {
+        &self.observed_health
     }
 
     /// Returns whether a fault affects `node` or one of its links, or did so within the last
@@ -229,13 +229,13 @@ impl GroundTruth {
 
     /// Returns the restarted node whose recovered log became known with the trace record just
     /// observed, if any.
-    pub fn reborn(&self) -> Option<Address> {
-        self.reborn
+    pub fn just_restarted(&self) -> Option<Address> {
+        self.just_restarted
     }
 
     /// Returns the log truncation made by the trace record just observed, if any.
-    pub fn cut(&self) -> Option<Cut> {
-        self.cut
+    pub fn last_truncation(&self) -> Option<Cut> {
+        self.last_truncation
     }
 
     /// If the trace record just observed is the first decision for a log slot, returns that slot.
@@ -256,20 +256,21 @@ impl GroundTruth {
 
     /// Updates the state from one record.
     pub fn observe(&mut self, record: &Record) {
-        (self.cut, self.first_decided, self.decision, self.appended) = (None, None, None, None);
-        self.settle_boot(record);
+        (self.last_truncation, self.first_decided, self.decision, self.appended) =
+            (None, None, None, None);
+        self.resolve_recovered_log(record);
         self.history.observe(record);
-        self.views.observe(record);
+        self.observed_health.observe(record);
         match (&record.what, record.who) {
-            (EventKind::Noted(note), Some(who)) => self.noted(record, who, note),
+            (EventKind::Noted(note), Some(who)) => self.observe_protocol_event(record, who, note),
             (EventKind::Life(process_state), Some(who)) => {
                 self.on_process_state(record, who, *process_state)
             }
             (EventKind::Booted, Some(who)) => self.booted(who),
-            (EventKind::Client(note), _) => self.client(record, note),
+            (EventKind::Client(note), _) => self.observe_client_report(record, note),
             (EventKind::Injected(fault), _) => {
-                self.active.insert(*fault, record.id);
-                self.settle_stable(record.at);
+                self.active_faults.insert(*fault, record.id);
+                self.update_stable_since(record.at);
             }
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 let (one, two) = primitive.groups();
@@ -284,14 +285,14 @@ impl GroundTruth {
                         held.push(*node);
                     }
                 }
-                self.settle_stable(record.at);
+                self.update_stable_since(record.at);
             }
             (EventKind::Healed(fault), _) => {
                 for node in self.affected_nodes.remove(fault).into_iter().flatten() {
                     self.last_healed.insert(node, record.at);
                 }
-                self.active.remove(fault);
-                self.settle_stable(record.at);
+                self.active_faults.remove(fault);
+                self.update_stable_since(record.at);
             }
             _ => {}
         }
@@ -301,8 +302,8 @@ impl GroundTruth {
         self.members.get_mut(usize::from(who.node()?.checked_sub(1)?))
     }
 
-    fn settle_stable(&mut self, now: Instant) {
-        let stable = self.active.is_empty() && self.not_up == 0;
+    fn update_stable_since(&mut self, now: Instant) {
+        let stable = self.active_faults.is_empty() && self.not_up == 0;
         self.stable_since = stable.then(|| self.stable_since.unwrap_or(now));
         self.settled_since = self.is_tolerated().then_some(now);
     }
@@ -311,23 +312,23 @@ impl GroundTruth {
     /// fault that targets no node, such as a load surge, never counts as tolerated.
     fn is_tolerated(&self) -> bool {
         let held = |fault: &FaultId| self.affected_nodes.get(fault).filter(|held| !held.is_empty());
-        if !self.active.keys().all(|fault| held(fault).is_some()) {
+        if !self.active_faults.keys().all(|fault| held(fault).is_some()) {
             return false;
         }
         let down = self.members().filter(|(_, member)| member.life != ProcessState::Up);
         let away: BTreeSet<Address> = down
             .map(|(who, _)| who)
-            .chain(self.active.keys().filter_map(held).flatten().copied())
+            .chain(self.active_faults.keys().filter_map(held).flatten().copied())
             .collect();
         away.len() <= usize::from(self.tolerance.0)
     }
 
     /// Determines the log of a node that just rebooted. A node reports its recovered log in the
     /// trace record right after the boot, so any other record means that its log is empty.
-    fn settle_boot(&mut self, record: &Record) {
+    fn resolve_recovered_log(&mut self, record: &Record) {
         let restores = matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_)));
-        self.reborn = self.booting.take().or(record.who.filter(|_| restores));
-        if let Some(who) = self.reborn
+        self.just_restarted = self.booting.take().or(record.who.filter(|_| restores));
+        if let Some(who) = self.just_restarted
             && !(restores && record.who == Some(who))
             && let Some(member) = self.member_mut(who)
         {
@@ -339,9 +340,9 @@ impl GroundTruth {
         let Some(member) = self.member_mut(who) else { return };
         if std::mem::replace(&mut member.has_booted, true) {
             (member.role, member.epoch) = (Role::Follower, 0);
-            member.held_before = member.log.held();
+            member.held_before = member.log.matching_prefix_len();
             self.booting = Some(who);
-            self.leading.retain(|leader| *leader != who);
+            self.current_leaders.retain(|leader| *leader != who);
         }
     }
 
@@ -352,47 +353,47 @@ impl GroundTruth {
         if process_state == ProcessState::Down {
             member.has_booted = true;
             member.role = Role::Follower;
-            self.leading.retain(|leader| *leader != who);
+            self.current_leaders.retain(|leader| *leader != who);
         }
         self.not_up += u32::from(was == ProcessState::Up && process_state != ProcessState::Up);
         self.not_up -= u32::from(was != ProcessState::Up && process_state == ProcessState::Up);
-        self.settle_stable(record.at);
+        self.update_stable_since(record.at);
     }
 
-    fn client(&mut self, record: &Record, note: &ClientReport) {
+    fn observe_client_report(&mut self, record: &Record, note: &ClientReport) {
         if let ClientReport::Returned { outcome: Outcome::Written, op: Op::Write { .. }, .. } = note
-            && let Some(slot) = self.history.closed().and_then(|operation| operation.slot)
+            && let Some(slot) = self.history.just_completed().and_then(|operation| operation.slot)
         {
             self.logs.acknowledge(slot, record.id);
         }
     }
 
-    fn noted(&mut self, record: &Record, who: Address, note: &ProtocolEvent) {
+    fn observe_protocol_event(&mut self, record: &Record, who: Address, note: &ProtocolEvent) {
         let Some(index) = who.node().and_then(|number| number.checked_sub(1)) else { return };
         let Some(member) = self.members.get_mut(usize::from(index)) else { return };
         match note {
             ProtocolEvent::Role { role, epoch } => {
                 (member.role, member.epoch, member.took_role) = (*role, *epoch, record.id);
                 member.is_learner = *role == Role::Listener;
-                self.leading.retain(|leader| *leader != who);
+                self.current_leaders.retain(|leader| *leader != who);
                 if role.is_alone() {
-                    self.leading.push(who);
+                    self.current_leaders.push(who);
                     let led = EpochLeader { by: who, event: record.id };
-                    self.led.entry(*epoch).or_insert(led);
+                    self.epoch_leaders.entry(*epoch).or_insert(led);
                 }
             }
             ProtocolEvent::Voted { epoch, .. } => member.epoch = member.epoch.max(*epoch),
             ProtocolEvent::Appended { slot, entry } => {
                 if let Some(len) = slot.checked_sub(1).filter(|len| *len <= member.log.len()) {
-                    let cut = member.log.cut(len);
-                    self.cut = cut.map(|entry| Cut { slot: *slot, entry });
+                    let cut = member.log.truncate(len);
+                    self.last_truncation = cut.map(|entry| Cut { slot: *slot, entry });
                     self.appended = Some(member.log.push(*entry, record.id));
                     member.log.extend_match(&self.logs);
                 }
             }
             ProtocolEvent::Truncated { from } => {
-                let cut = member.log.cut(from.saturating_sub(1));
-                self.cut = cut.map(|entry| Cut { slot: (*from).max(1), entry });
+                let cut = member.log.truncate(from.saturating_sub(1));
+                self.last_truncation = cut.map(|entry| Cut { slot: (*from).max(1), entry });
             }
             ProtocolEvent::Restored(slots) => {
                 member.log.restore(slots, record.id);
@@ -415,7 +416,7 @@ impl GroundTruth {
         self.logs.decide(slot, decision);
         (self.first_decided, self.decision) = (Some(slot), Some(decision));
         if decision.entry.value != 0 {
-            self.history.decided(decision.entry.value, slot);
+            self.history.record_decided_slot(decision.entry.value, slot);
         }
         for _ in before..self.logs.len() {
             for member in &mut self.members {

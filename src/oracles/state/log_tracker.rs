@@ -23,7 +23,7 @@ pub struct Entry {
     pub event: EventId,
 }
 
-fn chained(before: u64, slot: Slot) -> u64 {
+fn chain_hash(before: u64, slot: Slot) -> u64 {
     mix(before ^ mix(slot.epoch ^ mix(slot.value ^ mix(slot.content))))
 }
 
@@ -32,8 +32,8 @@ fn chained(before: u64, slot: Slot) -> u64 {
 pub struct Log {
     entries: ChunkedList<Entry>,
     /// Cumulative hash of all entries in the log.
-    chain: u64,
-    held: u64,
+    cumulative_hash: u64,
+    matching_prefix_len: u64,
 }
 
 impl Log {
@@ -52,8 +52,8 @@ impl Log {
     }
 
     /// Returns how many leading entries of this log match the decided (committed) log.
-    pub fn held(&self) -> u64 {
-        self.held
+    pub fn matching_prefix_len(&self) -> u64 {
+        self.matching_prefix_len
     }
 
     /// Returns the length of the common prefix of two logs.
@@ -67,18 +67,18 @@ impl Log {
 
     /// Appends an entry.
     pub(crate) fn push(&mut self, slot: Slot, event: EventId) -> Entry {
-        self.chain = chained(self.chain, slot);
-        let entry = Entry { slot, chain: self.chain, event };
+        self.cumulative_hash = chain_hash(self.cumulative_hash, slot);
+        let entry = Entry { slot, chain: self.cumulative_hash, event };
         self.entries.push(entry);
         entry
     }
 
     /// Truncates the log to `len` entries and returns the first removed entry.
-    pub(crate) fn cut(&mut self, len: u64) -> Option<Entry> {
+    pub(crate) fn truncate(&mut self, len: u64) -> Option<Entry> {
         let first = self.get(len + 1).copied()?;
         self.entries.truncate(len as usize);
-        self.chain = self.entries.last().map_or(0, |entry| entry.chain);
-        self.held = self.held.min(len);
+        self.cumulative_hash = self.entries.last().map_or(0, |entry| entry.chain);
+        self.matching_prefix_len = self.matching_prefix_len.min(len);
         Some(first)
     }
 
@@ -86,7 +86,7 @@ impl Log {
     pub(super) fn restore(&mut self, slots: &[Slot], event: EventId) {
         let same = |slot: &(&Slot, &Entry)| *slot.0 == slot.1.slot;
         let common = slots.iter().zip(self.entries.iter()).take_while(same).count();
-        self.cut(common as u64);
+        self.truncate(common as u64);
         for slot in &slots[common..] {
             self.push(*slot, event);
         }
@@ -95,24 +95,24 @@ impl Log {
     /// Advances the count of leading entries that match the committed log by one, if the next entry
     /// matches. A single append or decision cannot add more than one match.
     pub(super) fn extend_match(&mut self, log_tracker: &LogTracker) {
-        let next = self.held + 1;
+        let next = self.matching_prefix_len + 1;
         if next > log_tracker.len() || next > self.len() {
             return;
         }
         let decided = if next == log_tracker.len() {
-            Some(log_tracker.chain)
+            Some(log_tracker.cumulative_hash)
         } else {
-            log_tracker.chain_at(next)
+            log_tracker.hash_at(next)
         };
         if self.get(next).map(|entry| entry.chain) == decided {
-            self.held = next;
+            self.matching_prefix_len = next;
         }
     }
 
     /// Recomputes the length of the prefix that matches the decided log.
     pub(super) fn recompute_match(&mut self, log_tracker: &LogTracker) {
-        let same = |slot| self.get(slot).map(|entry| entry.chain) == log_tracker.chain_at(slot);
-        self.held = last_true(self.len().min(log_tracker.len()), same);
+        let same = |slot| self.get(slot).map(|entry| entry.chain) == log_tracker.hash_at(slot);
+        self.matching_prefix_len = last_true(self.len().min(log_tracker.len()), same);
     }
 }
 
@@ -146,49 +146,49 @@ pub struct Decision {
     pub acknowledged: Option<EventId>,
     /// Cumulative hash of this decision and all earlier ones, comparable with the hashes in a
     /// node's log.
-    chain: u64,
+    cumulative_hash: u64,
 }
 
 impl Decision {
     /// Creates an unacknowledged decision.
     pub(crate) fn new(entry: Slot, by: Address, epoch: u64, event: EventId) -> Decision {
-        Decision { entry, by, epoch, event, acknowledged: None, chain: 0 }
+        Decision { entry, by, epoch, event, acknowledged: None, cumulative_hash: 0 }
     }
 }
 
 /// The decided log, which every node's log should match.
 #[derive(Clone, Debug, Default)]
 pub struct LogTracker {
-    dense: ChunkedList<Decision>,
+    decided_prefix: ChunkedList<Decision>,
     /// Decisions that arrived out of order, while an earlier slot is still undecided.
-    ahead: BTreeMap<u64, Decision>,
+    out_of_order: BTreeMap<u64, Decision>,
     /// For each epoch, the last slot decided in that epoch or an earlier one.
-    last_in: BTreeMap<u64, u64>,
+    last_slot_by_epoch: BTreeMap<u64, u64>,
     acknowledged: u64,
     /// Cumulative hash of the decided log, up to its first undecided slot.
-    chain: u64,
+    cumulative_hash: u64,
 }
 
 impl LogTracker {
     /// Returns the length of the contiguous decided prefix, which is also its last slot.
     pub fn len(&self) -> u64 {
-        self.dense.len() as u64
+        self.decided_prefix.len() as u64
     }
 
     /// Returns whether the contiguous decided prefix is empty.
     pub fn is_empty(&self) -> bool {
-        self.dense.is_empty()
+        self.decided_prefix.is_empty()
     }
 
     /// Returns the first decision for `slot`, or `None` unless it and all earlier slots are
     /// decided.
     pub fn get(&self, slot: u64) -> Option<&Decision> {
-        self.dense.get(usize::try_from(slot.checked_sub(1)?).ok()?)
+        self.decided_prefix.get(usize::try_from(slot.checked_sub(1)?).ok()?)
     }
 
     /// Returns the first decision for `slot`, even if an earlier slot is still undecided.
     pub fn find(&self, slot: u64) -> Option<&Decision> {
-        self.get(slot).or_else(|| self.ahead.get(&slot))
+        self.get(slot).or_else(|| self.out_of_order.get(&slot))
     }
 
     /// Returns the last slot that contains an acknowledged write, or 0.
@@ -198,40 +198,43 @@ impl LogTracker {
 
     /// Returns the last slot decided in `epoch` or earlier, or 0.
     pub fn decided_up_to(&self, epoch: u64) -> u64 {
-        self.last_in.range(..=epoch).next_back().map_or(0, |(_, slot)| *slot)
+        self.last_slot_by_epoch.range(..=epoch).next_back().map_or(0, |(_, slot)| *slot)
     }
 
     /// Records the first decision for a slot.
     pub(super) fn decide(&mut self, slot: u64, decision: Decision) {
         debug_assert!(slot > 0 && self.find(slot).is_none(), "only the first of a slot is kept");
         if slot > self.len() + 1 {
-            self.ahead.insert(slot, decision);
+            self.out_of_order.insert(slot, decision);
             return;
         }
         self.push(decision);
-        while let Some(next) = self.ahead.remove(&(self.len() + 1)) {
+        while let Some(next) = self.out_of_order.remove(&(self.len() + 1)) {
             self.push(next);
         }
     }
 
     fn push(&mut self, decision: Decision) {
-        self.chain = chained(self.chain, decision.entry);
-        self.dense.push(Decision { chain: self.chain, ..decision });
-        let slot = self.dense.len() as u64;
-        self.last_in.entry(decision.epoch).or_default();
+        self.cumulative_hash = chain_hash(self.cumulative_hash, decision.entry);
+        self.decided_prefix.push(Decision { cumulative_hash: self.cumulative_hash, ..decision });
+        let slot = self.decided_prefix.len() as u64;
+        self.last_slot_by_epoch.entry(decision.epoch).or_default();
         // `last_in[e]` is the last slot decided in epoch `e` or earlier. Update the later epochs
         // too, since a stale leader may decide a slot after they have begun.
-        self.last_in.range_mut(decision.epoch..).for_each(|(_, last)| *last = slot);
+        self.last_slot_by_epoch.range_mut(decision.epoch..).for_each(|(_, last)| *last = slot);
     }
 
-    fn chain_at(&self, slot: u64) -> Option<u64> {
-        self.get(slot).map(|decision| decision.chain)
+    fn hash_at(&self, slot: u64) -> Option<u64> {
+        self.get(slot).map(|decision| decision.cumulative_hash)
     }
 
     /// Records that a decided write was acknowledged to its client.
     pub(super) fn acknowledge(&mut self, slot: u64, event: EventId) {
         let Some(index) = slot.checked_sub(1) else { return };
-        let place = self.dense.get_mut(index as usize).or_else(|| self.ahead.get_mut(&slot));
+        let place = self
+            .decided_prefix
+            .get_mut(index as usize)
+            .or_else(|| self.out_of_order.get_mut(&slot));
         if let Some(decision) = place {
             decision.acknowledged.get_or_insert(event);
             self.acknowledged = self.acknowledged.max(slot);
@@ -292,7 +295,7 @@ mod tests {
         assert_eq!(log_tracker.len(), 2);
         let mut log = log(&[(1, 10), (1, 20), (1, 30)]);
         log.recompute_match(&log_tracker);
-        assert_eq!(log.held(), 2);
+        assert_eq!(log.matching_prefix_len(), 2);
     }
 
     #[test]

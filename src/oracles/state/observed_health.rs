@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 #[doc(hidden)]
 pub use crate::compat::types::oracles_state_observed_health::*;
-use crate::oracles::failures::windowed_slos::UsualLatency;
+use crate::oracles::failures::windowed_slos::BaselineLatency;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, Record, Sample, Span};
 
 /// How long a user's request attempt counts towards the health of the node that it was sent to.
@@ -110,14 +110,14 @@ pub struct NodeHealth {
     /// Whether the monitor considers the node unhealthy.
     pub ill: bool,
     /// Time spent in each state before `since`, in the order of `Cell::ALL`.
-    spent: [Span; 4],
+    time_in_state: [Span; 4],
 }
 
 impl NodeHealth {
     /// Returns the total time spent in `cell` up to `now`.
     pub fn time_in(&self, cell: Cell, now: Instant) -> Span {
         let here = if cell == self.cell { now.since(self.since) } else { Span::ZERO };
-        self.spent[cell as usize] + here
+        self.time_in_state[cell as usize] + here
     }
 }
 
@@ -157,7 +157,7 @@ pub struct ObservedHealth {
 #[derive(Clone, Debug, Default)]
 struct ServiceBaselines {
     has_fault: bool,
-    usual: Vec<UsualLatency>,
+    baseline_latencies: Vec<BaselineLatency>,
     /// The (client, instance) pairs in which the client has called the instance at least once.
     called: BTreeSet<(Address, Address)>,
 }
@@ -187,11 +187,11 @@ impl ObservedHealth {
         self.changes.clear();
         if let (EventKind::Injected(_), Some(services)) = (&record.what, &mut self.services) {
             services.has_fault = true;
-            services.usual.iter_mut().for_each(UsualLatency::freeze);
+            services.baseline_latencies.iter_mut().for_each(BaselineLatency::freeze);
         }
         let (EventKind::Client(note), Some(who)) = (&record.what, record.who) else { return };
         match note {
-            ClientReport::Watches { probe, within } => self.watch(who, probe, *within),
+            ClientReport::Watches { probe, within } => self.register_monitor(who, probe, *within),
             ClientReport::Saw(sample) if !self.monitors.is_empty() => {
                 self.expire(record);
                 let Some(index) = self.node_index(sample.node) else { return };
@@ -199,12 +199,12 @@ impl ObservedHealth {
                 if let Some(services) = &mut self.services {
                     services.called.insert((who, sample.node));
                     if sample.answered {
-                        services.usual[index].is_exceeded(sample.took);
+                        services.baseline_latencies[index].is_exceeded(sample.took);
                     }
                 }
                 self.window.push_back((record.at, index as u16, bad));
                 self.users[index].add(bad);
-                self.update_cells(index, record);
+                self.update_health_states(index, record);
             }
             ClientReport::Judged { node, healthy, .. } => {
                 self.expire(record);
@@ -213,13 +213,13 @@ impl ObservedHealth {
                     return;
                 };
                 self.health_records[observer * usize::from(self.nodes) + index].ill = !healthy;
-                self.update_cells(index, record);
+                self.update_health_states(index, record);
             }
             _ => {}
         }
     }
 
-    fn watch(&mut self, monitor: Address, probe: &'static str, within: Span) {
+    fn register_monitor(&mut self, monitor: Address, probe: &'static str, within: Span) {
         if self.monitors.iter().any(|observer| observer.monitor == monitor) {
             return;
         }
@@ -228,8 +228,9 @@ impl ObservedHealth {
             self.users = std::iter::repeat_n(Users::default(), count).collect();
         }
         if matches!(monitor, Address::Client(_)) {
-            let usual = vec![UsualLatency::default(); count];
-            self.services = Some(ServiceBaselines { usual, ..ServiceBaselines::default() });
+            let baseline_latencies = vec![BaselineLatency::default(); count];
+            self.services =
+                Some(ServiceBaselines { baseline_latencies, ..ServiceBaselines::default() });
         }
         self.monitors.push(MonitorConfig { monitor, probe, within });
         self.health_records.extend(std::iter::repeat_n(NodeHealth::default(), count));
@@ -251,12 +252,12 @@ impl ObservedHealth {
             let users = &mut self.users[index];
             users.all -= 1;
             users.bad -= u32::from(bad);
-            self.update_cells(index, record);
+            self.update_health_states(index, record);
         }
     }
 
     /// Recomputes a node's state for each monitor and records any transitions.
-    fn update_cells(&mut self, index: usize, record: &Record) {
+    fn update_health_states(&mut self, index: usize, record: &Record) {
         let (users, node) = (self.users[index], Address::Node(index as u16 + 1));
         for (k, observer) in self.monitors.iter().enumerate() {
             let unhealthy_to_users = users.find_ill()
@@ -273,7 +274,7 @@ impl ObservedHealth {
                 continue;
             }
             let health = &mut self.health_records[at];
-            health.spent[was as usize] = health.time_in(was, record.at);
+            health.time_in_state[was as usize] = health.time_in(was, record.at);
             (health.cell, health.since, health.began) = (is, record.at, record.id);
             self.changes.push(Change { monitor: observer.monitor, node, was, is });
         }
@@ -311,7 +312,8 @@ impl ObservedHealth {
     /// fault.
     pub fn is_bad(&self, sample: &Sample) -> bool {
         let is_unusual = |services: &ServiceBaselines| {
-            let mut usual = self.node_index(sample.node).map(|index| services.usual[index]);
+            let mut usual =
+                self.node_index(sample.node).map(|index| services.baseline_latencies[index]);
             let is_slow = usual.as_mut().is_some_and(|usual| usual.is_exceeded(sample.took));
             services.has_fault && (is_slow || !sample.answered)
         };

@@ -18,24 +18,24 @@ use imbl::OrdMap;
 use crate::sim::collections::ChunkedList;
 
 /// One read or write of the register. Its times are logical: the trace record's number plus
-/// `FIRST`.
+/// `FIRST_TIME`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct RegisterOp {
     /// The request's `CallId::key`, or 0 for the implicit initial write.
     pub key: u64,
     /// Invocation time.
-    pub began: u64,
-    /// Response time, or `OPEN` if the operation is pending.
-    pub ended: u64,
+    pub invoked_at: u64,
+    /// Response time, or `PENDING` if the operation is pending.
+    pub responded_at: u64,
     /// Whether the operation is a read.
     pub is_read: bool,
 }
 
 /// Logical time of the first trace record. Times 0 and 1 are the invocation and response of the
 /// register's implicit initial write.
-pub(crate) const FIRST: u64 = 2;
+pub(crate) const FIRST_TIME: u64 = 2;
 /// The response time of a pending operation.
-pub(crate) const OPEN: u64 = u64::MAX;
+pub(crate) const PENDING: u64 = u64::MAX;
 
 /// The contents of a register. `None` is the initial, empty state.
 type Value = Option<u64>;
@@ -54,7 +54,7 @@ struct Zone {
 
 impl Zone {
     fn is_forward(&self) -> bool {
-        self.first.ended < self.last.began
+        self.first.responded_at < self.last.invoked_at
     }
 }
 
@@ -64,10 +64,10 @@ pub(crate) struct Cycle {
     pub values: (Value, Value),
     /// Evidence that `values.0` precedes `values.1`: an operation on the former that completed
     /// before an operation on the latter began.
-    pub there: (RegisterOp, RegisterOp),
+    pub first_before_second: (RegisterOp, RegisterOp),
     /// Evidence that `values.1` precedes `values.0`: an operation on the former that completed
     /// before an operation on the latter began.
-    pub back: (RegisterOp, RegisterOp),
+    pub second_before_first: (RegisterOp, RegisterOp),
 }
 
 /// A linearizability violation.
@@ -76,7 +76,7 @@ pub(crate) enum Violation {
     /// A read returned a value whose write had not been invoked.
     Unwritten,
     /// A rejected write, and a read that returned its value.
-    Refused(RegisterOp, RegisterOp),
+    RejectedWriteRead(RegisterOp, RegisterOp),
     /// The history requires each of two values to have been written before the other.
     Cycle(Box<Cycle>),
 }
@@ -88,7 +88,7 @@ pub(crate) struct Register {
     /// not have taken effect.
     pending: OrdMap<u64, RegisterOp>,
     /// Rejected writes, which must never take effect.
-    refused: OrdMap<u64, RegisterOp>,
+    rejected: OrdMap<u64, RegisterOp>,
     /// The time interval (zone) of each value with a completed read or write, ordered by earliest
     /// response.
     zones: ChunkedList<Zone>,
@@ -96,22 +96,22 @@ pub(crate) struct Register {
     zone_indexes: OrdMap<u64, usize>,
     /// Index into `zones` of each forward zone, an interval throughout which the register must have
     /// held one value. Keyed by the start of the interval.
-    forward: OrdMap<u64, usize>,
+    forward_zones: OrdMap<u64, usize>,
 }
 
 impl Register {
     /// Creates an empty register, modelled as an initial write of `None` before all other
     /// operations.
     pub fn new() -> Register {
-        let origin = RegisterOp { key: 0, began: 0, ended: 1, is_read: false };
+        let origin = RegisterOp { key: 0, invoked_at: 0, responded_at: 1, is_read: false };
         let mut zones = ChunkedList::default();
         zones.push(Zone { value: None, first: origin, last: origin });
         Register {
             pending: OrdMap::new(),
-            refused: OrdMap::new(),
+            rejected: OrdMap::new(),
             zones,
             zone_indexes: OrdMap::new(),
-            forward: OrdMap::new(),
+            forward_zones: OrdMap::new(),
         }
     }
 
@@ -123,9 +123,9 @@ impl Register {
     /// Records the completion of a write. This never violates linearizability: unless a read has
     /// already returned its value, the write can be ordered after every operation that has
     /// completed so far.
-    pub fn write_ended(&mut self, value: u64, ended: u64) {
+    pub fn write_ended(&mut self, value: u64, responded_at: u64) {
         if let Some(write) = self.pending.remove(&value) {
-            let write = RegisterOp { ended, ..write };
+            let write = RegisterOp { responded_at, ..write };
             self.open_zone(Some(value), write, write);
         }
     }
@@ -134,13 +134,13 @@ impl Register {
     ///
     /// # Errors
     /// Fails if a read already returned the value. The register must not be used after an error.
-    pub fn write_refused(&mut self, value: u64, write: RegisterOp) -> Result<(), Violation> {
+    pub fn write_rejected(&mut self, value: u64, write: RegisterOp) -> Result<(), Violation> {
         self.pending.remove(&value);
         let place = self.zone_indexes.get(&value);
         if let Some(zone) = place.and_then(|place| self.zones.get(*place)) {
-            return Err(Violation::Refused(write, zone.first));
+            return Err(Violation::RejectedWriteRead(write, zone.first));
         }
-        self.refused.insert(value, write);
+        self.rejected.insert(value, write);
         Ok(())
     }
 
@@ -155,18 +155,18 @@ impl Register {
             // order of other values. Only check that a pending write supplied `value`.
             let write = value.and_then(|value| self.pending.remove(&value));
             let Some(write) = write else {
-                let refused = value.and_then(|value| self.refused.get(&value));
-                return Err(
-                    refused.map_or(Violation::Unwritten, |write| Violation::Refused(*write, read))
-                );
+                let refused = value.and_then(|value| self.rejected.get(&value));
+                return Err(refused.map_or(Violation::Unwritten, |write| {
+                    Violation::RejectedWriteRead(*write, read)
+                }));
             };
-            let last = if write.began < read.began { read } else { write };
+            let last = if write.invoked_at < read.invoked_at { read } else { write };
             self.open_zone(value, read, last);
             return Ok(());
         };
         let zone = self.zones.get_mut(place).expect("a place is that of a zone");
         let was = *zone;
-        if read.began <= was.last.began {
+        if read.invoked_at <= was.last.invoked_at {
             return Ok(());
         }
         zone.last = read;
@@ -176,7 +176,7 @@ impl Register {
         }
         if zone.is_forward() {
             if !was.is_forward() {
-                self.forward.insert(zone.first.ended, place);
+                self.forward_zones.insert(zone.first.responded_at, place);
             }
             self.check_later_zones(place, &zone)?;
         }
@@ -200,9 +200,11 @@ impl Register {
     /// throughout which the register must have held another value). Forward zones are disjoint, so
     /// only the last one that starts before `zone` needs checking.
     fn check_earlier_zones(&self, zone: &Zone) -> Result<(), Violation> {
-        let begins = zone.last.began.min(zone.first.ended);
-        match self.forward.get_prev(&begins).and_then(|(_, other)| self.zones.get(*other)) {
-            Some(other) if other.last.began > zone.first.ended => Err(clash(other, zone)),
+        let begins = zone.last.invoked_at.min(zone.first.responded_at);
+        match self.forward_zones.get_prev(&begins).and_then(|(_, other)| self.zones.get(*other)) {
+            Some(other) if other.last.invoked_at > zone.first.responded_at => {
+                Err(cycle_violation(other, zone))
+            }
             _ => Ok(()),
         }
     }
@@ -215,19 +217,19 @@ impl Register {
     /// began, so the scan visits at most one of them per client.
     fn check_later_zones(&self, place: usize, zone: &Zone) -> Result<(), Violation> {
         let after = (place + 1..self.zones.len()).map_while(|index| self.zones.get(index));
-        let mut within = after.take_while(|other| other.first.ended < zone.last.began);
-        match within.find(|other| other.last.began > zone.first.ended) {
-            Some(other) => Err(clash(zone, other)),
+        let mut within = after.take_while(|other| other.first.responded_at < zone.last.invoked_at);
+        match within.find(|other| other.last.invoked_at > zone.first.responded_at) {
+            Some(other) => Err(cycle_violation(zone, other)),
             None => Ok(()),
         }
     }
 }
 
-fn clash(one: &Zone, other: &Zone) -> Violation {
+fn cycle_violation(one: &Zone, other: &Zone) -> Violation {
     Violation::Cycle(Box::new(Cycle {
         values: (one.value, other.value),
-        there: (one.first, other.last),
-        back: (other.first, one.last),
+        first_before_second: (one.first, other.last),
+        second_before_first: (other.first, one.last),
     }))
 }
 
@@ -235,19 +237,27 @@ fn clash(one: &Zone, other: &Zone) -> Violation {
 mod tests {
     use super::*;
 
-    fn read(key: u64, began: u64, ended: u64) -> RegisterOp {
-        RegisterOp { key, began, ended, is_read: true }
+    fn read(key: u64, invoked_at: u64, responded_at: u64) -> RegisterOp {
+        RegisterOp { key, invoked_at, responded_at, is_read: true }
     }
 
-    fn write(key: u64, began: u64) -> RegisterOp {
-        RegisterOp { key, began, ended: OPEN, is_read: false }
+    fn write(key: u64, invoked_at: u64) -> RegisterOp {
+        RegisterOp { key, invoked_at, responded_at: PENDING, is_read: false }
     }
 
-    fn clash(result: Result<(), Violation>) -> (Value, Value) {
+    fn cycle_violation(result: Result<(), Violation>) -> (Value, Value) {
         match result {
             Err(Violation::Cycle(clash)) => {
-                assert!(clash.there.0.ended < clash.there.1.began, "{clash:?}");
-                assert!(clash.back.0.ended < clash.back.1.began, "{clash:?}");
+                assert!(
+                    clash.first_before_second.0.responded_at
+                        < clash.first_before_second.1.invoked_at,
+                    "{clash:?}"
+                );
+                assert!(
+                    clash.second_before_first.0.responded_at
+                        < clash.second_before_first.1.invoked_at,
+                    "{clash:?}"
+                );
                 clash.values
             }
             other => panic!("no clash: {other:?}"),
@@ -262,7 +272,10 @@ mod tests {
         register.write_began(9, write(2, 4));
         assert_eq!(register.read_ended(Some(7), read(3, 5, 6)), Ok(()));
         register.write_ended(9, 7);
-        assert_eq!(clash(register.read_ended(Some(7), read(4, 8, 9))), (Some(7), Some(9)));
+        assert_eq!(
+            cycle_violation(register.read_ended(Some(7), read(4, 8, 9))),
+            (Some(7), Some(9))
+        );
     }
 
     #[test]
@@ -271,7 +284,7 @@ mod tests {
         register.write_began(7, write(1, 2));
         assert_eq!(register.read_ended(None, read(2, 3, 4)), Ok(()));
         assert_eq!(register.read_ended(Some(7), read(3, 5, 6)), Ok(()));
-        assert_eq!(clash(register.read_ended(None, read(4, 7, 8))), (None, Some(7)));
+        assert_eq!(cycle_violation(register.read_ended(None, read(4, 7, 8))), (None, Some(7)));
     }
 
     #[test]
@@ -282,15 +295,21 @@ mod tests {
 
     #[test]
     fn reading_a_rejected_write_is_a_violation() {
-        let refused = RegisterOp { ended: 6, ..write(1, 2) };
+        let refused = RegisterOp { responded_at: 6, ..write(1, 2) };
         let (early, late) = (read(2, 3, 5), read(2, 3, 8));
         let mut register = Register::new();
         register.write_began(7, write(1, 2));
         let mut other = register.clone();
         assert_eq!(register.read_ended(Some(7), early), Ok(()), "it may have taken effect");
-        assert_eq!(register.write_refused(7, refused), Err(Violation::Refused(refused, early)));
-        assert_eq!(other.write_refused(7, refused), Ok(()));
-        assert_eq!(other.read_ended(Some(7), late), Err(Violation::Refused(refused, late)));
+        assert_eq!(
+            register.write_rejected(7, refused),
+            Err(Violation::RejectedWriteRead(refused, early))
+        );
+        assert_eq!(other.write_rejected(7, refused), Ok(()));
+        assert_eq!(
+            other.read_ended(Some(7), late),
+            Err(Violation::RejectedWriteRead(refused, late))
+        );
     }
 
     #[test]
@@ -300,7 +319,10 @@ mod tests {
         register.write_began(9, write(2, 3));
         assert_eq!(register.read_ended(Some(7), read(3, 4, 5)), Ok(()));
         assert_eq!(register.read_ended(Some(9), read(4, 6, 7)), Ok(()));
-        assert_eq!(clash(register.read_ended(Some(7), read(5, 8, 9))), (Some(7), Some(9)));
+        assert_eq!(
+            cycle_violation(register.read_ended(Some(7), read(5, 8, 9))),
+            (Some(7), Some(9))
+        );
     }
 
     #[test]
@@ -315,7 +337,10 @@ mod tests {
         assert_eq!(register.read_ended(Some(7), read(4, 8, 9)), Ok(()));
         // The register must hold 7 from time 5 (write completed) to time 8 (read started). A read
         // that starts at time 6 and returns 9 therefore violates linearizability.
-        assert_eq!(clash(register.read_ended(Some(9), read(5, 6, 10))), (Some(7), Some(9)));
+        assert_eq!(
+            cycle_violation(register.read_ended(Some(9), read(5, 6, 10))),
+            (Some(7), Some(9))
+        );
     }
 
     #[test]
@@ -326,6 +351,9 @@ mod tests {
         register.write_ended(7, 4);
         assert_eq!(register.read_ended(Some(9), read(3, 5, 6)), Ok(()));
         assert_eq!(register.read_ended(Some(9), read(4, 7, 8)), Ok(()));
-        assert_eq!(clash(register.read_ended(Some(7), read(5, 9, 10))), (Some(7), Some(9)));
+        assert_eq!(
+            cycle_violation(register.read_ended(Some(7), read(5, 9, 10))),
+            (Some(7), Some(9))
+        );
     }
 }

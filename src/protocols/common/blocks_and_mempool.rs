@@ -23,7 +23,7 @@ pub const POOL_MAX: usize = 4_096;
 /// Returns whether a request is signed by the client that it names.
 pub fn is_genuine(request: &Request) -> bool {
     let client = request.value().0.client;
-    request.by() == client && !client.is_node()
+    request.signer() == client && !client.is_node()
 }
 
 /// Sort key for requests in a pool or block. Ordering by serial number first keeps each client's

@@ -25,9 +25,9 @@ pub const CALLS_KEPT: usize = 8 * CallId::OPEN_MAX;
 
 /// A deterministic hasher that gives the same result on every platform.
 #[derive(Debug, Default)]
-struct Mixer(u64);
+struct StableHasher(u64);
 
-impl Hasher for Mixer {
+impl Hasher for StableHasher {
     fn finish(&self) -> u64 {
         mix(self.0)
     }
@@ -146,7 +146,7 @@ struct Session {
 impl Session {
     #[inline]
     fn position(&self, serial: u32) -> Result<usize, usize> {
-        self.outcomes.search(serial, |(known, _)| *known)
+        self.outcomes.binary_search(serial, |(known, _)| *known)
     }
 
     fn lookup(&self, serial: u32) -> Option<Applied> {
@@ -156,7 +156,7 @@ impl Session {
         Some(Applied::Duplicate(self.outcomes[self.position(serial).ok()?].1))
     }
 
-    fn remember(&mut self, serial: u32, outcome: Outcome) {
+    fn record_outcome(&mut self, serial: u32, outcome: Outcome) {
         match self.position(serial) {
             Ok(place) => self.outcomes[place].1 = outcome,
             Err(place) => self.outcomes.insert(place, (serial, outcome)),
@@ -213,13 +213,13 @@ impl Store {
                 Outcome::Written
             }
         };
-        session.remember(serial, outcome);
+        session.record_outcome(serial, outcome);
         Applied::Fresh(outcome)
     }
 
     /// Returns a hash of the store's contents, including the deduplication table.
     pub fn digest(&self) -> u64 {
-        let mut digest = Mixer::default();
+        let mut digest = StableHasher::default();
         self.hash(&mut digest);
         digest.finish()
     }

@@ -12,7 +12,7 @@ use crate::sim::{Address, Role, Span};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum QuorumRule {
     #[default]
-    Decision,
+    Consensus,
     /// A transaction commits only if every node votes for it.
     Unanimous,
     ReadWrite {
@@ -27,20 +27,20 @@ pub(crate) enum QuorumRule {
 /// The leader schedule of a rotating-leader protocol, and the timeout after which a leader is
 /// replaced.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Rotation {
+pub(crate) struct LeaderRotation {
     /// Function that returns the leader's node number. Its first argument is `(height, round)` for
     /// Tendermint, or `(view, _)` for PBFT and `HotStuff`. Its second is the cluster size.
     pub leader: fn((u64, u64), u16) -> u16,
     pub role: Role,
     /// Whether the protocol calls a leader's tenure a "view" (PBFT, `HotStuff`) rather than a
     /// "round" (Tendermint).
-    pub is_view: bool,
+    pub uses_views: bool,
     pub timeout: Span,
 }
 
 /// How a protocol reacts when an expected message does not arrive in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OnSilence {
+pub(crate) enum TimeoutReaction {
     /// Byzantine generals: if an order does not arrive within its round, the lieutenant uses the
     /// default order, "retreat". Holds the round's duration.
     Retreat(Span),
@@ -56,14 +56,14 @@ pub(crate) enum OnSilence {
 
 /// The condition under which a protocol considers a node to have failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Detection {
+pub(crate) enum FailureDetection {
     /// The primary counts as failed once its lease expires. Holds the lease duration.
     Lease(Span),
     /// The node has sent no heartbeat for this long.
     Timeout(Span),
     /// The node's suspicion level (phi) exceeds `threshold`. The detector tolerates heartbeats that
     /// are delayed by up to `pause`.
-    Phi { threshold: Level, pause: Span },
+    Phi { threshold: Level, acceptable_pause: Span },
     /// A node is suspected when it does not answer a SWIM probe. Holds the interval between probes
     /// (the protocol period).
     Probe(Span),
@@ -83,9 +83,9 @@ pub(crate) struct Characteristics {
     /// quorum itself.
     pub is_leaderless: bool,
     pub lock_service: Option<Address>,
-    pub rotation: Option<Rotation>,
-    pub on_silence: Option<OnSilence>,
-    pub detection: Option<Detection>,
+    pub rotation: Option<LeaderRotation>,
+    pub on_silence: Option<TimeoutReaction>,
+    pub detection: Option<FailureDetection>,
     /// How long a tombstone is kept; `None` if deletes leave none.
     pub tombstone_lifetime: Option<Span>,
 }
@@ -97,26 +97,29 @@ impl Characteristics {
             byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
             ..Characteristics::default()
         };
-        let rotates =
-            |leader, role, is_view, timeout| Some(Rotation { leader, role, is_view, timeout });
+        let rotates = |leader, role, uses_views, timeout| {
+            Some(LeaderRotation { leader, role, uses_views, timeout })
+        };
         match spec {
             ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) => {}
             ProtocolSpec::Paxos(_) => it.is_leaderless = true,
             ProtocolSpec::Pbft(spec) => {
-                let leader = |(view, _), nodes| leader_rotation::pbft(view, nodes);
+                let leader = |(view, _), nodes| leader_rotation::pbft_primary(view, nodes);
                 it.rotation = rotates(leader, Role::Primary, true, spec.view_timeout);
             }
             ProtocolSpec::HotStuff(spec) => {
-                let leader = |(view, _), nodes| leader_rotation::hotstuff(view, nodes);
+                let leader = |(view, _), nodes| leader_rotation::hotstuff_leader(view, nodes);
                 it.rotation = rotates(leader, Role::Proposer, true, spec.timeout);
             }
             ProtocolSpec::Tendermint(spec) => {
-                let leader =
-                    |(height, round), nodes| leader_rotation::tendermint(height, round, nodes);
+                let leader = |(height, round), nodes| {
+                    leader_rotation::tendermint_proposer(height, round, nodes)
+                };
                 it.rotation = rotates(leader, Role::Proposer, false, spec.timeout);
             }
             ProtocolSpec::Generals(spec) => {
-                (it.quorum, it.on_silence) = (None, Some(OnSilence::Retreat(*spec.round.0.end())));
+                (it.quorum, it.on_silence) =
+                    (None, Some(TimeoutReaction::Retreat(*spec.round.0.end())));
             }
             // Two-phase and three-phase commit both need every node's vote to commit. Without some
             // of the votes, three-phase commit can still finish, but only by aborting.
@@ -126,7 +129,7 @@ impl Characteristics {
             }
             ProtocolSpec::PrimaryBackup(spec) => {
                 (it.lock_service, it.detection) =
-                    (Some(spec.lock), Some(Detection::Lease(spec.lease)));
+                    (Some(spec.lock), Some(FailureDetection::Lease(spec.lease)));
             }
             ProtocolSpec::QuorumStore(spec) => {
                 let [read, write] =
@@ -135,21 +138,25 @@ impl Characteristics {
                 it.is_leaderless = true;
             }
             ProtocolSpec::Gossip(spec) => {
-                it.on_silence = (!spec.anti_entropy).then_some(OnSilence::NoRepair);
+                it.on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
                 it.tombstone_lifetime = spec.death_certificates.then_some(spec.certificate_life);
             }
             ProtocolSpec::Swim(spec) => {
-                it.on_silence = Some(OnSilence::PingTimeout(spec.ping_timeout));
-                it.detection = Some(Detection::Probe(spec.period));
+                it.on_silence = Some(TimeoutReaction::PingTimeout(spec.ping_timeout));
+                it.detection = Some(FailureDetection::Probe(spec.period));
             }
             ProtocolSpec::PhiAccrual(spec) => {
                 let is_phi = !matches!(spec.detector, Detector::Fixed { .. });
-                it.on_silence = is_phi.then_some(OnSilence::Phi(spec.threshold));
+                it.on_silence = is_phi.then_some(TimeoutReaction::Phi(spec.threshold));
                 let threshold = spec.threshold;
                 it.detection = Some(match spec.detector {
-                    Detector::Fixed(timeout) => Detection::Timeout(timeout),
-                    Detector::Cassandra => Detection::Phi { threshold, pause: Span::ZERO },
-                    _ => Detection::Phi { threshold, pause: spec.acceptable_pause },
+                    Detector::Fixed(timeout) => FailureDetection::Timeout(timeout),
+                    Detector::Cassandra => {
+                        FailureDetection::Phi { threshold, acceptable_pause: Span::ZERO }
+                    }
+                    _ => {
+                        FailureDetection::Phi { threshold, acceptable_pause: spec.acceptable_pause }
+                    }
                 });
             }
             ProtocolSpec::Mesh(_) => it.quorum = None,

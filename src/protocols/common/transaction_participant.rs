@@ -102,7 +102,7 @@ impl Outcomes {
             return KnownOutcome::Nothing;
         };
         let age = (transaction.serial, transaction.attempt);
-        match kept.retained.search(age, |(age, _)| *age) {
+        match kept.retained.binary_search(age, |(age, _)| *age) {
             Ok(index) if kept.retained[index].1 => KnownOutcome::Committed,
             Ok(_) => KnownOutcome::Aborted,
             Err(_) if kept.evicted_up_to.is_some_and(|last| age <= last) => KnownOutcome::Forgotten,
@@ -114,7 +114,7 @@ impl Outcomes {
     pub fn remember(&mut self, transaction: CallId, commit: bool) {
         let kept = self.clients.entry(transaction.series()).or_default();
         let age = (transaction.serial, transaction.attempt);
-        let Err(index) = kept.retained.search(age, |(age, _)| *age) else { return };
+        let Err(index) = kept.retained.binary_search(age, |(age, _)| *age) else { return };
         if kept.evicted_up_to.is_some_and(|last| age <= last) {
             return;
         }
@@ -247,11 +247,11 @@ impl Records {
 pub const FALSE_VALUE: u64 = 900_000_000;
 /// Number of low bits of a written value that a bit-flip fault can hit. Limited so that the
 /// corrupted value is still plausible.
-const FLIPPED_BITS: u64 = 24;
+const FLIPPABLE_BITS: u64 = 24;
 
 /// Flips one of the low bits of a value.
 pub const fn flip_value(value: u64, bit: u64) -> u64 {
-    value ^ 1 << (bit % FLIPPED_BITS)
+    value ^ 1 << (bit % FLIPPABLE_BITS)
 }
 
 /// Formats a transaction ID: `c1#7`, or with the attempt number for retries, `c1#7.2`.

@@ -57,7 +57,7 @@ impl Order {
 
     /// Converts an order to the log entry that the property checkers (oracles) read. "Retreat"
     /// becomes a no-op.
-    pub(super) fn slot(order: Option<Order>) -> Slot {
+    pub(super) fn to_log_entry(order: Option<Order>) -> Slot {
         order.map_or(Slot::no_op(0), |Order { call, key, value }| {
             let content = Slot::content_of(Op::Write { key, value });
             Slot { epoch: 0, value: call, content }
@@ -135,7 +135,8 @@ impl Message {
             }
             Message::Signed { order, chain } => {
                 let slot = order.value().0;
-                let re_sign = |signed: &SignedOrder| signer.sign(signed.by(), (slot, replacement));
+                let re_sign =
+                    |signed: &SignedOrder| signer.sign(signed.signer(), (slot, replacement));
                 let chain = chain.iter().map(re_sign).collect::<Option<Vec<SignedOrder>>>()?;
                 Some(Message::Signed { order: re_sign(order)?, chain })
             }
@@ -144,7 +145,7 @@ impl Message {
 
     /// Flips one bit of the value in an oral message. Signed messages are left unchanged, because
     /// the signature would become invalid.
-    pub(super) fn flip(&mut self, bit: u64) -> bool {
+    pub(super) fn flip_bit(&mut self, bit: u64) -> bool {
         match self {
             Message::Oral { order: Some(order), .. } => {
                 order.value ^= 1 << (bit % 32);
@@ -159,7 +160,7 @@ impl Message {
         match self {
             Message::Oral { path, .. } => path.clone(),
             Message::Signed { order, chain } => {
-                let by = |signed: &SignedOrder| match signed.by() {
+                let by = |signed: &SignedOrder| match signed.signer() {
                     Address::Node(node) => node,
                     Address::Client(_) | Address::Monitor(_) => 0,
                 };
@@ -169,7 +170,7 @@ impl Message {
     }
 
     /// Returns the message's summary for the trace.
-    pub(super) fn detail(&self) -> MessageSummary {
+    pub(super) fn trace_summary(&self) -> MessageSummary {
         let hops = match self {
             Message::Oral { path, .. } => path.len(),
             Message::Signed { chain, .. } => chain.len() + 1,

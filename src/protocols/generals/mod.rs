@@ -159,7 +159,7 @@ impl GeneralsSpec {
     /// # Errors
     /// Fails if `round`, `commander` or `depth` is out of range.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        super::timers("round", &self.round)?;
+        super::check_timer_range("round", &self.round)?;
         if self.commander.node().is_none_or(|node| node > nodes) {
             let message = format!("`{}` cannot be the commander", self.commander);
             let expected = format!("a node from n1 to n{nodes}");
@@ -188,20 +188,20 @@ impl GeneralsSpec {
     /// Returns the number of relay rounds (m in the paper): the configured depth, or else the
     /// number of traitors that `nodes` generals can tolerate.
     pub fn depth_for(&self, nodes: u16) -> u16 {
-        let most = if self.signatures { nodes.saturating_sub(2) } else { oral(nodes) };
+        let most = if self.signatures { nodes.saturating_sub(2) } else { max_oral_traitors(nodes) };
         self.depth.unwrap_or(most)
     }
 
     /// Returns the number of traitors tolerated among `nodes` generals.
     pub fn bears(&self, nodes: u16) -> u16 {
         let depth = self.depth_for(nodes);
-        if self.signatures { depth } else { depth.min(oral(nodes)) }
+        if self.signatures { depth } else { depth.min(max_oral_traitors(nodes)) }
     }
 }
 
 /// Returns the most traitors that `nodes` generals can tolerate without signatures: the largest m
 /// with n > 3m.
-const fn oral(nodes: u16) -> u16 {
+const fn max_oral_traitors(nodes: u16) -> u16 {
     nodes.saturating_sub(1) / 3
 }
 
@@ -238,7 +238,7 @@ pub enum Timer {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// Number of the last order issued, starting at 1 (commander only).
-    begun: u64,
+    last_issued: u64,
 }
 
 /// An update to the durable state.
@@ -263,20 +263,20 @@ pub struct IssuedOrder {
 pub struct State {
     me: u16,
     // Commander state.
-    begun: u64,
+    last_issued: u64,
     in_progress: BTreeMap<u64, IssuedOrder>,
     waiting: VecDeque<(CallId, Order)>,
     completed_requests: VecDeque<u64>,
     // Lieutenant state.
     received_orders: BTreeMap<u64, ReceivedOrders>,
-    done: BTreeSet<u64>,
+    finished_slots: BTreeSet<u64>,
     done_up_to: u64,
     /// Whether this lieutenant has just restarted. It then skips the orders that it learns of,
     /// because it may have missed some of their messages.
     has_just_restarted: bool,
     // The key-value store that obeyed orders write to, and the history of those orders.
     store: OrdMap<u64, u64>,
-    obeyed: u64,
+    obeyed_count: u64,
     recent_orders: VecDeque<LogLine>,
 }
 
@@ -327,22 +327,22 @@ impl Protocol for Generals {
         out.note(ProtocolEvent::Role { role: self.role(me), epoch: 0 });
         // After a restart, skip `OPEN_MAX` order numbers. The commander may have used that many
         // before the crash without persisting them, and must not reuse them.
-        let begun = disk.map_or(0, |disk| disk.begun + OPEN_MAX as u64);
+        let last_issued = disk.map_or(0, |disk| disk.last_issued + OPEN_MAX as u64);
         if disk.is_none() {
             out.save(Delta::Lived);
         }
         let state = State {
             me,
-            begun,
+            last_issued,
             in_progress: BTreeMap::new(),
             waiting: VecDeque::new(),
             completed_requests: VecDeque::new(),
             received_orders: BTreeMap::new(),
-            done: BTreeSet::new(),
+            finished_slots: BTreeSet::new(),
             done_up_to: 0,
             has_just_restarted: disk.is_some() && me != self.commander(),
             store: OrdMap::new(),
-            obeyed: 0,
+            obeyed_count: 0,
             recent_orders: VecDeque::new(),
         };
         if state.has_just_restarted {
@@ -352,13 +352,13 @@ impl Protocol for Generals {
     }
 
     fn step(&self, state: &mut State, event: Event<Generals>, out: &mut Outbox<Generals>) {
-        Step { generals: self, s: state, out }.handle(event);
+        Step { generals: self, state: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         match delta {
             Delta::Lived => {}
-            Delta::Begun(slot) => stable.begun = stable.begun.max(*slot),
+            Delta::Begun(slot) => stable.last_issued = stable.last_issued.max(*slot),
         }
     }
 
@@ -368,8 +368,9 @@ impl Protocol for Generals {
             role: self.role(state.me),
             epoch: 0,
             leader: Some(Address::Node(commander)).filter(|_| state.me != commander),
-            length: state.obeyed + (state.in_progress.len() + state.received_orders.len()) as u64,
-            decided: state.obeyed,
+            length: state.obeyed_count
+                + (state.in_progress.len() + state.received_orders.len()) as u64,
+            decided: state.obeyed_count,
         }
     }
 
@@ -392,13 +393,13 @@ impl Protocol for Generals {
             lines.extend(hearing.describe_values(RECEIVED_ROWS_MAX).map(|text| ("received", text)));
         }
         let skipped = state.recent_orders.len().saturating_sub(rows);
-        let log = state.recent_orders.iter().skip(skipped).map(LogLine::row).collect();
+        let log = state.recent_orders.iter().skip(skipped).map(LogLine::to_log_row).collect();
         let store = state.store.iter().map(|(key, value)| (*key, *value)).collect();
         Report { glance: self.glance(state), rows: lines, log, store }
     }
 
     fn describe(msg: &Message) -> MessageSummary {
-        msg.detail()
+        msg.trace_summary()
     }
 
     fn timer(timer: &Timer) -> TimerKind {
@@ -437,7 +438,7 @@ impl Protocol for Generals {
 
     fn flip(what: Flip<'_, Generals>, bit: u64) -> bool {
         match what {
-            Flip::Msg(msg) => msg.flip(bit),
+            Flip::Msg(msg) => msg.flip_bit(bit),
             Flip::State(state) => {
                 let Some((key, _)) = state.store.iter().next() else { return false };
                 let key = *key;
@@ -466,7 +467,7 @@ impl Generals {
 }
 
 impl LogLine {
-    fn row(&self) -> LogRow {
+    fn to_log_row(&self) -> LogRow {
         let text = self.order.map_or_else(|| "retreat".to_owned(), |order| order.to_string());
         LogRow { slot: self.slot, epoch: 0, text, decided: true }
     }

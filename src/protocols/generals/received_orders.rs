@@ -16,21 +16,21 @@ pub struct ReceivedOrders {
     /// The current round, starting at 1. Messages from earlier rounds are ignored as late.
     pub round: u16,
     /// The unsigned orders received so far, keyed by the path of generals that relayed each one.
-    oral: BTreeMap<Path, Option<Order>>,
+    oral_order: BTreeMap<Path, Option<Order>>,
     /// The distinct orders signed by the commander.
     signed: Vec<SignedOrder>,
 }
 
 impl ReceivedOrders {
     pub(super) fn new() -> ReceivedOrders {
-        ReceivedOrders { round: 1, oral: BTreeMap::new(), signed: Vec::new() }
+        ReceivedOrders { round: 1, oral_order: BTreeMap::new(), signed: Vec::new() }
     }
 
     /// Records an unsigned order, unless one was already received on `path`. Returns whether it was
     /// recorded.
     pub(super) fn record_oral(&mut self, path: Path, order: Option<Order>) -> bool {
-        let is_new = !self.oral.contains_key(&path);
-        self.oral.entry(path).or_insert(order);
+        let is_new = !self.oral_order.contains_key(&path);
+        self.oral_order.entry(path).or_insert(order);
         is_new
     }
 
@@ -46,13 +46,13 @@ impl ReceivedOrders {
     }
 
     /// Returns the value received on `path`. A missing message counts as "retreat".
-    pub fn oral(&self, path: &[u16]) -> Option<Order> {
-        self.oral.get(path).copied().flatten()
+    pub fn oral_order(&self, path: &[u16]) -> Option<Order> {
+        self.oral_order.get(path).copied().flatten()
     }
 
     /// Returns the number of oral messages recorded.
-    pub(super) fn count(&self) -> usize {
-        self.oral.len()
+    pub(super) fn oral_count(&self) -> usize {
+        self.oral_order.len()
     }
 
     /// Computes the recursive majority of OM(m): the order that, as far as general `me` can tell,
@@ -63,7 +63,7 @@ impl ReceivedOrders {
         path: &Path,
         (me, nodes, depth): (u16, u16, u16),
     ) -> Option<Order> {
-        let direct = self.oral(path);
+        let direct = self.oral_order(path);
         if path.len() > usize::from(depth) {
             return direct; // OM(0): use the value that was received.
         }
@@ -94,7 +94,7 @@ impl ReceivedOrders {
 
     /// Formats up to `limit` received orders for display, shortest relay path first.
     pub(super) fn describe_values(&self, limit: usize) -> impl Iterator<Item = String> + '_ {
-        let mut oral: Vec<_> = self.oral.iter().collect();
+        let mut oral: Vec<_> = self.oral_order.iter().collect();
         oral.sort_by_key(|(path, _)| path.len());
         let oral = oral.into_iter().map(|(path, order)| {
             let names: Vec<String> =
@@ -103,7 +103,7 @@ impl ReceivedOrders {
         });
         let signed = self.signed.iter().map(|signed_order| {
             let signed = format_order(signed_order.value().1);
-            format!("signed by {}: {signed}", signed_order.by())
+            format!("signed by {}: {signed}", signed_order.signer())
         });
         oral.chain(signed).take(limit)
     }

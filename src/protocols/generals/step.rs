@@ -16,7 +16,7 @@ const LOG_ROWS_MAX: usize = 64;
 /// A general's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
     pub generals: &'a Generals,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Generals>,
 }
 
@@ -49,18 +49,18 @@ impl State {
     }
 
     fn is_done(&self, slot: u64) -> bool {
-        slot <= self.done_up_to || self.done.contains(&slot)
+        slot <= self.done_up_to || self.finished_slots.contains(&slot)
     }
 
-    fn finish(&mut self, slot: u64) {
-        self.done.insert(slot);
+    fn mark_done(&mut self, slot: u64) {
+        self.finished_slots.insert(slot);
         while let Some(next) = self.done_up_to.checked_add(1)
-            && self.done.remove(&next)
+            && self.finished_slots.remove(&next)
         {
             self.done_up_to = next;
         }
-        if self.done.len() > DONE_MAX
-            && let Some(oldest) = self.done.pop_first()
+        if self.finished_slots.len() > DONE_MAX
+            && let Some(oldest) = self.finished_slots.pop_first()
         {
             self.done_up_to = self.done_up_to.max(oldest);
         }
@@ -70,27 +70,27 @@ impl State {
 impl Step<'_> {
     pub(super) fn handle(&mut self, event: Event<Generals>) {
         match event {
-            Event::Request { call, op } => self.request(call, op),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => self.receive(from, msg),
-            Event::Timeout(Timer::Round(slot)) if self.s.in_progress.contains_key(&slot) => {
+            Event::Timeout(Timer::Round(slot)) if self.state.in_progress.contains_key(&slot) => {
                 self.end_commander_round(slot);
             }
             Event::Timeout(Timer::Round(slot)) => self.end_lieutenant_round(slot),
-            Event::Timeout(Timer::Rejoin) => self.s.has_just_restarted = false,
+            Event::Timeout(Timer::Rejoin) => self.state.has_just_restarted = false,
             Event::Deliver { .. } | Event::Saved(_) => {}
         }
     }
 
     // Event handlers for the commander.
 
-    fn request(&mut self, call: CallId, op: Op) {
+    fn on_client_request(&mut self, call: CallId, op: Op) {
         let commander = self.generals.commander();
-        if self.s.me != commander {
+        if self.state.me != commander {
             return self.out.answer(call, Outcome::Redirect(Some(Address::Node(commander))));
         }
         match op {
             Op::Read { key } => {
-                self.out.answer(call, Outcome::Read(self.s.store.get(&key).copied()));
+                self.out.answer(call, Outcome::Read(self.state.store.get(&key).copied()));
             }
             Op::Write { key, value } => self.handle_write(call, Order::of(call, key, value)),
         }
@@ -99,17 +99,17 @@ impl Step<'_> {
     /// Handles a client's write by issuing it as an order, or queueing it if too many orders are in
     /// progress. A retried write is not issued again.
     fn handle_write(&mut self, call: CallId, order: Order) {
-        if self.s.completed_requests.contains(&order.call) {
+        if self.state.completed_requests.contains(&order.call) {
             return self.out.answer(call, Outcome::Written);
         }
-        let waits = self.s.waiting.iter().any(|(_, other)| other.call == order.call);
-        let open = self.s.in_progress.values().any(|given| given.order.call == order.call);
+        let waits = self.state.waiting.iter().any(|(_, other)| other.call == order.call);
+        let open = self.state.in_progress.values().any(|given| given.order.call == order.call);
         if waits || open {
             return; // A retry; the response is sent when the order completes.
         }
-        if self.s.in_progress.len() >= OPEN_MAX {
-            if self.s.waiting.len() < WAITING_MAX {
-                self.s.waiting.push_back((call, order));
+        if self.state.in_progress.len() >= OPEN_MAX {
+            if self.state.waiting.len() < WAITING_MAX {
+                self.state.waiting.push_back((call, order));
             }
             return;
         }
@@ -118,11 +118,11 @@ impl Step<'_> {
 
     /// Sends the commander's order to every lieutenant (step 1 of both algorithms in the paper).
     fn issue_order(&mut self, call: CallId, order: Order) {
-        self.s.begun += 1;
-        let slot = self.s.begun;
+        self.state.last_issued += 1;
+        let slot = self.state.last_issued;
         // Persist the order number before sending, so that it is never reused.
         self.out.save(Delta::Begun(slot));
-        let me = self.s.me;
+        let me = self.state.me;
         let msg = if self.generals.spec.signatures {
             Message::Signed { order: self.out.sign((slot, Some(order))), chain: Vec::new() }
         } else {
@@ -132,7 +132,7 @@ impl Step<'_> {
             self.out.send(Address::Node(lieutenant), msg.clone());
         }
         self.report_decision(slot, Some(order));
-        self.s.in_progress.insert(slot, IssuedOrder { call, order, round: 1 });
+        self.state.in_progress.insert(slot, IssuedOrder { call, order, round: 1 });
         self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
     }
 
@@ -141,21 +141,21 @@ impl Step<'_> {
     /// client.
     fn end_commander_round(&mut self, slot: u64) {
         let rounds = self.generals.depth() + 1;
-        let Some(given) = self.s.in_progress.get_mut(&slot) else { return };
+        let Some(given) = self.state.in_progress.get_mut(&slot) else { return };
         if given.round < rounds {
             given.round += 1;
             return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
-        let Some(IssuedOrder { call, order, .. }) = self.s.in_progress.remove(&slot) else {
+        let Some(IssuedOrder { call, order, .. }) = self.state.in_progress.remove(&slot) else {
             return;
         };
         self.obey(slot, Some(order));
-        self.s.completed_requests.push_back(order.call);
-        if self.s.completed_requests.len() > ANSWERED_MAX {
-            self.s.completed_requests.pop_front();
+        self.state.completed_requests.push_back(order.call);
+        if self.state.completed_requests.len() > ANSWERED_MAX {
+            self.state.completed_requests.pop_front();
         }
         self.out.answer(call, Outcome::Written);
-        if let Some((call, order)) = self.s.waiting.pop_front() {
+        if let Some((call, order)) = self.state.waiting.pop_front() {
             self.issue_order(call, order);
         }
     }
@@ -166,25 +166,25 @@ impl Step<'_> {
     /// invalid or its round has ended.
     fn receive(&mut self, from: u16, msg: Message) {
         let (slot, path) = (msg.slot(), msg.path());
-        if self.s.me == self.generals.commander() || !self.is_valid_path(from, &path) {
+        if self.state.me == self.generals.commander() || !self.is_valid_path(from, &path) {
             return;
         }
-        if self.s.is_done(slot) {
+        if self.state.is_done(slot) {
             return;
         }
-        if self.s.has_just_restarted {
+        if self.state.has_just_restarted {
             // This lieutenant has just restarted and may have missed messages about this order, so
             // mark the order as finished without obeying it.
-            return self.s.finish(slot);
+            return self.state.mark_done(slot);
         }
-        if !self.s.received_orders.contains_key(&slot) {
-            if self.s.received_orders.len() >= HEARD_MAX {
+        if !self.state.received_orders.contains_key(&slot) {
+            if self.state.received_orders.len() >= HEARD_MAX {
                 return;
             }
-            self.s.received_orders.insert(slot, ReceivedOrders::new());
+            self.state.received_orders.insert(slot, ReceivedOrders::new());
             self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
-        let Some(received) = self.s.received_orders.get_mut(&slot) else { return };
+        let Some(received) = self.state.received_orders.get_mut(&slot) else { return };
         if path.len() < usize::from(received.round) {
             return; // Its round is over, so treat it as absent.
         }
@@ -208,7 +208,7 @@ impl Step<'_> {
     /// Returns whether `path` is valid: it starts at the commander, ends at the sender, has at most
     /// m + 1 distinct generals, and does not include this one.
     fn is_valid_path(&self, from: u16, path: &Path) -> bool {
-        let known = |node: &u16| (1..=self.generals.nodes).contains(node) && *node != self.s.me;
+        let known = |node: &u16| (1..=self.generals.nodes).contains(node) && *node != self.state.me;
         let once = path.iter().enumerate().all(|(k, node)| !path[..k].contains(node));
         path.first() == Some(&self.generals.commander())
             && path.last() == Some(&from)
@@ -223,7 +223,7 @@ impl Step<'_> {
         if path.len() > usize::from(self.generals.depth()) {
             return;
         }
-        let me = self.s.me;
+        let me = self.state.me;
         path.push(me);
         for node in (1..=self.generals.nodes).filter(|node| !path.contains(node)) {
             let msg = Message::Oral { slot, order, path: path.clone() };
@@ -239,7 +239,7 @@ impl Step<'_> {
         }
         let mut chain = chain.to_vec();
         chain.push(self.out.sign(*order.value()));
-        let me = self.s.me;
+        let me = self.state.me;
         for node in (1..=self.generals.nodes).filter(|node| *node != me && !path.contains(node)) {
             let msg = Message::Signed { order: *order, chain: chain.clone() };
             self.out.send(Address::Node(node), msg);
@@ -250,14 +250,19 @@ impl Step<'_> {
     /// message about the order has arrived.
     fn decide_if_complete(&mut self, slot: u64) {
         let all = self.generals.messages_per_lieutenant();
-        if self.s.received_orders.get(&slot).is_some_and(|received| received.count() >= all) {
+        if self
+            .state
+            .received_orders
+            .get(&slot)
+            .is_some_and(|received| received.oral_count() >= all)
+        {
             self.decide(slot);
         }
     }
 
     fn end_lieutenant_round(&mut self, slot: u64) {
         let rounds = self.generals.depth() + 1;
-        let Some(received) = self.s.received_orders.get_mut(&slot) else { return };
+        let Some(received) = self.state.received_orders.get_mut(&slot) else { return };
         received.round += 1;
         if received.round <= rounds {
             return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
@@ -269,9 +274,9 @@ impl Step<'_> {
     /// paper). Without signatures, the majority wins. With signatures, the signed order is obeyed
     /// if there is exactly one.
     fn decide(&mut self, slot: u64) {
-        let Some(received) = self.s.received_orders.remove(&slot) else { return };
+        let Some(received) = self.state.received_orders.remove(&slot) else { return };
         self.out.disarm(Timer::Round(slot));
-        let (generals, me) = (self.generals, self.s.me);
+        let (generals, me) = (self.generals, self.state.me);
         let commander = generals.commander();
         let order = if generals.spec.signatures {
             if received.proves_treason() {
@@ -283,7 +288,7 @@ impl Step<'_> {
             let shape = (me, generals.nodes, generals.depth());
             let root = Path::from_slice(&[commander]);
             let order = received.majority_order(&root, shape);
-            if received.oral(&root) != order {
+            if received.oral_order(&root) != order {
                 self.report_outvoted(commander);
             }
             if generals.depth() > 0 {
@@ -296,7 +301,7 @@ impl Step<'_> {
             }
             order
         };
-        self.s.finish(slot);
+        self.state.mark_done(slot);
         self.report_decision(slot, order);
         self.obey(slot, order);
     }
@@ -309,17 +314,17 @@ impl Step<'_> {
     }
 
     fn report_decision(&mut self, slot: u64, order: Option<Order>) {
-        self.out.note(ProtocolEvent::Decided { slot, entry: Order::slot(order) });
+        self.out.note(ProtocolEvent::Decided { slot, entry: Order::to_log_entry(order) });
     }
 
     fn obey(&mut self, slot: u64, order: Option<Order>) {
         if let Some(order) = order {
-            self.s.store.insert(order.key, order.value);
+            self.state.store.insert(order.key, order.value);
         }
-        self.s.obeyed += 1;
-        self.s.recent_orders.push_back(LogLine { slot, order });
-        if self.s.recent_orders.len() > LOG_ROWS_MAX {
-            self.s.recent_orders.pop_front();
+        self.state.obeyed_count += 1;
+        self.state.recent_orders.push_back(LogLine { slot, order });
+        if self.state.recent_orders.len() > LOG_ROWS_MAX {
+            self.state.recent_orders.pop_front();
         }
     }
 }

@@ -213,7 +213,7 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
     // Check now what the commander ordered. Once the other lieutenant's report arrives, this
     // lieutenant decides and discards the messages that it received.
-    let direct = state.hearing(1).map(|hearing| hearing.oral(&ours).is_some());
+    let direct = state.hearing(1).map(|hearing| hearing.oral_order(&ours).is_some());
     let msg = Message::Oral { slot: 1, order: to_order(reported), path: theirs };
     let mut out = outbox(me);
     generals.step(&mut state, Event::Deliver { from: Address::Node(other), msg }, &mut out);

@@ -29,12 +29,12 @@ impl Step<'_> {
 
     /// Builds a digest of the store, or of the next key range if the store is large.
     fn next_digest(&mut self) -> Message {
-        let first = self.s.cursor;
-        let mut pieces = self.s.items.range(first..);
+        let first = self.state.cursor;
+        let mut pieces = self.state.items.range(first..);
         let lines: Vec<DigestEntry> =
             pieces.by_ref().take(LINES_MAX).map(|(key, item)| item.line(*key)).collect();
         let rest = pieces.next().map(|(key, _)| *key);
-        self.s.cursor = rest.unwrap_or(0);
+        self.state.cursor = rest.unwrap_or(0);
         let last = rest.map_or(u64::MAX, |key| key - 1);
         let way = self.gossip.spec.exchange;
         Message::Compare { first, last, lines, pulls: way.pulls(), pushes: way.pushes() }
@@ -53,7 +53,7 @@ impl Step<'_> {
         let (mut lacks, mut wants) = (SmallVec::<[u64; 2]>::new(), SmallVec::<[u64; 2]>::new());
         let mut theirs = lines.iter().filter(|line| (first..=last).contains(&line.key)).peekable();
         let ours = (Bound::Included(first), Bound::Included(last.max(first)));
-        for (key, item) in self.s.items.range(ours) {
+        for (key, item) in self.state.items.range(ours) {
             while let Some(line) = theirs.next_if(|line| line.key < *key) {
                 wants.push(line.key);
             }

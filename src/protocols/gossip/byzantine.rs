@@ -15,12 +15,12 @@ const FORGED_VERSION_OFFSET: Span = Span::secs(3_600);
 /// Offset that moves a forged value out of the range that clients write.
 const FORGED_VALUE_OFFSET: u64 = 500_000_000;
 /// Number of low bits of a stored value that a bit-flip fault can hit.
-const BITS: u64 = 40;
+const FLIPPABLE_BITS: u64 = 40;
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     if signer.lie_kind() == LieKind::Denial {
-        return deny(msg);
+        return forge_denial(msg);
     }
     let lie = |update: &Update| forge_update(signer, update);
     match msg {
@@ -60,13 +60,16 @@ fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
 }
 
 /// Forges a denial: the node claims to know every rumour already and to have no updates.
-fn deny(msg: &Message) -> Option<Message> {
+fn forge_denial(msg: &Message) -> Option<Message> {
     match msg {
         Message::Rumours { asks, .. } => {
             Some(Message::Rumours { updates: Batch::new(), asks: *asks })
         }
         Message::Feedback { heard } => {
-            let heard = heard.iter().map(|heard| RumourFeedback { knew: true, ..*heard }).collect();
+            let heard = heard
+                .iter()
+                .map(|heard| RumourFeedback { already_known: true, ..*heard })
+                .collect();
             Some(Message::Feedback { heard })
         }
         Message::Updates { .. } => {
@@ -77,12 +80,12 @@ fn deny(msg: &Message) -> Option<Message> {
 }
 
 /// Flips a bit of a value in memory, on disk or in a message.
-pub(super) fn flip(what: Flip<'_, Gossip>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, Gossip>, bit: u64) -> bool {
     match what {
         Flip::State(state) => flip_item(&mut state.items, bit),
         Flip::Stable(stable) => flip_item(&mut stable.items, bit),
         Flip::Msg(Message::Rumours { updates, .. } | Message::Updates { updates, .. }) => {
-            let index = (bit / BITS % updates.len().max(1) as u64) as usize;
+            let index = (bit / FLIPPABLE_BITS % updates.len().max(1) as u64) as usize;
             updates.get_mut(index).is_some_and(|update| flip_value(&mut update.claim, bit))
         }
         Flip::Msg(_) => false,
@@ -90,12 +93,12 @@ pub(super) fn flip(what: Flip<'_, Gossip>, bit: u64) -> bool {
 }
 
 fn flip_item(items: &mut imbl::OrdMap<u64, Item>, bit: u64) -> bool {
-    let index = (bit / BITS % items.len().max(1) as u64) as usize;
+    let index = (bit / FLIPPABLE_BITS % items.len().max(1) as u64) as usize;
     let Some(key) = items.keys().nth(index).copied() else { return false };
     items.get_mut(&key).is_some_and(|item| flip_value(&mut item.claim, bit))
 }
 
 fn flip_value(claim: &mut Claim, bit: u64) -> bool {
-    claim.value ^= 1 << (bit % BITS);
+    claim.value ^= 1 << (bit % FLIPPABLE_BITS);
     true
 }

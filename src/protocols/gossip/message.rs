@@ -61,7 +61,7 @@ impl Update {
         self.seal.is_some_and(|seal| {
             let (call, op) = *seal.value();
             let asked = Op::Write { key: self.key, value: self.claim.value };
-            seal.by() == call.client && op == asked
+            seal.signer() == call.client && op == asked
         })
     }
 
@@ -90,7 +90,7 @@ pub struct RumourFeedback {
     /// The version of the update that the rumour carried.
     pub version: Version,
     /// Whether the node that received the rumour already knew it.
-    pub knew: bool,
+    pub already_known: bool,
 }
 
 /// The updates in one message, usually just one.
@@ -172,7 +172,7 @@ impl Message {
             }
             Message::Ask => MessageSummary::new(&ASK, [0; 4]),
             Message::Feedback { heard } => {
-                let knew = heard.iter().filter(|heard| heard.knew).count() as u64;
+                let knew = heard.iter().filter(|heard| heard.already_known).count() as u64;
                 MessageSummary::new(&FEEDBACK, [heard.len() as u64, knew, 0, 0])
             }
             Message::Compare { lines, .. } => {

@@ -201,9 +201,9 @@ impl GossipSpec {
     /// # Errors
     /// Fails if a setting is out of range.
     pub fn check(&self) -> Result<(), InvalidSetting> {
-        super::within("k", u64::from(self.k), 1..=100)?;
-        super::timer("period", self.period)?;
-        super::timer("exchange_period", self.exchange_period)?;
+        super::check_range("k", u64::from(self.k), 1..=100)?;
+        super::check_timer("period", self.period)?;
+        super::check_timer("exchange_period", self.exchange_period)?;
         let retention = self.certificate_life;
         if (super::TIMER_MIN..=CERTIFICATE_MAX).contains(&retention) {
             return Ok(());
@@ -299,11 +299,11 @@ impl Protocol for Gossip {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        Gossip::status_summary(state)
+        Gossip::node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.full_report(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {
@@ -340,6 +340,6 @@ impl Protocol for Gossip {
     }
 
     fn flip(what: Flip<'_, Gossip>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }

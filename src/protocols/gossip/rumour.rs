@@ -6,7 +6,7 @@ use smallvec::SmallVec;
 use super::Timer;
 use super::message::{Message, RumourFeedback, Update};
 use super::state::Hot;
-use super::step::{Merged, Step};
+use super::step::{MergeResult, Step};
 use crate::sim::Address;
 
 impl Step<'_> {
@@ -14,9 +14,9 @@ impl Step<'_> {
     /// peers.
     pub fn arm_rumour(&mut self) {
         let spec = &self.gossip.spec;
-        let wanted = spec.rumours && (spec.rumour.pulls() || !self.s.hot.is_empty());
-        if wanted && !self.s.armed {
-            self.s.armed = true;
+        let wanted = spec.rumours && (spec.rumour.pulls() || !self.state.hot.is_empty());
+        if wanted && !self.state.armed {
+            self.state.armed = true;
             self.arm_periodic(Timer::Rumour, spec.period);
         }
     }
@@ -24,16 +24,16 @@ impl Step<'_> {
     /// Handles the rumour timer: drops rumours that peers already know, then sends rumours to a
     /// random peer or requests them from it.
     pub fn rumour_due(&mut self) {
-        self.s.armed = false;
+        self.state.armed = false;
         self.lose_interest();
         let way = self.gossip.spec.rumour;
-        let should_push = way.pushes() && !self.s.hot.is_empty();
+        let should_push = way.pushes() && !self.state.hot.is_empty();
         if self.gossip.spec.rumours
             && (should_push || way.pulls())
             && let Some(to) = self.random_peer()
         {
             if way.pushes() {
-                let updates = self.updates_of(self.s.hot.iter().map(|hot| hot.key));
+                let updates = self.updates_of(self.state.hot.iter().map(|hot| hot.key));
                 self.count_sends(updates.len());
                 self.out.send(to, Message::Rumours { updates, asks: way.pulls() });
             } else {
@@ -46,16 +46,16 @@ impl Step<'_> {
     /// Adds `told` to the number of rumours that this node has sent. If feedback is disabled,
     /// recipients never say whether a rumour was new, so every send is also marked as redundant.
     fn count_sends(&mut self, told: usize) {
-        self.s.told += told as u64;
+        self.state.told += told as u64;
         if !self.gossip.spec.feedback {
-            self.s.hot.iter_mut().for_each(|hot| hot.useless = true);
+            self.state.hot.iter_mut().for_each(|hot| hot.useless = true);
         }
     }
 
     /// Stops spreading the rumours that peers too often knew already. Each gossip period counts as
     /// at most one redundant send of a rumour, and as none if any recipient found the rumour new.
     fn lose_interest(&mut self) {
-        let count_before = self.s.hot.len();
+        let count_before = self.state.hot.len();
         let spec = &self.gossip.spec;
         let (counter, k, reset) = (spec.counter, spec.k, spec.reset);
         let out = &mut *self.out;
@@ -77,7 +77,7 @@ impl Step<'_> {
             hot.vain += 1;
             hot.vain < k
         };
-        self.s.hot.retain_mut(stays);
+        self.state.hot.retain_mut(stays);
         self.report_if_done_spreading(count_before);
     }
 
@@ -85,12 +85,16 @@ impl Step<'_> {
     /// with the rumours that this node is spreading.
     pub fn on_rumours(&mut self, from: Address, updates: &[Update], asks: bool) {
         let mut heard: SmallVec<[RumourFeedback; 1]> = SmallVec::new();
-        let own = if asks { self.own_rumours() } else { None };
+        let own = if asks { self.pull_reply() } else { None };
         for update in updates {
             let merged = self.merge(from, update);
-            if merged != Merged::Rejected {
+            if merged != MergeResult::Rejected {
                 let (key, version) = (update.key, update.claim.version);
-                heard.push(RumourFeedback { key, version, knew: merged == Merged::Known });
+                heard.push(RumourFeedback {
+                    key,
+                    version,
+                    already_known: merged == MergeResult::Known,
+                });
             }
         }
         if self.gossip.spec.feedback && !heard.is_empty() {
@@ -103,17 +107,18 @@ impl Step<'_> {
 
     /// Replies to a peer's request for rumours with the ones that this node is spreading.
     pub fn on_pull(&mut self, from: Address) {
-        if let Some(own) = self.own_rumours() {
+        if let Some(own) = self.pull_reply() {
             self.out.send(from, own);
         }
     }
 
     /// Builds the reply to a peer that asked for this node's rumours. Returns `None` if there are
     /// none to send.
-    fn own_rumours(&mut self) -> Option<Message> {
-        let known =
-            |key: &u64| self.s.items.get(key).is_some_and(|i| !self.arrived_this_round(i.learnt));
-        let updates = self.updates_of(self.s.hot.iter().map(|hot| hot.key).filter(known));
+    fn pull_reply(&mut self) -> Option<Message> {
+        let known = |key: &u64| {
+            self.state.items.get(key).is_some_and(|i| !self.arrived_this_round(i.learnt))
+        };
+        let updates = self.updates_of(self.state.hot.iter().map(|hot| hot.key).filter(known));
         if updates.is_empty() {
             return None;
         }
@@ -123,13 +128,13 @@ impl Step<'_> {
 
     /// Handles feedback on rumours that this node sent.
     pub fn on_feedback(&mut self, heard: &[RumourFeedback]) {
-        for RumourFeedback { key, version, knew } in heard {
-            let current = self.s.items.get(key).is_some_and(|i| i.claim.version == *version);
-            let Some(hot) = self.s.hot.iter_mut().find(|hot| hot.key == *key && current) else {
+        for RumourFeedback { key, version, already_known } in heard {
+            let current = self.state.items.get(key).is_some_and(|i| i.claim.version == *version);
+            let Some(hot) = self.state.hot.iter_mut().find(|hot| hot.key == *key && current) else {
                 continue;
             };
-            hot.useless |= knew;
-            hot.useful |= !knew;
+            hot.useless |= already_known;
+            hot.useful |= !already_known;
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::sim::{Address, NodeStatus, Report, Role};
 const RUMOURS_LISTED_MAX: usize = 4;
 
 impl Gossip {
-    pub(super) fn status_summary(s: &State) -> NodeStatus {
+    pub(super) fn node_status(s: &State) -> NodeStatus {
         NodeStatus {
             role: if s.hot.is_empty() { Role::Listener } else { Role::Spreader },
             // Gossip has no epochs, so fill this field with the timestamp of the node's newest
@@ -21,14 +21,14 @@ impl Gossip {
         }
     }
 
-    pub(super) fn full_report(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let mut lines = vec![
-            ("newest", newest(s.newest)),
+            ("newest", describe_version(s.newest)),
             ("keys", s.items.len().to_string()),
-            ("hot rumours", hot(s)),
+            ("hot rumours", describe_hot_rumours(s)),
             ("rumours sent", s.told.to_string()),
-            ("rumours", self.rumours()),
-            ("anti-entropy", self.exchanges()),
+            ("rumours", self.describe_rumour_mode()),
+            ("anti-entropy", self.describe_anti_entropy()),
         ];
         if !s.certificates.is_empty() {
             let retention = self.spec.certificate_life;
@@ -37,10 +37,10 @@ impl Gossip {
         }
         let held = s.items.keys().filter_map(|key| Some((*key, s.read(*key)?)));
         let store = held.take(rows).collect();
-        Report { glance: Gossip::status_summary(s), rows: lines, log: Vec::new(), store }
+        Report { glance: Gossip::node_status(s), rows: lines, log: Vec::new(), store }
     }
 
-    fn rumours(&self) -> String {
+    fn describe_rumour_mode(&self) -> String {
         let spec = &self.spec;
         if !spec.rumours {
             return "off".to_owned();
@@ -51,7 +51,7 @@ impl Gossip {
         format!("{way}, {feedback}, {counter}, k = {k}, every {period}")
     }
 
-    fn exchanges(&self) -> String {
+    fn describe_anti_entropy(&self) -> String {
         let spec = &self.spec;
         if !spec.anti_entropy {
             return "off".to_owned();
@@ -60,7 +60,7 @@ impl Gossip {
     }
 }
 
-fn newest(version: Version) -> String {
+fn describe_version(version: Version) -> String {
     if version == Version::default() {
         return "none".to_owned();
     }
@@ -68,7 +68,7 @@ fn newest(version: Version) -> String {
     format!("written at {seconds}.{millis:03}s on {}", Address::Node(version.by))
 }
 
-fn hot(s: &State) -> String {
+fn describe_hot_rumours(s: &State) -> String {
     if s.hot.is_empty() {
         return "none".to_owned();
     }

@@ -9,7 +9,7 @@ use crate::sim::{Address, CallId, Event, Instant, Op, Outbox, Outcome, ProtocolE
 /// The context for handling one event.
 pub(super) struct Step<'a> {
     pub gossip: &'a Gossip,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Gossip>,
     /// A peer that sent an old value for a deleted key during this step, which a tombstone then
     /// blocked. The trace event for this is written last, because an earlier one would change the
@@ -19,7 +19,7 @@ pub(super) struct Step<'a> {
 
 /// The result of merging a received update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Merged {
+pub(super) enum MergeResult {
     /// The update was new to this node. In synchronous mode, this includes an update that first
     /// arrived earlier in the current round.
     New,
@@ -30,8 +30,8 @@ pub(super) enum Merged {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(gossip: &'a Gossip, s: &'a mut State, out: &'a mut Outbox<Gossip>) -> Step<'a> {
-        Step { gossip, s, out, stale_sender: None }
+    pub fn new(gossip: &'a Gossip, state: &'a mut State, out: &'a mut Outbox<Gossip>) -> Step<'a> {
+        Step { gossip, state, out, stale_sender: None }
     }
 
     /// Handles one event.
@@ -40,7 +40,7 @@ impl<'a> Step<'a> {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Rumour) => self.rumour_due(),
             Event::Timeout(Timer::Exchange) => self.exchange_due(),
-            Event::Request { call, op } => self.request(call, op),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(_) => {}
         }
         if let Some(from) = self.stale_sender {
@@ -64,10 +64,10 @@ impl<'a> Step<'a> {
     }
 
     /// Handles a client request. A read is served locally, and a write starts a new update.
-    fn request(&mut self, call: CallId, op: Op) {
+    fn on_client_request(&mut self, call: CallId, op: Op) {
         match op {
             Op::Read { key } => {
-                let value = self.s.read(key);
+                let value = self.state.read(key);
                 self.out.answer(call, Outcome::Read(value));
             }
             Op::Write { key, value } => {
@@ -82,7 +82,7 @@ impl<'a> Step<'a> {
         if value == DELETED && !self.gossip.spec.death_certificates {
             // Tombstones are disabled, so delete the key locally. No other node learns of the
             // delete.
-            if self.s.items.contains_key(&key) {
+            if self.state.items.contains_key(&key) {
                 self.remove(key);
                 let by = Address::Node(version.by);
                 let held = crate::sim::StoredVersion { key, version: (version.stamp, by), value };
@@ -98,13 +98,13 @@ impl<'a> Step<'a> {
     /// Returns a version higher than the stored one for `key`. Uses the local clock unless it is
     /// behind.
     fn next_version(&self, key: u64) -> Version {
-        let stored = self.s.items.get(&key).map_or(0, |item| item.claim.version.stamp);
-        Version { stamp: self.out.now().0.max(stored.saturating_add(1)), by: self.s.me }
+        let stored = self.state.items.get(&key).map_or(0, |item| item.claim.version.stamp);
+        Version { stamp: self.out.now().0.max(stored.saturating_add(1)), by: self.state.me }
     }
 
     /// Merges an update from a peer, storing it if it is newer and valid.
-    pub fn merge(&mut self, from: Address, update: &Update) -> Merged {
-        let stored = self.s.items.get(&update.key);
+    pub fn merge(&mut self, from: Address, update: &Update) -> MergeResult {
+        let stored = self.state.items.get(&update.key);
         if let Some(item) = stored.filter(|item| item.claim >= update.claim) {
             if !update.claim.is_certificate()
                 && self.blocks_resurrection(item, update.key, update.claim.version)
@@ -112,17 +112,17 @@ impl<'a> Step<'a> {
                 self.stale_sender = Some(from);
             }
             let fresh = item.claim == update.claim && self.arrived_this_round(item.learnt);
-            return if fresh { Merged::New } else { Merged::Known };
+            return if fresh { MergeResult::New } else { MergeResult::Known };
         }
         if self.gossip.spec.update_signatures && !update.is_sealed() {
             self.out.note(ProtocolEvent::Contained { by: "update signature", from });
-            return Merged::Rejected;
+            return MergeResult::Rejected;
         }
         if update.claim.is_certificate() && !self.accepts_certificate(update) {
-            return Merged::Rejected;
+            return MergeResult::Rejected;
         }
         self.store(update);
-        Merged::New
+        MergeResult::New
     }
 
     /// Returns whether this node accepts the death certificate (tombstone) in `update`. It does so
@@ -140,29 +140,29 @@ impl<'a> Step<'a> {
         item.claim.is_certificate()
             && version < item.claim.version
             && self.gossip.spec.rumours
-            && self.s.hot.iter().all(|hot| hot.key != key)
+            && self.state.hot.iter().all(|hot| hot.key != key)
     }
 
     /// Stores an update and starts spreading it as a rumour.
     fn store(&mut self, update: &Update) {
         let Update { key, claim, seal } = *update;
         let item = Item { claim, seal, learnt: self.out.now() };
-        let before = self.s.items.insert(key, item);
+        let before = self.state.items.insert(key, item);
         if let Some(old) = before.filter(|old| old.claim.is_certificate()) {
-            self.s.certificates.remove(&(old.claim.version, key));
+            self.state.certificates.remove(&(old.claim.version, key));
         }
         if claim.is_certificate() {
-            self.s.certificates.insert((claim.version, key), ());
+            self.state.certificates.insert((claim.version, key), ());
         }
-        self.s.newest = self.s.newest.max(claim.version);
+        self.state.newest = self.state.newest.max(claim.version);
         self.out.save(Delta::Put(key, item));
         self.out.note(ProtocolEvent::Holds(update.held()));
         self.start_spreading(key);
     }
 
     fn remove(&mut self, key: u64) {
-        if let Some(old) = self.s.items.remove(&key) {
-            self.s.certificates.remove(&(old.claim.version, key));
+        if let Some(old) = self.state.items.remove(&key) {
+            self.state.certificates.remove(&(old.claim.version, key));
         }
         self.stop_spreading(key);
         self.out.save(Delta::Drop(key));
@@ -172,12 +172,12 @@ impl<'a> Step<'a> {
     pub fn expire_death_certificates(&mut self) {
         let now = self.out.now().0;
         let retention = self.gossip.spec.certificate_life.0;
-        while let Some(((version, key), ())) = self.s.certificates.get_min().copied() {
+        while let Some(((version, key), ())) = self.state.certificates.get_min().copied() {
             if version.stamp.saturating_add(retention) >= now {
                 return;
             }
-            self.s.certificates.remove(&(version, key));
-            let item = self.s.items.get(&key).map(|item| item.claim);
+            self.state.certificates.remove(&(version, key));
+            let item = self.state.items.get(&key).map(|item| item.claim);
             if item.is_some_and(|claim| claim.is_certificate() && claim.version == version) {
                 self.remove(key);
             }
@@ -188,23 +188,23 @@ impl<'a> Step<'a> {
         if !self.gossip.spec.rumours {
             return;
         }
-        if let Some(hot) = self.s.hot.iter_mut().find(|hot| hot.key == key) {
+        if let Some(hot) = self.state.hot.iter_mut().find(|hot| hot.key == key) {
             *hot = Hot::new(key);
             return;
         }
-        if self.s.hot.len() >= HOT_MAX {
+        if self.state.hot.len() >= HOT_MAX {
             return;
         }
-        if self.s.hot.is_empty() {
+        if self.state.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Spreader, epoch: 0 });
         }
-        self.s.hot.push(Hot::new(key));
+        self.state.hot.push(Hot::new(key));
         self.arm_rumour();
     }
 
     fn stop_spreading(&mut self, key: u64) {
-        let count_before = self.s.hot.len();
-        self.s.hot.retain(|hot| hot.key != key);
+        let count_before = self.state.hot.len();
+        self.state.hot.retain(|hot| hot.key != key);
         self.report_if_done_spreading(count_before);
     }
 
@@ -212,7 +212,7 @@ impl<'a> Step<'a> {
     /// is now `Listener`. `count_before` is the number of rumours that it was spreading before the
     /// change.
     pub fn report_if_done_spreading(&mut self, count_before: usize) {
-        if count_before > 0 && self.s.hot.is_empty() {
+        if count_before > 0 && self.state.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });
         }
     }
@@ -228,7 +228,7 @@ impl<'a> Step<'a> {
 
     /// Returns the updates for `keys`, up to the limit for one message.
     pub fn updates_of(&self, keys: impl Iterator<Item = u64>) -> Batch {
-        let items = keys.filter_map(|key| self.s.items.get(&key).map(|item| item.update(key)));
+        let items = keys.filter_map(|key| self.state.items.get(&key).map(|item| item.update(key)));
         items.take(UPDATES_MAX).collect()
     }
 
@@ -236,12 +236,12 @@ impl<'a> Step<'a> {
     pub fn random_peer(&mut self) -> Option<Address> {
         let others = u64::from(self.gossip.nodes).checked_sub(1).filter(|others| *others > 0)?;
         let drawn = self.out.draw(&(1..=others)) as u16;
-        Some(Address::Node(if drawn >= self.s.me { drawn + 1 } else { drawn }))
+        Some(Address::Node(if drawn >= self.state.me { drawn + 1 } else { drawn }))
     }
 
     /// Arms `timer` for the next multiple of `period`, offset by this node's phase.
     pub fn arm_periodic(&mut self, timer: Timer, period: Span) {
-        let since = self.out.now().0.wrapping_sub(self.s.phase % period.0);
+        let since = self.out.now().0.wrapping_sub(self.state.phase % period.0);
         let since = since.wrapping_add(period.0) % period.0;
         let wait = Span(period.0 - since);
         self.out.arm(timer, wait..=wait);

@@ -34,7 +34,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
         (Message::Vote(signed), LieKind::Contrary | LieKind::Value) => {
             let vote = *signed.value();
             let other = Vote { block: BlockId(!vote.block.0), ..vote };
-            signer.sign(signed.by(), other).map(Message::Vote)
+            signer.sign(signed.signer(), other).map(Message::Vote)
         }
         (Message::NewView { view, .. }, LieKind::Denial) => {
             Some(Message::NewView { view: *view, high: None, branch: Arc::default() })
@@ -51,7 +51,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
 /// A corrupted message fails signature verification. A corrupted block is detected on read, because
 /// it does not match its successor or its certificate. A corrupted value goes undetected and the
 /// replica returns wrong results, which clients mask by waiting for `f + 1` matching replies.
-pub(super) fn flip(what: Flip<'_, HotStuff>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, HotStuff>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit),
         Flip::Stable(stable) => {

@@ -59,8 +59,9 @@ impl Certificate {
     /// replicas.
     pub fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
         let wanted = Vote { phase: self.phase, view: self.view, block: self.block.id() };
-        let good = |vote: &Signed<Vote>| is_replica(vote.by(), nodes) && *vote.value() == wanted;
-        let ordered = self.votes.is_sorted_by(|a, b| a.by() < b.by());
+        let good =
+            |vote: &Signed<Vote>| is_replica(vote.signer(), nodes) && *vote.value() == wanted;
+        let ordered = self.votes.is_sorted_by(|a, b| a.signer() < b.signer());
         ordered && self.votes.len() >= usize::from(quorum) && self.votes.iter().all(good)
     }
 }
@@ -94,9 +95,9 @@ impl Entry {
             }
             Entry::Wished(wishes) => {
                 let view = wishes.first()?.value().view;
-                let ordered = wishes.is_sorted_by(|a, b| a.by() < b.by());
+                let ordered = wishes.is_sorted_by(|a, b| a.signer() < b.signer());
                 let good = |wish: &Signed<TimeoutVote>| {
-                    is_replica(wish.by(), nodes) && wish.value().view == view
+                    is_replica(wish.signer(), nodes) && wish.value().view == view
                 };
                 let enough = wishes.len() >= usize::from(quorum) && wishes.iter().all(good);
                 (ordered && enough).then(|| view.saturating_add(1))

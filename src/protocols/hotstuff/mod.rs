@@ -112,7 +112,7 @@ impl HotStuffSpec {
     /// # Errors
     /// Fails if `timeout` is out of range.
     pub fn check(&self) -> Result<(), InvalidSetting> {
-        super::timer("timeout", self.timeout)
+        super::check_timer("timeout", self.timeout)
     }
 }
 
@@ -194,7 +194,7 @@ impl HotStuff {
 
     /// Returns the leader of a view. Leadership rotates round robin.
     pub fn leader(&self, view: u64) -> u16 {
-        leader_rotation::hotstuff(view, self.nodes)
+        leader_rotation::hotstuff_leader(view, self.nodes)
     }
 }
 
@@ -215,7 +215,7 @@ impl Protocol for HotStuff {
                 out.note(ProtocolEvent::Contained { by: "hash chain", from: Address::Node(me) });
             }
         }
-        let mut step = Step { h: self, s: &mut state, out };
+        let mut step = Step { hotstuff: self, state: &mut state, out };
         step.report_role();
         step.send_new_view();
         step.update_view_timer();
@@ -223,7 +223,7 @@ impl Protocol for HotStuff {
     }
 
     fn step(&self, state: &mut State, event: Event<HotStuff>, out: &mut Outbox<HotStuff>) {
-        Step { h: self, s: state, out }.handle(event);
+        Step { hotstuff: self, state: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -264,7 +264,7 @@ impl Protocol for HotStuff {
     }
 
     fn flip(what: Flip<'_, HotStuff>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }
 

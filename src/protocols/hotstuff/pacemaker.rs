@@ -23,70 +23,70 @@ use crate::sim::{Signed, Span};
 
 /// Number of decided blocks to send per catch-up message. A message may hold more, because its last
 /// block must be one that has a commit certificate.
-pub const BLOCKS_MAX: u64 = 32;
+pub const CATCH_UP_BLOCKS_MAX: u64 = 32;
 
 impl Step<'_> {
     /// Arms the view timer if requests or blocks are waiting to be decided, and disarms it
     /// otherwise.
     pub(super) fn update_view_timer(&mut self) {
-        let runs = self.s.has_work() && !self.s.wished;
-        if runs && !self.s.times {
-            let rounds = self.s.failures / u32::from(self.weak_quorum());
+        let runs = self.state.has_work() && !self.state.wished;
+        if runs && !self.state.times {
+            let rounds = self.state.failures / u32::from(self.weak_quorum());
             let doublings = rounds.min(PATIENCE_DOUBLINGS_MAX);
-            let wait = Span(self.h.spec.timeout.0 << doublings).min(super::super::TIMER_MAX);
+            let wait = Span(self.hotstuff.spec.timeout.0 << doublings).min(super::super::TIMER_MAX);
             self.out.arm(Timer::View, wait..=wait);
             self.arm_retry();
-        } else if !runs && self.s.times {
+        } else if !runs && self.state.times {
             self.out.disarm(Timer::View);
-            if !self.s.wished {
+            if !self.state.wished {
                 self.out.disarm(Timer::Retry);
             }
         }
-        self.s.times = runs;
+        self.state.times = runs;
     }
 
-    pub(super) fn view_timeout(&mut self) {
-        self.s.times = false;
+    pub(super) fn on_view_timeout(&mut self) {
+        self.state.times = false;
         self.send_timeout_vote();
     }
 
     /// Broadcasts a timeout vote for the current view, and schedules its retransmission.
     pub(super) fn send_timeout_vote(&mut self) {
-        self.s.wished = true;
-        let (view, height) = (self.s.view, self.s.height());
+        self.state.wished = true;
+        let (view, height) = (self.state.view, self.state.height());
         let wish = self.out.sign(TimeoutVote { view });
-        self.s.wishes.insert(self.s.me, wish);
+        self.state.wishes.insert(self.state.me, wish);
         self.broadcast(&Message::Timeout { wish, height });
         self.arm_retry();
         self.advance_if_timed_out();
     }
 
     fn arm_retry(&mut self) {
-        let again = Span(self.h.spec.timeout.0 * 3 / 10).max(super::super::TIMER_MIN);
+        let again = Span(self.hotstuff.spec.timeout.0 * 3 / 10).max(super::super::TIMER_MIN);
         self.out.arm(Timer::Retry, again..=again);
     }
 
     /// Retransmits the replica's last messages for the current view in case they were lost. The
     /// paper assumes reliable links, so it has no such step.
-    pub(super) fn retry(&mut self) {
-        if self.s.wished {
+    pub(super) fn retransmit(&mut self) {
+        if self.state.wished {
             return self.send_timeout_vote();
         }
         self.arm_retry();
-        if let Some(last) = self.s.announced.clone() {
+        if let Some(last) = self.state.announced.clone() {
             self.broadcast(&last);
         }
-        match (self.s.promise.voted, &self.s.cast) {
-            (Some(_), Some(cast)) if self.s.promise.view == self.s.view => {
-                let (leader, cast) = (self.h.leader(self.s.view), *cast);
-                if leader != self.s.me {
+        match (self.state.promise.voted, &self.state.cast) {
+            (Some(_), Some(cast)) if self.state.promise.view == self.state.view => {
+                let (leader, cast) = (self.hotstuff.leader(self.state.view), *cast);
+                if leader != self.state.me {
                     self.send(leader, Message::Vote(cast));
                 }
             }
             _ => self.send_new_view(),
         }
-        if self.s.waiting.is_some() {
-            let height = self.s.height() + 1;
+        if self.state.waiting.is_some() {
+            let height = self.state.height() + 1;
             self.broadcast(&Message::Fetch { height });
         }
     }
@@ -96,8 +96,8 @@ impl Step<'_> {
     /// the leader needs only `n - f` votes, and the view's result is already on its way to the
     /// voter.
     pub(super) fn on_late_vote(&mut self, from: u16, view: u64) {
-        let just_over = view.saturating_add(1) == self.s.view;
-        if !just_over || !self.s.late.insert(from) {
+        let just_over = view.saturating_add(1) == self.state.view;
+        if !just_over || !self.state.late.insert(from) {
             self.send_view_proof(from);
         }
     }
@@ -105,36 +105,37 @@ impl Step<'_> {
     /// Sends a replica that is in an earlier view the certificate that it needs to enter the
     /// current one.
     pub(super) fn send_view_proof(&mut self, from: u16) {
-        let height = self.s.height();
+        let height = self.state.height();
         self.send_catch_up(from, height);
     }
 
     /// Handles another replica's timeout vote.
     pub(super) fn on_timeout_vote(&mut self, from: u16, wish: Signed<TimeoutVote>, height: u64) {
         let view = wish.value().view;
-        if !is_replica(wish.by(), self.h.nodes) {
+        if !is_replica(wish.signer(), self.hotstuff.nodes) {
             return;
         }
-        if view < self.s.view || height < self.s.height() {
+        if view < self.state.view || height < self.state.height() {
             self.send_catch_up(from, height.saturating_add(1));
         }
-        let by = wish.by().node().unwrap_or_default();
-        let known = self.s.wishes.get(&by).map(|known| known.value().view);
-        if view < self.s.view || known.is_some_and(|known| known >= view) {
+        let by = wish.signer().node().unwrap_or_default();
+        let known = self.state.wishes.get(&by).map(|known| known.value().view);
+        if view < self.state.view || known.is_some_and(|known| known >= view) {
             return;
         }
-        self.s.wishes.insert(by, wish);
+        self.state.wishes.insert(by, wish);
         // Find the highest view for which `f + 1` replicas have sent timeout votes, counting votes
         // for later views too. At least one of those replicas is honest, so this replica can safely
         // time out as well.
-        let mut views: Vec<u64> = self.s.wishes.values().map(|wish| wish.value().view).collect();
+        let mut views: Vec<u64> =
+            self.state.wishes.values().map(|wish| wish.value().view).collect();
         views.sort_unstable_by(|a, b| b.cmp(a));
         let joined = views.get(usize::from(self.weak_quorum()) - 1).copied();
-        if let Some(joined) = joined.filter(|joined| *joined >= self.s.view) {
-            if joined > self.s.view {
-                self.enter(joined, None);
+        if let Some(joined) = joined.filter(|joined| *joined >= self.state.view) {
+            if joined > self.state.view {
+                self.enter_view(joined, None);
             }
-            if !self.s.wished {
+            if !self.state.wished {
                 return self.send_timeout_vote();
             }
         }
@@ -143,45 +144,45 @@ impl Step<'_> {
 
     /// Advances to the next view if `n - f` replicas have sent timeout votes for this one.
     fn advance_if_timed_out(&mut self) {
-        let view = self.s.view;
+        let view = self.state.view;
         let wishes: Arc<[Signed<TimeoutVote>]> =
-            self.s.wishes.values().filter(|wish| wish.value().view == view).copied().collect();
+            self.state.wishes.values().filter(|wish| wish.value().view == view).copied().collect();
         if wishes.len() >= usize::from(self.quorum()) {
-            self.s.failures = self.s.failures.saturating_add(1);
-            self.enter(view.saturating_add(1), Some(Entry::Wished(wishes)));
+            self.state.failures = self.state.failures.saturating_add(1);
+            self.enter_view(view.saturating_add(1), Some(Entry::Wished(wishes)));
         }
     }
 
     /// Moves to a later view if `entry` is a valid proof that the view has begun. Otherwise does
     /// nothing.
     pub(super) fn enter_with_proof(&mut self, entry: Entry) {
-        let view = entry.view(self.h.nodes, self.quorum());
-        if let Some(view) = view.filter(|view| *view > self.s.view) {
-            self.enter(view, Some(entry));
+        let view = entry.view(self.hotstuff.nodes, self.quorum());
+        if let Some(view) = view.filter(|view| *view > self.state.view) {
+            self.enter_view(view, Some(entry));
         }
     }
 
     /// Enters a view and sends its leader this replica's newest prepare certificate (the `nextView`
     /// interrupt of algorithm 2).
-    fn enter(&mut self, view: u64, entry: Option<Entry>) {
-        (self.s.view, self.s.entry) = (view, entry);
+    fn enter_view(&mut self, view: u64, entry: Option<Entry>) {
+        (self.state.view, self.state.entry) = (view, entry);
         phases::clear_view_state(self);
-        (self.s.times, self.s.wished) = (false, false);
+        (self.state.times, self.state.wished) = (false, false);
         self.out.disarm(Timer::View);
         self.out.disarm(Timer::Retry);
         self.report_role();
         self.send_new_view();
-        if let Some((from, early)) = self.s.early.take() {
+        if let Some((from, early)) = self.state.early.take() {
             self.on_future_proposal(from, early);
         }
     }
 
     /// Sends `NewView` to the current view's leader.
     pub(super) fn send_new_view(&mut self) {
-        let (view, leader) = (self.s.view, self.h.leader(self.s.view));
-        if leader != self.s.me {
-            let high = self.s.promise.prepared.clone();
-            let branch = self.branch(high.as_ref());
+        let (view, leader) = (self.state.view, self.hotstuff.leader(self.state.view));
+        if leader != self.state.me {
+            let high = self.state.promise.prepared.clone();
+            let branch = self.undecided_ancestors(high.as_ref());
             self.send(leader, Message::NewView { view, high, branch });
         }
     }
@@ -191,28 +192,29 @@ impl Step<'_> {
     /// retried on each view change.
     pub(super) fn on_future_proposal(&mut self, from: u16, msg: Message) {
         let Message::Prepare { view, block, high, branch, entry } = &msg else { return };
-        if from != self.h.leader(*view) {
+        if from != self.hotstuff.leader(*view) {
             return;
         }
-        if *view > self.s.view {
-            let proven = |entry: &Entry| entry.view(self.h.nodes, self.quorum()) == Some(*view);
+        if *view > self.state.view {
+            let proven =
+                |entry: &Entry| entry.view(self.hotstuff.nodes, self.quorum()) == Some(*view);
             let before = high.iter().any(|high| {
                 high.view.checked_add(1) == Some(*view)
-                    && high.is_proven(self.h.nodes, self.quorum())
+                    && high.is_proven(self.hotstuff.nodes, self.quorum())
             });
             if !before && !entry.as_ref().is_some_and(proven) {
-                let kept = matches!(&self.s.early, Some((_, Message::Prepare { view: kept, .. }))
+                let kept = matches!(&self.state.early, Some((_, Message::Prepare { view: kept, .. }))
                     if kept > view);
                 if !kept {
-                    self.s.early = Some((from, msg));
+                    self.state.early = Some((from, msg));
                 }
                 return;
             }
             let entry = entry.clone().or_else(|| high.clone().map(Entry::Certified));
-            self.s.early = None;
-            self.enter(*view, entry);
+            self.state.early = None;
+            self.enter_view(*view, entry);
         }
-        self.prepare(from, *view, block, high.as_ref(), branch);
+        self.on_prepare(from, *view, block, high.as_ref(), branch);
     }
 
     /// Sends replica `to` the decided blocks from height `first` onwards, and the certificate that
@@ -221,14 +223,14 @@ impl Step<'_> {
         let first = first.max(1);
         let mut blocks = Vec::new();
         let mut proof = None;
-        for decided in self.s.chain.iter().skip(first as usize - 1) {
+        for decided in self.state.chain.iter().skip(first as usize - 1) {
             blocks.push(Arc::clone(&decided.block));
             proof.clone_from(&decided.proof);
-            if blocks.len() as u64 >= BLOCKS_MAX && proof.is_some() {
+            if blocks.len() as u64 >= CATCH_UP_BLOCKS_MAX && proof.is_some() {
                 break;
             }
         }
-        let (blocks, entry) = (blocks.into(), self.s.entry.clone());
+        let (blocks, entry) = (blocks.into(), self.state.entry.clone());
         self.send(to, Message::Decided { blocks, proof, entry });
     }
 
@@ -245,19 +247,19 @@ impl Step<'_> {
             let last = blocks.last().map(|block| block.id());
             proof.phase == Phase::Commit
                 && last == Some(proof.block.id())
-                && proof.is_proven(self.h.nodes, self.quorum())
+                && proof.is_proven(self.hotstuff.nodes, self.quorum())
         };
         if let Some(proof) = proof.filter(proven) {
-            let known = self.s.height();
-            self.learn(blocks, proof);
+            let known = self.state.height();
+            self.learn_decided(blocks, proof);
             // Fetch more blocks only if this batch extended the chain. A replica whose chain has
             // diverged would otherwise fetch the same batch forever.
-            let height = self.s.height();
-            if blocks.len() as u64 >= BLOCKS_MAX && height > known {
+            let height = self.state.height();
+            if blocks.len() as u64 >= CATCH_UP_BLOCKS_MAX && height > known {
                 self.send(from, Message::Fetch { height: height + 1 });
             }
         }
-        if let Some(waiting) = self.s.waiting.take() {
+        if let Some(waiting) = self.state.waiting.take() {
             self.retry_pending_decision(&waiting);
         }
         if let Some(entry) = entry {
@@ -265,11 +267,11 @@ impl Step<'_> {
         }
     }
 
-    fn learn(&mut self, blocks: &[Arc<Block>], proof: &Arc<Certificate>) {
-        let height = self.s.height();
+    fn learn_decided(&mut self, blocks: &[Arc<Block>], proof: &Arc<Certificate>) {
+        let height = self.state.height();
         let fresh: Vec<&Arc<Block>> =
             blocks.iter().filter(|block| block.height() > height).collect();
-        let mut below = (self.s.tip(), height);
+        let mut below = (self.state.tip(), height);
         for block in &fresh {
             if block.parent() != below.0 || block.height() != below.1 + 1 {
                 return;
@@ -287,12 +289,12 @@ impl Step<'_> {
     /// commit certificate of the block to execute. If ancestors are still missing, the decision
     /// stays pending.
     fn retry_pending_decision(&mut self, waiting: &Arc<Certificate>) {
-        if waiting.block.height() <= self.s.height() {
+        if waiting.block.height() <= self.state.height() {
             return;
         }
-        match self.s.path(&waiting.block) {
-            Some(_) => self.decide(self.s.me, waiting),
-            None => self.s.waiting = Some(Arc::clone(waiting)),
+        match self.state.path(&waiting.block) {
+            Some(_) => self.decide(self.state.me, waiting),
+            None => self.state.waiting = Some(Arc::clone(waiting)),
         }
     }
 }

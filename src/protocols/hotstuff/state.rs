@@ -213,7 +213,7 @@ impl State {
 
     /// Returns whether the block `to` extends the decided chain, and this replica has every block
     /// in between.
-    fn reaches(&self, to: &Arc<Block>) -> bool {
+    fn has_chain_to(&self, to: &Arc<Block>) -> bool {
         if to.parent() == self.tip() {
             to.height() == self.height() + 1
         } else {
@@ -225,7 +225,7 @@ impl State {
     /// between it and the decided chain.
     pub fn open(&self) -> Option<&Arc<Block>> {
         let block = &self.promise.prepared.as_ref()?.block;
-        (block.height() > self.height() && self.reaches(block)).then_some(block)
+        (block.height() > self.height() && self.has_chain_to(block)).then_some(block)
     }
 
     /// Returns whether any request or block is waiting to be decided.

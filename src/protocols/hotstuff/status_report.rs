@@ -54,21 +54,21 @@ impl HotStuff {
                 }
             }
         }
-        let log = log(s, rows);
+        let log = log_rows(s, rows);
         Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 }
 
 /// Returns the last `rows` log rows, oldest first: the decided chain followed by the prepared
 /// block.
-fn log(s: &State, rows: usize) -> Vec<LogRow> {
+fn log_rows(s: &State, rows: usize) -> Vec<LogRow> {
     let mut log = Vec::new();
     let open = s.open().map_or(0, |block| block.requests().len() as u64);
     let mut slot = s.slots + open;
     let decided = s.chain.iter().rev().map(|decided| (&decided.block, true));
     let blocks = s.open().map(|block| (block, false)).into_iter().chain(decided);
     for (block, decided) in blocks {
-        for row in rows_of(block, decided) {
+        for row in block_rows(block, decided) {
             if log.len() >= rows {
                 log.reverse();
                 return log;
@@ -82,7 +82,7 @@ fn log(s: &State, rows: usize) -> Vec<LogRow> {
 }
 
 /// Returns a block's requests as log rows, newest first.
-fn rows_of(block: &Block, decided: bool) -> impl Iterator<Item = LogRow> + '_ {
+fn block_rows(block: &Block, decided: bool) -> impl Iterator<Item = LogRow> + '_ {
     block.requests().iter().rev().map(move |request| {
         let text = match request.value().1 {
             Op::Read { key } => format!("read k{key}"),

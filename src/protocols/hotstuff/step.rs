@@ -10,15 +10,15 @@ use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Role};
 
 /// Maximum number of undecided blocks that a replica stores. Each view can add one block.
-const TREE_MAX: usize = 256;
+const UNDECIDED_BLOCKS_MAX: usize = 256;
 /// Maximum number of undecided ancestor blocks attached to a message. The receiver must fetch older
 /// ones.
 const BRANCH_MAX: usize = 64;
 
 /// A replica's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
-    pub h: &'a HotStuff,
-    pub s: &'a mut State,
+    pub hotstuff: &'a HotStuff,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<HotStuff>,
 }
 
@@ -28,12 +28,14 @@ impl Step<'_> {
     pub fn handle(mut self, event: Event<HotStuff>) {
         match event {
             Event::Deliver { from, msg } => {
-                let Some(node) = from.node().filter(|node| *node <= self.h.nodes) else { return };
+                let Some(node) = from.node().filter(|node| *node <= self.hotstuff.nodes) else {
+                    return;
+                };
                 self.deliver(node, msg);
             }
-            Event::Timeout(Timer::View) => self.view_timeout(),
-            Event::Timeout(Timer::Retry) => self.retry(),
-            Event::Request { call, .. } => self.request(call),
+            Event::Timeout(Timer::View) => self.on_view_timeout(),
+            Event::Timeout(Timer::Retry) => self.retransmit(),
+            Event::Request { call, .. } => self.on_client_request(call),
             Event::Saved(_) => return,
         }
         self.propose();
@@ -42,17 +44,17 @@ impl Step<'_> {
 
     /// Returns the quorum size: `n - f`, more than two thirds.
     pub fn quorum(&self) -> u16 {
-        quorum(self.h.nodes)
+        quorum(self.hotstuff.nodes)
     }
 
     /// Returns `f + 1`, the smallest number of replicas that must include an honest one.
     pub fn weak_quorum(&self) -> u16 {
-        bears(self.h.nodes) + 1
+        bears(self.hotstuff.nodes) + 1
     }
 
     /// Adds a client request to the pool, or resends the response if it was already executed.
-    fn request(&mut self, call: CallId) {
-        match self.s.store.known(call) {
+    fn on_client_request(&mut self, call: CallId) {
+        match self.state.store.known(call) {
             Some(Applied::Fresh(outcome) | Applied::Duplicate(outcome)) => {
                 self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
                 return self.out.answer(call, outcome);
@@ -61,21 +63,21 @@ impl Step<'_> {
             None => {}
         }
         if let Some(request) = self.out.signed_request().filter(is_genuine) {
-            self.s.pool.insert(request);
+            self.state.pool.insert(request);
         }
     }
 
     fn deliver(&mut self, from: u16, msg: Message) {
         match msg {
-            Message::NewView { view, .. } if view < self.s.view => self.send_view_proof(from),
-            Message::NewView { view, high, branch } => self.new_view(from, view, high, &branch),
-            Message::Prepare { view, .. } if view > self.s.view => {
+            Message::NewView { view, .. } if view < self.state.view => self.send_view_proof(from),
+            Message::NewView { view, high, branch } => self.on_new_view(from, view, high, &branch),
+            Message::Prepare { view, .. } if view > self.state.view => {
                 self.on_future_proposal(from, msg)
             }
             Message::Prepare { view, block, high, branch, .. } => {
-                self.prepare(from, view, &block, high.as_ref(), &branch);
+                self.on_prepare(from, view, &block, high.as_ref(), &branch);
             }
-            Message::Vote(signed) if signed.value().view < self.s.view => {
+            Message::Vote(signed) if signed.value().view < self.state.view => {
                 self.on_late_vote(from, signed.value().view);
             }
             Message::Vote(signed) => self.on_vote(signed),
@@ -98,87 +100,89 @@ impl Step<'_> {
 
     /// Sends `msg` to every other replica.
     pub fn broadcast(&mut self, msg: &Message) {
-        for node in (1..=self.h.nodes).filter(|node| *node != self.s.me) {
+        for node in (1..=self.hotstuff.nodes).filter(|node| *node != self.state.me) {
             self.out.send(Address::Node(node), msg.clone());
         }
     }
 
     /// Persists the voting state. Later messages are held until the write is durable.
     pub fn save(&mut self) {
-        let branch = self.branch(self.s.promise.prepared.as_ref());
-        self.out.save(Delta::Promise(self.s.promise.clone(), branch));
+        let branch = self.undecided_ancestors(self.state.promise.prepared.as_ref());
+        self.out.save(Delta::Promise(self.state.promise.clone(), branch));
     }
 
     /// Records in the trace whether this replica is the leader of its current view.
     pub fn report_role(&mut self) {
-        let leads = self.h.leader(self.s.view) == self.s.me;
+        let leads = self.hotstuff.leader(self.state.view) == self.state.me;
         let role = if leads { Role::Proposer } else { Role::Validator };
-        self.out.note(ProtocolEvent::Role { role, epoch: self.s.view });
+        self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
 
-    /// Stores an undecided block. If `TREE_MAX` blocks are already stored, first evicts the one
+    /// Stores an undecided block. If `UNDECIDED_BLOCKS_MAX` blocks are already stored, first evicts the one
     /// with the lowest height, but never the highest prepared block.
     pub fn store_block(&mut self, block: &Arc<Block>) {
-        if block.height() <= self.s.height() {
+        if block.height() <= self.state.height() {
             return;
         }
-        if self.s.tree.len() >= TREE_MAX && !self.s.tree.contains_key(&block.id()) {
-            let bound = self.s.promise.prepared.as_ref().map(|high| high.block.id());
-            let loose = self.s.tree.values().filter(|old| Some(old.id()) != bound);
+        if self.state.tree.len() >= UNDECIDED_BLOCKS_MAX
+            && !self.state.tree.contains_key(&block.id())
+        {
+            let bound = self.state.promise.prepared.as_ref().map(|high| high.block.id());
+            let loose = self.state.tree.values().filter(|old| Some(old.id()) != bound);
             let lowest = loose.min_by_key(|old| (old.height(), old.id())).map(|old| old.id());
-            lowest.and_then(|old| self.s.tree.remove(&old));
+            lowest.and_then(|old| self.state.tree.remove(&old));
         }
-        self.s.tree.insert(block.id(), Arc::clone(block));
+        self.state.tree.insert(block.id(), Arc::clone(block));
     }
 
     /// Returns the ancestors of `high`'s block that are not yet decided, at most `BRANCH_MAX` of
     /// them.
-    pub fn branch(&self, high: Option<&Arc<Certificate>>) -> Branch {
-        let path = high.and_then(|high| self.s.path(&high.block)).unwrap_or_default();
+    pub fn undecided_ancestors(&self, high: Option<&Arc<Certificate>>) -> Branch {
+        let path = high.and_then(|high| self.state.path(&high.block)).unwrap_or_default();
         let before = path.len().saturating_sub(1);
         path[before.saturating_sub(BRANCH_MAX)..before].iter().cloned().collect()
     }
 
     /// Decides a block and all its ancestors, or fetches them if any is missing.
     pub fn decide(&mut self, from: u16, certificate: &Arc<Certificate>) {
-        if certificate.block.height() <= self.s.height() {
+        if certificate.block.height() <= self.state.height() {
             return;
         }
         self.store_block(&certificate.block);
-        let Some(path) = self.s.path(&certificate.block) else {
-            self.s.waiting = Some(Arc::clone(certificate));
-            let height = self.s.height() + 1;
+        let Some(path) = self.state.path(&certificate.block) else {
+            self.state.waiting = Some(Arc::clone(certificate));
+            let height = self.state.height() + 1;
             return self.send(from, Message::Fetch { height });
         };
         for block in path {
             let proof = (block.id() == certificate.block.id()).then(|| Arc::clone(certificate));
             self.execute(DecidedBlock { block, proof });
         }
-        self.s.failures = 0;
+        self.state.failures = 0;
         self.prune_decided();
     }
 
     /// Discards the stored blocks, and any postponed decision, for heights that have since been
     /// decided.
     pub fn prune_decided(&mut self) {
-        let height = self.s.height();
-        self.s.tree.retain(|_, block| block.height() > height);
-        self.s.waiting = self.s.waiting.take().filter(|last| last.block.height() > height);
+        let height = self.state.height();
+        self.state.tree.retain(|_, block| block.height() > height);
+        self.state.waiting = self.state.waiting.take().filter(|last| last.block.height() > height);
     }
 
     /// Executes a block and responds to its clients, which wait for `f + 1` matching responses.
     pub fn execute(&mut self, decided: DecidedBlock) {
         self.out.save(Delta::Decided(decided.clone()));
-        let (out, slots) = (&mut *self.out, &mut self.s.slots);
+        let (out, slots) = (&mut *self.out, &mut self.state.slots);
         let block = &decided.block;
-        block.execute(&mut self.s.store, |call, applied| {
+        block.execute(&mut self.state.store, |call, applied| {
             *slots += 1;
             out.note(ProtocolEvent::Decided { slot: *slots, entry: block.slot(call) });
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
                 out.answer(call, outcome);
             }
         });
-        self.s.pool.settle(&decided.block, &self.s.store);
-        self.s.chain.push_back(decided);
+        self.state.pool.settle(&decided.block, &self.state.store);
+        self.state.chain.push_back(decided);
     }
 }

@@ -23,9 +23,9 @@ impl Step<'_> {
         if is_healthy {
             return self.end_incident_response();
         }
-        self.s.people.misses = self.s.people.misses.saturating_add(1);
-        if self.s.people.misses < self.service.spec.check.misses
-            || mem::replace(&mut self.s.people.at_work, true)
+        self.state.people.misses = self.state.people.misses.saturating_add(1);
+        if self.state.people.misses < self.service.spec.check.misses
+            || mem::replace(&mut self.state.people.at_work, true)
         {
             return;
         }
@@ -40,7 +40,7 @@ impl Step<'_> {
 
     /// Makes the operators try their repair tools, by calling the services that those tools depend
     /// on.
-    pub fn use_tools(&mut self) {
+    pub fn try_repair_tools(&mut self) {
         self.start_internal_job(WorkOrigin::Repair);
     }
 
@@ -52,13 +52,13 @@ impl Step<'_> {
     /// Handles the result of the operators' attempt to use their repair tools. If the tools work,
     /// repairs the system. Otherwise reports that the operators are locked out, and retries later.
     pub fn on_tools_result(&mut self, works: bool) {
-        if !self.s.people.at_work {
+        if !self.state.people.at_work {
             return;
         }
         if works {
             return self.repair();
         }
-        if !mem::replace(&mut self.s.people.locked_out, true) {
+        if !mem::replace(&mut self.state.people.locked_out, true) {
             self.out.note(ProtocolEvent::Impaired { by: LOCKED_OUT });
         }
         let every = self.service.spec.check.every;
@@ -80,18 +80,18 @@ impl Step<'_> {
     }
 
     fn end_incident_response(&mut self) {
-        self.s.people.misses = 0;
-        if mem::take(&mut self.s.people.at_work) {
+        self.state.people.misses = 0;
+        if mem::take(&mut self.state.people.at_work) {
             self.out.disarm(Timer::Tools);
             self.out.disarm(Timer::Hands);
         }
-        if mem::take(&mut self.s.people.locked_out) {
+        if mem::take(&mut self.state.people.locked_out) {
             self.out.note(ProtocolEvent::Mended { by: LOCKED_OUT });
         }
     }
 
     /// Returns whether the dependency at `index` is the one that the operators monitor.
-    pub fn watches(&self, index: usize) -> bool {
+    pub fn monitors_dependency(&self, index: usize) -> bool {
         let repairs = self.service.spec.repairs.as_ref();
         let named = repairs.and_then(|repairs| repairs.watches.as_ref());
         named.map_or(index == 0, |name| self.service.spec.needs.0[index].0 == *name)

@@ -17,7 +17,7 @@ pub enum Message {
     },
     /// A request to a dependency, like `Ask`, with an added deadline or recursion depth. The depth
     /// limits how often a request can go around a dependency cycle.
-    BoundedAsk {
+    BoundedRequest {
         /// The caller's ID for this call.
         call: u32,
         /// The type of the user request (such as `checkout`) that caused this call.
@@ -120,7 +120,7 @@ impl Answer {
 pub static REQUEST: MessageKind =
     MessageKind { name: "Call", glyph: '→', nature: MessageClass::Request, fields: &["number"] };
 /// Display metadata for a request that has a named type, such as `checkout`.
-pub static OF_KIND: MessageKind = MessageKind {
+pub static TYPED_REQUEST: MessageKind = MessageKind {
     name: "Call",
     glyph: '→',
     nature: MessageClass::Request,
@@ -141,7 +141,7 @@ pub static ERROR: MessageKind = MessageKind {
     fields: &["number", "busy"],
 };
 /// Display metadata for a health report.
-pub static WELL: MessageKind =
+pub static HEALTH_REPORT: MessageKind =
     MessageKind { name: "Well", glyph: '∙', nature: MessageClass::Probe, fields: &[] };
 
 /// Display metadata for a refused connection.
@@ -159,7 +159,7 @@ pub(super) static LOAD: MessageKind =
     MessageKind { name: "Load", glyph: '∙', nature: MessageClass::Probe, fields: &["busy"] };
 
 /// Display metadata for `Message::May`, which requests approval for an admin command.
-pub static MAY: MessageKind = MessageKind {
+pub static APPROVAL_REQUEST: MessageKind = MessageKind {
     name: "Command?",
     glyph: '!',
     nature: MessageClass::Control,
@@ -177,11 +177,11 @@ impl Message {
     pub const fn detail(self) -> MessageSummary {
         match self {
             Message::Ask { call, kind: Kind(kind @ 1..) }
-            | Message::BoundedAsk { call, kind: Kind(kind @ 1..), .. } => {
-                MessageSummary::new(&OF_KIND, [call as u64, kind as u64, 0, 0])
+            | Message::BoundedRequest { call, kind: Kind(kind @ 1..), .. } => {
+                MessageSummary::new(&TYPED_REQUEST, [call as u64, kind as u64, 0, 0])
             }
             Message::Ask { call, .. }
-            | Message::BoundedAsk { call, .. }
+            | Message::BoundedRequest { call, .. }
             | Message::Probe { call } => MessageSummary::new(&REQUEST, [call as u64, 0, 0, 0]),
             Message::Answer { call, with } if with.serves() => {
                 let (less, old) = (matches!(with, Answer::Less), matches!(with, Answer::Old));
@@ -198,10 +198,12 @@ impl Message {
                 &ERROR,
                 [call as u64, matches!(with, Answer::Busy) as u64, 0, 0],
             ),
-            Message::Well => MessageSummary::new(&WELL, [0; 4]),
+            Message::Well => MessageSummary::new(&HEALTH_REPORT, [0; 4]),
             Message::Leaving => MessageSummary::new(&LEAVING, [0; 4]),
             Message::Load { busy, .. } => MessageSummary::new(&LOAD, [busy / 1_000, 0, 0, 0]),
-            Message::May { copies, .. } => MessageSummary::new(&MAY, [copies as u64, 0, 0, 0]),
+            Message::May { copies, .. } => {
+                MessageSummary::new(&APPROVAL_REQUEST, [copies as u64, 0, 0, 0])
+            }
             Message::Stop { .. } => MessageSummary::new(&STOP, [0; 4]),
             Message::Start => MessageSummary::new(&START, [0; 4]),
             Message::Control(message) => message.summary(),

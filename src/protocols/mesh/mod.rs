@@ -44,7 +44,7 @@ use std::sync::Arc;
 
 pub use instance::durable_state::{DiskContents, DiskWrite};
 pub use instance::long_outage::{Control, RecoveryTimer};
-pub use instance::message_queue::Queued;
+pub use instance::message_queue::QueuedMessage;
 pub use instance::state::State;
 use instance::{Step, long_outage, status_report};
 pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
@@ -103,10 +103,10 @@ pub static ENTRY: Listed = Listed {
         &message::RESPONSE,
         &message::ERROR,
         &message::REFUSED,
-        &message::WELL,
+        &message::HEALTH_REPORT,
         &message::LEAVING,
         &message::LOAD,
-        &message::MAY,
+        &message::APPROVAL_REQUEST,
         &message::STOP,
         &message::START,
         &long_outage::KINDS[0],
@@ -196,9 +196,9 @@ pub enum Timer {
     /// Start the job with this ID, which delivers a message to the consumers.
     Deliver(u32),
     /// The visibility timeout of the message with this ID has expired.
-    Visible(u64),
+    VisibilityTimeout(u64),
     /// Publish this instance's load.
-    Measure,
+    PublishLoad,
     /// Decide how many instances the service needs.
     Scale,
     /// A timer for leases, replication, update rollouts or an operator's action.
@@ -228,13 +228,13 @@ impl Protocol for Mesh {
     fn boot(&self, me: Address, disk: Option<&DiskContents>, out: &mut Outbox<Mesh>) -> State {
         let service = self.service_of(me);
         let mut state = State::new(me, service, &self.layout);
-        Step { mesh: self, service, s: &mut state, out }.boot(disk);
+        Step { mesh: self, service, state: &mut state, out }.boot(disk);
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Mesh>, out: &mut Outbox<Mesh>) {
         let service = self.service_of(state.me);
-        Step { mesh: self, service, s: state, out }.handle(event);
+        Step { mesh: self, service, state: state, out }.handle(event);
     }
 
     fn persist(stable: &mut DiskContents, write: &DiskWrite) {
@@ -243,7 +243,7 @@ impl Protocol for Mesh {
 
     fn exit(&self, state: &mut State, why: Exit, out: &mut Outbox<Mesh>) {
         let service = self.service_of(state.me);
-        Step { mesh: self, service, s: state, out }.exit(why);
+        Step { mesh: self, service, state: state, out }.exit(why);
     }
 
     fn hang_limit(&self, node: Address) -> Option<Span> {
@@ -253,12 +253,13 @@ impl Protocol for Mesh {
 
     fn rejection(msg: &Message, how: Rejection) -> Option<Message> {
         let (call, with) = match (*msg, how) {
-            (Message::Ask { call, .. } | Message::BoundedAsk { call, .. }, Rejection::Error) => {
-                (call, Answer::Failed)
-            }
+            (
+                Message::Ask { call, .. } | Message::BoundedRequest { call, .. },
+                Rejection::Error,
+            ) => (call, Answer::Failed),
             (
                 Message::Ask { call, .. }
-                | Message::BoundedAsk { call, .. }
+                | Message::BoundedRequest { call, .. }
                 | Message::Probe { call }
                 | Message::May { call, .. },
                 Rejection::Refused,
@@ -269,11 +270,11 @@ impl Protocol for Mesh {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        status_report::status_summary(state)
+        status_report::node_status(state)
     }
 
     fn report(&self, state: &State, _rows: usize) -> Report {
-        status_report::full_report(self, self.service_of(state.me), state)
+        status_report::node_report(self, self.service_of(state.me), state)
     }
 
     fn pressure(&self, state: &State) -> Option<Utilisation> {
@@ -302,8 +303,8 @@ impl Protocol for Mesh {
             Timer::Launch => ("launch timer", false),
             Timer::Ready => ("start-up timer", false),
             Timer::Deliver(_) => ("delivery timer", false),
-            Timer::Visible(_) => ("visibility timeout", true),
-            Timer::Measure => ("metrics timer", false),
+            Timer::VisibilityTimeout(_) => ("visibility timeout", true),
+            Timer::PublishLoad => ("metrics timer", false),
             Timer::Scale => ("autoscaler timer", false),
             Timer::Recovery(timer) => timer.describe(),
         };

@@ -34,12 +34,12 @@ const RENAMED: [(&str, &str, &str); 25] = [
 ];
 
 /// Returns whether `field` is a former name in the struct that serde calls `owner`.
-pub(crate) fn is_former(owner: &str, field: &str) -> bool {
+pub(crate) fn is_former_name(owner: &str, field: &str) -> bool {
     RENAMED.iter().any(|(of, _, former)| (*of, *former) == (owner, field))
 }
 
 /// Lists the current names of the fields that were called `former`.
-pub(crate) fn current(former: &str) -> impl Iterator<Item = &'static str> {
+pub(crate) fn current_names(former: &str) -> impl Iterator<Item = &'static str> {
     RENAMED.iter().filter(move |renamed| renamed.2 == former).map(|renamed| renamed.1)
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn display_name(owner: &str) -> &str {
 
 /// Returns a hint for an unknown field that is a setting's name in another product, such as
 /// `maxRetries`. The hint names the equivalent field here.
-pub(crate) fn hint(owner: &str, field: &str) -> Option<&'static str> {
+pub(crate) fn foreign_field_hint(owner: &str, field: &str) -> Option<&'static str> {
     let plain: String = field.chars().filter(char::is_ascii_alphanumeric).collect();
     Some(match (owner, plain.to_ascii_lowercase().as_str()) {
         ("Part" | "Kind", "latency" | "responsetime" | "p50" | "p99") => {

@@ -71,14 +71,14 @@ impl ResolvedService {
 
     /// Returns whether the service time alone exceeds `limit` in at least 1% of requests.
     pub(crate) fn often_exceeds(&self, limit: Span) -> bool {
-        self.service_time(Kind::default()).share_above(limit) >= 0.01
+        self.service_time(Kind::default()).fraction_above(limit) >= 0.01
     }
 
     /// Creates the client-side load balancer that a caller uses to choose among this service's
     /// instances.
     pub(crate) fn load_balancer(&self) -> LoadBalancer {
         let balancer = LoadBalancer::new(self.first, self.spec.copies, self.spec.check.keep);
-        balancer.configured(self.spec.balancer, self.min_instances)
+        balancer.with_policy(self.spec.balancer, self.min_instances)
     }
 
     /// Returns the number of calls that a request of `kind` makes to the dependency at index
@@ -147,7 +147,7 @@ impl Layout {
                     .extend(std::iter::repeat_n(place, usize::from(part.max_instances())));
             }
             let needs = part.needs.iter().filter_map(|(name, _)| spec.parts.place(name)).collect();
-            let reaches = reaches(&spec.parts, place);
+            let reaches = transitive_dependencies(&spec.parts, place);
             let of_kind = kinds.iter().map(|kind| part.kinds.get(kind).cloned()).collect();
             let call_order = if part.call_order.is_empty() {
                 (0..part.needs.0.len()).collect()
@@ -237,7 +237,7 @@ impl Layout {
 }
 
 /// Computes the transitive dependencies of the service at index `from`.
-fn reaches(parts: &Named<PartSpec>, from: usize) -> Vec<bool> {
+fn transitive_dependencies(parts: &Named<PartSpec>, from: usize) -> Vec<bool> {
     let mut reached = vec![false; parts.0.len()];
     let mut next = vec![from];
     while let Some(part) = next.pop() {

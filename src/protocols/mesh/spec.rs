@@ -21,14 +21,16 @@ use crate::sim::{Rate, Span, SpanRange};
 #[serde(transparent)]
 pub struct MeshSpec {
     /// The services by name, in file order.
-    #[serde(deserialize_with = "services")]
+    #[serde(deserialize_with = "deserialize_services")]
     pub parts: Named<PartSpec>,
 }
 
 /// Deserialises the services. A file may give a mean service time as either `service_time` or
 /// `takes`. Both are stored in `takes`, so that the scenario's hash does not depend on which name
 /// the file uses.
-fn services<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Named<PartSpec>, D::Error> {
+fn deserialize_services<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Named<PartSpec>, D::Error> {
     let mut services = Named::<PartSpec>::deserialize(deserializer)?;
     for (_, service) in &mut services.0 {
         service.takes = take_mean(&mut service.service_time).unwrap_or(service.takes);
@@ -305,11 +307,11 @@ impl NeedSpec {
             RetrySpec::Fixed { wait: base, attempts }
         };
         let limits = RetryLimits {
-            on: self.retry_on.clone(),
+            retry_on: self.retry_on.clone(),
             max_delay: self.max_retry_delay,
             deadline: self.deadline,
         };
-        Retry::limited(spec, self.budget, limits)
+        Retry::with_limits(spec, self.budget, limits)
     }
 
     /// Builds the circuit breaker.

@@ -62,14 +62,14 @@ impl<T: Serialize> Serialize for Named<T> {
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Named<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Named<T>, D::Error> {
-        deserializer.deserialize_map(Entries(PhantomData))
+        deserializer.deserialize_map(EntriesVisitor(PhantomData))
     }
 }
 
 /// A serde visitor that reads map entries in order.
-struct Entries<T>(PhantomData<T>);
+struct EntriesVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for Entries<T> {
+impl<'de, T: Deserialize<'de>> Visitor<'de> for EntriesVisitor<T> {
     type Value = Named<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -105,7 +105,7 @@ impl<'de, T: Deserialize<'de> + Default> Visitor<'de> for NamesOrEntries<T> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Named<T>, A::Error> {
-        Entries(PhantomData).visit_map(map)
+        EntriesVisitor(PhantomData).visit_map(map)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut names: A) -> Result<Named<T>, A::Error> {
@@ -156,7 +156,7 @@ impl ServiceTime {
     }
 
     /// Returns the fraction of service times that are longer than `limit`.
-    pub(crate) fn share_above(self, limit: Span) -> f64 {
+    pub(crate) fn fraction_above(self, limit: Span) -> f64 {
         match self {
             ServiceTime::Mean(mean) => libm::exp(-(limit.0 as f64) / mean.0 as f64),
             ServiceTime::Percentiles(of) if of.p50 == of.p99 => f64::from(of.p50 > limit),
@@ -218,7 +218,7 @@ pub struct PerTime {
     /// Number of requests per period `per`, multiplied by 1,000.
     thousandths: u64,
     /// The time unit of the rate: a second, a minute or an hour.
-    per: Span,
+    period: Span,
 }
 
 /// The time units allowed in a rate.
@@ -228,19 +228,19 @@ const UNITS: [(&str, Span); 3] =
 impl PerTime {
     /// Creates a rate of `calls` requests per second.
     pub const fn second(calls: u64) -> PerTime {
-        PerTime { thousandths: calls * 1_000, per: Span::secs(1) }
+        PerTime { thousandths: calls * 1_000, period: Span::secs(1) }
     }
 
     /// Returns the mean interval between requests.
     pub const fn gap(self) -> Span {
-        let gap = self.per.0 * 1_000 / self.thousandths;
+        let gap = self.period.0 * 1_000 / self.thousandths;
         Span(if gap == 0 { 1 } else { gap })
     }
 }
 
 impl fmt::Display for PerTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let unit = UNITS.iter().find(|(_, per)| *per == self.per).map_or("s", |(unit, _)| unit);
+        let unit = UNITS.iter().find(|(_, per)| *per == self.period).map_or("s", |(unit, _)| unit);
         f.pad(&format!("{}/{unit}", self.thousandths as f64 / 1_000.0))
     }
 }
@@ -264,7 +264,7 @@ impl FromStr for PerTime {
         if !(0.001..=1e9).contains(&number) {
             return Err(wrong());
         }
-        Ok(PerTime { thousandths: libm::round(number * 1_000.0) as u64, per: *per })
+        Ok(PerTime { thousandths: libm::round(number * 1_000.0) as u64, period: *per })
     }
 }
 

@@ -5,7 +5,7 @@
 //! ("Flexible Paxos", 2016) make the sizes configurable. Majorities are the special case in which
 //! both are equal.
 
-use crate::protocols::{InvalidSetting, within};
+use crate::protocols::{InvalidSetting, check_range};
 
 /// The quorum size of each phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -31,8 +31,8 @@ impl Quorums {
     /// and `disjoint` is `false`.
     pub fn check(self, nodes: u16, disjoint: bool) -> Result<(), InvalidSetting> {
         let most = u64::from(nodes);
-        within("prepare_quorum", u64::from(self.prepare), 1..=most)?;
-        within("accept_quorum", u64::from(self.accept), 1..=most)?;
+        check_range("prepare_quorum", u64::from(self.prepare), 1..=most)?;
+        check_range("accept_quorum", u64::from(self.accept), 1..=most)?;
         let together = u64::from(self.prepare) + u64::from(self.accept);
         if together > most || disjoint {
             return Ok(());

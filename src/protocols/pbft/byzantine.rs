@@ -47,29 +47,29 @@ impl Pbft {
                 let signed = order.said.value();
                 let request = self.other_request(s, signed)?;
                 let digest = Digest::of(Some(&request));
-                let signed = signer.sign(order.said.by(), Statement { digest, ..*signed })?;
+                let signed = signer.sign(order.said.signer(), Statement { digest, ..*signed })?;
                 Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
             }
             Message::Vote(vote) => {
                 let other = self.other_request(s, vote.value()).map(|r| Digest::of(Some(&r)));
                 let digest = other.unwrap_or(Digest(mix(vote.value().digest.0).max(1)));
                 let signed = Statement { digest, ..*vote.value() };
-                signer.sign(vote.by(), signed).map(Message::Vote)
+                signer.sign(vote.signer(), signed).map(Message::Vote)
             }
             Message::Checkpoint(mark) => {
                 let mut value = *mark.value();
                 value.digest = mix(value.digest);
-                signer.sign(mark.by(), value).map(Message::Checkpoint)
+                signer.sign(mark.signer(), value).map(Message::Checkpoint)
             }
             Message::NewView(new) => {
                 let NewView { view, changes, orders } = new.value();
                 let nothing = |order: &Signed<Statement>| {
                     let signed = Statement { digest: Digest::NULL, ..*order.value() };
-                    signer.sign(new.by(), signed)
+                    signer.sign(new.signer(), signed)
                 };
                 let orders = orders.iter().map(nothing).collect::<Option<_>>()?;
                 let new_view = NewView { view: *view, changes: changes.clone(), orders };
-                signer.sign(new.by(), new_view).map(|new| Message::NewView(Arc::new(new)))
+                signer.sign(new.signer(), new_view).map(|new| Message::NewView(Arc::new(new)))
             }
             _ => None,
         }
@@ -94,7 +94,7 @@ impl Pbft {
                 let request = forge_request(order.request.as_ref()?, signer)?;
                 let digest = Digest::of(Some(&request));
                 let signed = Statement { digest, ..*order.said.value() };
-                let signed = signer.sign(order.said.by(), signed)?;
+                let signed = signer.sign(order.said.signer(), signed)?;
                 Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
             }
             Message::ViewChange(change) => {
@@ -102,7 +102,9 @@ impl Pbft {
                 let prepared = self.forge_certificate(s, change.value(), signer);
                 let prepared = prepared.map(Arc::new).into_iter().collect();
                 let signed = ViewChange { view: *view, stable: stable.clone(), prepared };
-                signer.sign(change.by(), signed).map(|change| Message::ViewChange(Arc::new(change)))
+                signer
+                    .sign(change.signer(), signed)
+                    .map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::Decision(decision) => {
                 let request = Some(forge_request(decision.request.as_ref()?, signer)?);
@@ -153,7 +155,9 @@ impl Pbft {
                 let ViewChange { view, stable, .. } = change.value();
                 let (stable, prepared) = (stable.clone(), Vec::new());
                 let signed = ViewChange { view: *view, stable, prepared };
-                signer.sign(change.by(), signed).map(|change| Message::ViewChange(Arc::new(change)))
+                signer
+                    .sign(change.signer(), signed)
+                    .map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::NewView(new) => {
                 // Hide prepared requests from the new view: strip the certificates from colluding
@@ -166,22 +170,22 @@ impl Pbft {
                     ViewChange { view: *view, stable: stable.clone(), prepared: Vec::new() }
                 };
                 let deny = |change: &Arc<Signed<ViewChange>>| {
-                    let denied = signer.sign(change.by(), bare(change));
+                    let denied = signer.sign(change.signer(), bare(change));
                     denied.map_or_else(|| change.clone(), Arc::new)
                 };
                 let changes: Vec<_> = changes.iter().map(deny).collect();
                 let opening = Opening::of(&changes);
                 let signed = |mut signed: Statement| {
                     signed.digest = Digest::NULL;
-                    signer.sign(new.by(), signed)
+                    signer.sign(new.signer(), signed)
                 };
                 let orders = opening.statements(*view).map(signed).collect::<Option<_>>()?;
                 let new_view = NewView { view: *view, changes, orders };
-                signer.sign(new.by(), new_view).map(|new| Message::NewView(Arc::new(new)))
+                signer.sign(new.signer(), new_view).map(|new| Message::NewView(Arc::new(new)))
             }
             Message::Vote(vote) if vote.value().phase == Phase::Prepare => {
                 let signed = Statement { phase: Phase::Commit, ..*vote.value() };
-                signer.sign(vote.by(), signed).map(Message::Vote)
+                signer.sign(vote.signer(), signed).map(Message::Vote)
             }
             Message::Status(status) => {
                 let mut status = *status;
@@ -205,7 +209,7 @@ fn forge_request(request: &Request, signer: &ByzantineSigner) -> Option<Request>
 
 /// Flips a bit in a stored value or a message. Most messages are signed, so a flip invalidates the
 /// signature and the message becomes `Garbled`.
-pub(super) fn flip(what: Flip<'_, Pbft>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, Pbft>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit),
         Flip::Stable(stable) => stable.checkpoint.store.flip(bit),

@@ -141,17 +141,20 @@ impl Pbft {
 
     /// Returns the primary of a view: p = v mod n (§4).
     pub const fn primary(&self, view: u64) -> u16 {
-        leader_rotation::pbft(view, self.nodes)
+        leader_rotation::pbft_primary(view, self.nodes)
     }
 
     /// Returns the ID of the signer, or `None` if it is not a replica.
     pub fn signer<T>(&self, signed: &Signed<T>) -> Option<u16> {
-        signed.by().node().filter(|node| (1..=self.nodes).contains(node))
+        signed.signer().node().filter(|node| (1..=self.nodes).contains(node))
     }
 
     /// Returns whether every signer is a replica and the signers' IDs strictly increase, which
     /// rules out duplicates.
-    fn are_distinct<'a, T: 'a>(&self, signed: impl Iterator<Item = &'a Signed<T>>) -> bool {
+    fn are_distinct_replicas<'a, T: 'a>(
+        &self,
+        signed: impl Iterator<Item = &'a Signed<T>>,
+    ) -> bool {
         let mut last = 0;
         for one in signed {
             match self.signer(one) {
@@ -165,7 +168,7 @@ impl Pbft {
     /// Returns whether a request is signed by the client that it names.
     pub fn is_signed_by_client(request: &Request) -> bool {
         let client = request.value().0.client;
-        request.by() == client && matches!(client, Address::Client(_))
+        request.signer() == client && matches!(client, Address::Client(_))
     }
 
     /// Returns whether a pre-prepare is signed by its view's primary and matches the attached
@@ -186,7 +189,7 @@ impl Pbft {
         }
         mark.seq % self.spec.checkpoint_every == 0
             && signed.len() >= self.quorum()
-            && self.are_distinct(signed.iter())
+            && self.are_distinct_replicas(signed.iter())
             && signed.iter().all(|one| one.value() == mark)
     }
 
@@ -196,8 +199,10 @@ impl Pbft {
         let statement = Statement { phase: Phase::Prepare, ..*order.said.value() };
         self.is_order(order)
             && prepares.len() + 1 >= self.quorum()
-            && self.are_distinct(prepares.iter())
-            && prepares.iter().all(|one| *one.value() == statement && one.by() != order.said.by())
+            && self.are_distinct_replicas(prepares.iter())
+            && prepares
+                .iter()
+                .all(|one| *one.value() == statement && one.signer() != order.said.signer())
     }
 
     /// Returns whether a commit certificate is valid.
@@ -206,7 +211,7 @@ impl Pbft {
         let digest = decision.digest();
         let statement = Statement { phase: Phase::Commit, view: *view, seq: *seq, digest };
         commits.len() >= self.quorum()
-            && self.are_distinct(commits.iter())
+            && self.are_distinct_replicas(commits.iter())
             && commits.iter().all(|one| *one.value() == statement)
             && request.as_ref().is_none_or(Pbft::is_signed_by_client)
     }
@@ -233,10 +238,10 @@ impl Pbft {
         let NewView { view, changes, orders } = new.value();
         let proved = self.signer(new) == Some(self.primary(*view))
             && changes.len() >= self.quorum()
-            && self.are_distinct(changes.iter().map(AsRef::as_ref))
+            && self.are_distinct_replicas(changes.iter().map(AsRef::as_ref))
             && changes.iter().all(|one| one.value().view == *view && self.is_view_change(one));
         let opening = proved.then(|| Opening::of(changes))?;
         let same = opening.statements(*view).eq(orders.iter().map(|order| *order.value()));
-        (same && orders.iter().all(|order| order.by() == new.by())).then_some(opening)
+        (same && orders.iter().all(|order| order.signer() == new.signer())).then_some(opening)
     }
 }

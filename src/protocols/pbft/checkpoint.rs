@@ -12,17 +12,20 @@ use crate::sim::{Address, ProtocolEvent, Signed};
 impl Step<'_> {
     /// Takes a checkpoint: snapshots the current state and broadcasts its digest (§4.3).
     pub(super) fn take_checkpoint(&mut self) {
-        let mark = CheckpointStatement { seq: self.s.executed, digest: self.s.store.digest() };
-        if mark.seq < self.s.low() {
+        let mark =
+            CheckpointStatement { seq: self.state.executed, digest: self.state.store.digest() };
+        if mark.seq < self.state.low() {
             return; // Far behind the quorum's stable checkpoint.
         }
-        self.s.checkpoints.insert(mark.seq, Checkpoint { mark, store: self.s.store.clone() });
-        if mark.seq == self.s.low() {
+        self.state
+            .checkpoints
+            .insert(mark.seq, Checkpoint { mark, store: self.state.store.clone() });
+        if mark.seq == self.state.low() {
             return self.verify_local_checkpoint();
         }
         let signed = self.out.sign(mark);
         self.broadcast(&Message::Checkpoint(signed));
-        self.count_checkpoint(self.s.me, signed);
+        self.count_checkpoint(self.state.me, signed);
     }
 
     /// Handles a checkpoint message from another replica.
@@ -31,11 +34,11 @@ impl Step<'_> {
             return self.report_containment("signature", from);
         };
         let seq = signed.value().seq;
-        if seq <= self.s.low() || !seq.is_multiple_of(self.pbft.spec.checkpoint_every) {
+        if seq <= self.state.low() || !seq.is_multiple_of(self.pbft.spec.checkpoint_every) {
             return;
         }
         if seq > self.high_watermark() {
-            self.s.ahead.insert(by);
+            self.state.ahead.insert(by);
         }
         self.count_checkpoint(by, signed);
     }
@@ -44,7 +47,7 @@ impl Step<'_> {
     /// same digest (§4.3).
     fn count_checkpoint(&mut self, by: u16, signed: Signed<CheckpointStatement>) {
         let mark = *signed.value();
-        let own = self.s.marks.entry(by).or_default();
+        let own = self.state.marks.entry(by).or_default();
         let Err(place) = own.binary_search_by_key(&mark.seq, |known| known.value().seq) else {
             return; // Only the first one counts.
         };
@@ -52,7 +55,7 @@ impl Step<'_> {
         if own.len() > MARKS_MAX {
             own.remove(0);
         }
-        let all = self.s.marks.values().flatten();
+        let all = self.state.marks.values().flatten();
         let same: Vec<_> = all.filter(|known| *known.value() == mark).copied().collect();
         if same.len() >= self.pbft.quorum() {
             self.stabilise(Arc::new(Proof { mark, signed: same }));
@@ -63,16 +66,16 @@ impl Step<'_> {
     /// Advances the watermarks to a stable checkpoint and discards everything below it (§4.3).
     pub(super) fn stabilise(&mut self, proof: Arc<Proof>) {
         let seq = proof.mark.seq;
-        if seq <= self.s.low() {
+        if seq <= self.state.low() {
             return;
         }
         self.save(Delta::Proof(proof.clone()));
-        self.s.stable = proof;
-        self.s.slots = self.s.slots.split(&seq).1;
-        let (_, here, later) = self.s.checkpoints.split_lookup(&seq);
-        self.s.checkpoints = later;
-        self.s.checkpoints.extend(here.map(|checkpoint| (seq, checkpoint)));
-        for own in self.s.marks.values_mut() {
+        self.state.stable = proof;
+        self.state.slots = self.state.slots.split(&seq).1;
+        let (_, here, later) = self.state.checkpoints.split_lookup(&seq);
+        self.state.checkpoints = later;
+        self.state.checkpoints.extend(here.map(|checkpoint| (seq, checkpoint)));
+        for own in self.state.marks.values_mut() {
             own.retain(|mark| mark.value().seq > seq);
         }
         self.out.note(ProtocolEvent::Other("stable checkpoint", [seq, 0]));
@@ -82,13 +85,13 @@ impl Step<'_> {
     /// Compares the local checkpoint with the stable one. If they differ, the local state is
     /// corrupt: the replica stops serving it to others and requests the correct state.
     fn verify_local_checkpoint(&mut self) {
-        let (seq, mark) = (self.s.low(), self.s.stable.mark);
-        let Some(checkpoint) = self.s.checkpoints.get(&seq).cloned() else { return };
+        let (seq, mark) = (self.state.low(), self.state.stable.mark);
+        let Some(checkpoint) = self.state.checkpoints.get(&seq).cloned() else { return };
         if checkpoint.mark == mark {
             return self.save(Delta::Checkpoint(checkpoint));
         }
-        self.s.checkpoints.remove(&seq);
-        self.s.diverged = true;
+        self.state.checkpoints.remove(&seq);
+        self.state.diverged = true;
         self.out.note(ProtocolEvent::Other("state differs from the quorum's", [seq, 0]));
     }
 
@@ -102,17 +105,17 @@ impl Step<'_> {
             return self.report_containment("checkpoint quorum", from);
         }
         self.stabilise(proof.clone());
-        let mark = self.s.stable.mark;
-        let lacks = self.s.executed < mark.seq || self.s.diverged;
+        let mark = self.state.stable.mark;
+        let lacks = self.state.executed < mark.seq || self.state.diverged;
         let Some(store) = store.as_ref().filter(|_| lacks && proof.mark == mark) else { return };
         let checkpoint = Checkpoint { mark, store: store.clone() };
-        self.s.store = store.clone();
-        (self.s.executed, self.s.diverged, self.s.behind) = (mark.seq, false, true);
-        self.s.ahead.clear();
-        self.s.checkpoints = imbl::OrdMap::unit(mark.seq, checkpoint.clone());
+        self.state.store = store.clone();
+        (self.state.executed, self.state.diverged, self.state.behind) = (mark.seq, false, true);
+        self.state.ahead.clear();
+        self.state.checkpoints = imbl::OrdMap::unit(mark.seq, checkpoint.clone());
         self.save(Delta::Checkpoint(checkpoint));
-        let known = &self.s.store;
-        self.s.waiting.retain(|_, waiting| known.known(waiting.request.value().0).is_none());
+        let known = &self.state.store;
+        self.state.waiting.retain(|_, waiting| known.known(waiting.request.value().0).is_none());
         self.out.note(ProtocolEvent::Other(
             "state transfer",
             [mark.seq, u64::from(from.node().unwrap_or(0))],

@@ -133,14 +133,14 @@ impl Message {
                 };
                 MessageSummary::new(&REQUEST, [client, u64::from(call.serial), op.key(), 0])
             }
-            Message::PrePrepare(order) => of_statement(&PRE_PREPARE, order.said.value()),
+            Message::PrePrepare(order) => statement_summary(&PRE_PREPARE, order.said.value()),
             Message::Vote(statement) => {
                 let commits = statement.value().phase == Phase::Commit;
-                of_statement(if commits { &COMMIT } else { &PREPARE }, statement.value())
+                statement_summary(if commits { &COMMIT } else { &PREPARE }, statement.value())
             }
             Message::Checkpoint(mark) => {
                 let CheckpointStatement { seq, digest } = *mark.value();
-                MessageSummary::new(&CHECKPOINT, [seq, brief(digest), 0, 0])
+                MessageSummary::new(&CHECKPOINT, [seq, short_digest(digest), 0, 0])
             }
             Message::ViewChange(change) => {
                 let ViewChange { view, stable, prepared } = change.value();
@@ -159,29 +159,29 @@ impl Message {
                 MessageSummary::new(&STATUS, [view, u64::from(active), stable, executed])
             }
             Message::Decision(decision) => {
-                let values = [decision.view, decision.seq, brief(decision.digest().0), 0];
+                let values = [decision.view, decision.seq, short_digest(decision.digest().0), 0];
                 MessageSummary::new(&DECISION, values)
             }
             Message::State(snapshot) => {
                 let CheckpointStatement { seq, digest } = snapshot.proof.mark;
                 let holds = u64::from(snapshot.store.is_some());
-                MessageSummary::new(&STATE, [seq, brief(digest), holds, 0])
+                MessageSummary::new(&STATE, [seq, short_digest(digest), holds, 0])
             }
             Message::Garbled(_) => MessageSummary::new(&GARBLED, [0; 4]),
         }
     }
 }
 
-fn of_statement(kind: &'static MessageKind, statement: &Statement) -> MessageSummary {
-    MessageSummary::new(kind, [statement.view, statement.seq, brief(statement.digest.0), 0])
+fn statement_summary(kind: &'static MessageKind, statement: &Statement) -> MessageSummary {
+    MessageSummary::new(kind, [statement.view, statement.seq, short_digest(statement.digest.0), 0])
 }
 
 /// Shortens a digest to three digits for display.
-pub const fn brief(digest: u64) -> u64 {
+pub const fn short_digest(digest: u64) -> u64 {
     digest % 1_000
 }
 
-const STATEMENT: &[&str] = &["view", "seq", "digest"];
+const STATEMENT_FIELDS: &[&str] = &["view", "seq", "digest"];
 
 /// Display metadata for a forwarded client request.
 pub static REQUEST: MessageKind = MessageKind {
@@ -195,14 +195,22 @@ pub static PRE_PREPARE: MessageKind = MessageKind {
     name: "PrePrepare",
     glyph: '■',
     nature: MessageClass::Request,
-    fields: STATEMENT,
+    fields: STATEMENT_FIELDS,
 };
 /// Display metadata for `PREPARE`.
-pub static PREPARE: MessageKind =
-    MessageKind { name: "Prepare", glyph: '□', nature: MessageClass::Reply, fields: STATEMENT };
+pub static PREPARE: MessageKind = MessageKind {
+    name: "Prepare",
+    glyph: '□',
+    nature: MessageClass::Reply,
+    fields: STATEMENT_FIELDS,
+};
 /// Display metadata for `COMMIT`.
-pub static COMMIT: MessageKind =
-    MessageKind { name: "Commit", glyph: '▣', nature: MessageClass::Reply, fields: STATEMENT };
+pub static COMMIT: MessageKind = MessageKind {
+    name: "Commit",
+    glyph: '▣',
+    nature: MessageClass::Reply,
+    fields: STATEMENT_FIELDS,
+};
 /// Display metadata for `CHECKPOINT`.
 pub static CHECKPOINT: MessageKind = MessageKind {
     name: "Checkpoint",
@@ -232,8 +240,12 @@ pub static STATUS: MessageKind = MessageKind {
     fields: &["view", "active", "stable", "executed"],
 };
 /// Display metadata for `Decision`.
-pub static DECISION: MessageKind =
-    MessageKind { name: "Decision", glyph: '▤', nature: MessageClass::Reply, fields: STATEMENT };
+pub static DECISION: MessageKind = MessageKind {
+    name: "Decision",
+    glyph: '▤',
+    nature: MessageClass::Reply,
+    fields: STATEMENT_FIELDS,
+};
 /// Display metadata for `State`.
 pub static STATE: MessageKind = MessageKind {
     name: "State",

@@ -208,9 +208,9 @@ impl PbftSpec {
     /// # Errors
     /// Fails if a setting is out of range, or `complete_every` is not less than `view_timeout`.
     pub fn check(&self) -> Result<(), InvalidSetting> {
-        super::timer("view_timeout", self.view_timeout)?;
-        super::timer("complete_every", self.complete_every)?;
-        super::within("checkpoint_every", self.checkpoint_every, 4..=1_000)?;
+        super::check_timer("view_timeout", self.view_timeout)?;
+        super::check_timer("complete_every", self.complete_every)?;
+        super::check_range("checkpoint_every", self.checkpoint_every, 4..=1_000)?;
         if self.complete_every < self.view_timeout {
             return Ok(());
         }
@@ -270,7 +270,7 @@ impl Pbft {
 
     /// Builds the state of a booting replica from its disk. The stored checkpoint is used only if
     /// it matches its digest.
-    fn state_from(&self, me: u16, disk: Option<&Stable>) -> State {
+    fn state_from_disk(&self, me: u16, disk: Option<&Stable>) -> State {
         let genesis = self.genesis();
         let mut state = State::new(me, &genesis);
         let Some(disk) = disk else { return state };
@@ -307,8 +307,8 @@ impl Protocol for Pbft {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Pbft>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
-        let mut state = self.state_from(me, disk);
-        let mut step = Step { pbft: self, s: &mut state, out };
+        let mut state = self.state_from_disk(me, disk);
+        let mut step = Step { pbft: self, state: &mut state, out };
         step.report_role();
         if let Some(disk) = disk {
             step.restore(disk);
@@ -318,7 +318,7 @@ impl Protocol for Pbft {
     }
 
     fn step(&self, state: &mut State, event: Event<Pbft>, out: &mut Outbox<Pbft>) {
-        Step { pbft: self, s: state, out }.handle(event);
+        Step { pbft: self, state: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -359,7 +359,7 @@ impl Protocol for Pbft {
     }
 
     fn flip(what: Flip<'_, Pbft>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }
 

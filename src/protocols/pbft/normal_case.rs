@@ -19,19 +19,21 @@ impl Step<'_> {
     /// for the request to execute.
     pub(super) fn on_client_request(&mut self, call: CallId) {
         let Some(request) = self.out.signed_request() else { return };
-        if let Some(before) = self.s.store.known(call) {
+        if let Some(before) = self.state.store.known(call) {
             self.answer_duplicate(call, before);
             return;
         }
-        let primary = self.pbft.primary(self.s.view);
-        if self.s.active && primary != self.s.me && call.attempt == 1 {
+        let primary = self.pbft.primary(self.state.view);
+        if self.state.active && primary != self.state.me && call.attempt == 1 {
             self.out.answer(call, Outcome::Redirect(Some(Address::Node(primary))));
             return;
         }
         self.add_pending(request);
         if self.is_primary() {
             self.propose();
-        } else if self.s.active && self.s.waiting.get(&call.key()).is_some_and(|w| !w.ordered) {
+        } else if self.state.active
+            && self.state.waiting.get(&call.key()).is_some_and(|w| !w.ordered)
+        {
             self.send(primary, Message::Request(request));
         }
     }
@@ -42,7 +44,7 @@ impl Step<'_> {
             return self.report_containment("client signature", from);
         }
         let call = request.value().0;
-        if let Some(before) = self.s.store.known(call) {
+        if let Some(before) = self.state.store.known(call) {
             self.answer_duplicate(call, before);
         } else {
             self.add_pending(request);
@@ -61,22 +63,22 @@ impl Step<'_> {
     /// Adds a request to the pending set, where it stays until it is executed.
     fn add_pending(&mut self, request: Request) {
         let key = request.value().0.key();
-        let full = self.s.waiting.len() >= WAITING_MAX; // If dropped, the client retries.
-        if full || self.s.waiting.contains_key(&key) {
+        let full = self.state.waiting.len() >= WAITING_MAX; // If dropped, the client retries.
+        if full || self.state.waiting.contains_key(&key) {
             return;
         }
-        self.s.arrivals += 1;
-        let arrival = self.s.arrivals;
+        self.state.arrivals += 1;
+        let arrival = self.state.arrivals;
         let waiting = Waiting { request, arrival, ordered: false, late: false };
-        self.s.waiting.insert(key, waiting);
+        self.state.waiting.insert(key, waiting);
     }
 
     /// Marks a request as having a sequence number in this view.
     pub(super) fn mark_ordered(&mut self, request: &Request) {
-        if self.s.store.known(request.value().0).is_none() {
+        if self.state.store.known(request.value().0).is_none() {
             self.add_pending(*request);
         }
-        if let Some(waiting) = self.s.waiting.get_mut(&request.value().0.key()) {
+        if let Some(waiting) = self.state.waiting.get_mut(&request.value().0.key()) {
             waiting.ordered = true;
         }
     }
@@ -84,11 +86,11 @@ impl Step<'_> {
     /// Assigns sequence numbers to pending requests, oldest first, up to the high watermark (§4.2).
     /// Does nothing unless this replica is the primary of an active view.
     pub(super) fn propose(&mut self) {
-        if !self.s.active || !self.is_primary() {
+        if !self.state.active || !self.is_primary() {
             return;
         }
         let mut unordered: Vec<(u64, Request)> = self
-            .s
+            .state
             .waiting
             .values()
             .filter(|w| !w.ordered)
@@ -96,18 +98,18 @@ impl Step<'_> {
             .collect();
         unordered.sort_unstable_by_key(|(arrival, _)| *arrival);
         for (_, request) in unordered {
-            let seq = self.s.given.max(self.s.low()) + 1;
+            let seq = self.state.given.max(self.state.low()) + 1;
             if seq > self.high_watermark() {
                 return;
             }
-            self.s.given = seq;
-            let (view, digest) = (self.s.view, Digest::of(Some(&request)));
+            self.state.given = seq;
+            let (view, digest) = (self.state.view, Digest::of(Some(&request)));
             let statement =
                 self.out.sign(Statement { phase: Phase::PrePrepare, view, seq, digest });
             let order = Order { said: statement, request: Some(request) };
             self.mark_ordered(&request);
             self.save(Delta::Accepted(order));
-            let me = self.s.me;
+            let me = self.state.me;
             self.store_pre_prepare(me, &order);
             self.broadcast(&Message::PrePrepare(order));
             self.advance(seq);
@@ -140,7 +142,7 @@ impl Step<'_> {
         let Some(request) = order.request.filter(|_| self.pbft.is_order(order)) else {
             return self.report_containment("signature", sender);
         };
-        if statement.view < self.s.view {
+        if statement.view < self.state.view {
             return;
         }
         if !self.in_window(statement.seq) {
@@ -154,7 +156,7 @@ impl Step<'_> {
             }
             return;
         }
-        if statement.view == self.s.view {
+        if statement.view == self.state.view {
             self.mark_ordered(&request);
             self.accept(statement.seq);
         }
@@ -163,11 +165,11 @@ impl Step<'_> {
     /// Accepts the current view's pre-prepare for `seq`. A backup then broadcasts its prepare,
     /// unless it has already done so in this view (§4.2).
     pub(super) fn accept(&mut self, seq: u64) {
-        let (me, view) = (self.s.me, self.s.view);
+        let (me, view) = (self.state.me, self.state.view);
         let primary = self.pbft.primary(view);
-        let Some(slot) = self.s.slots.get(&seq).filter(|_| self.s.active) else { return };
+        let Some(slot) = self.state.slots.get(&seq).filter(|_| self.state.active) else { return };
         let Some((order, digest)) = slot.accepted(primary, view) else { return };
-        let agreed = slot.said.get(&(Phase::Prepare, me));
+        let agreed = slot.signed_votes.get(&(Phase::Prepare, me));
         if primary != me && agreed.is_none_or(|statement| statement.value().view < view) {
             self.save(Delta::Accepted(order));
             self.cast_vote(Statement { phase: Phase::Prepare, view, seq, digest });
@@ -188,14 +190,14 @@ impl Step<'_> {
         if !self.in_window(seq) {
             return self.out_of_window(by, seq);
         }
-        let ours = view == self.s.view && phase == Phase::Prepare;
+        let ours = view == self.state.view && phase == Phase::Prepare;
         let primary = self.pbft.primary(view);
         let slot = self.slot(seq);
         if !slot.put(by, statement) {
             return;
         }
         let differs = ours && slot.order(primary, view).is_some_and(|order| order != digest);
-        if differs && !std::mem::replace(&mut slot.warned, true) {
+        if differs && !std::mem::replace(&mut slot.conflict_reported, true) {
             // This prepare names a different request than the pre-prepare, so either the primary
             // equivocated or the sender is Byzantine. Report that once per sequence number.
             self.report_containment("prepare quorum", from);
@@ -206,11 +208,11 @@ impl Step<'_> {
     /// Advances `seq` to its next phase if it has enough votes.
     pub(super) fn advance(&mut self, seq: u64) {
         let quorum = self.pbft.quorum();
-        if self.s.slots.get(&seq).is_none_or(|slot| slot.said.len() < quorum) {
+        if self.state.slots.get(&seq).is_none_or(|slot| slot.signed_votes.len() < quorum) {
             return; // Every phase needs at least this many votes.
         }
         self.commit_if_prepared(seq);
-        if let Some(slot) = self.s.slots.get(&seq)
+        if let Some(slot) = self.state.slots.get(&seq)
             && slot.decided.is_none()
             && let Some(decision) = slot.decision(seq, quorum)
         {
@@ -223,9 +225,9 @@ impl Step<'_> {
     /// has assigned it this sequence number in this view, so no other request can get the number
     /// (§4.2).
     fn commit_if_prepared(&mut self, seq: u64) {
-        let (view, quorum) = (self.s.view, self.pbft.quorum());
+        let (view, quorum) = (self.state.view, self.pbft.quorum());
         let primary = self.pbft.primary(view);
-        let Some(slot) = self.s.slots.get(&seq).filter(|_| self.s.active) else { return };
+        let Some(slot) = self.state.slots.get(&seq).filter(|_| self.state.active) else { return };
         let already = slot.prepared.as_ref().is_some_and(|p| p.order.said.value().view == view);
         if already {
             return;
@@ -241,7 +243,7 @@ impl Step<'_> {
         }
         let certificate = Arc::new(Prepared { order, prepares: prepares().collect() });
         self.slot(seq).prepared = Some(certificate.clone());
-        let entry = entry(view, order.request.as_ref());
+        let entry = to_log_entry(view, order.request.as_ref());
         self.out.note(ProtocolEvent::Prepared { slot: seq, entry });
         self.save(Delta::Prepared(certificate));
         self.cast_vote(Statement { phase: Phase::Commit, view, seq, digest });
@@ -249,20 +251,20 @@ impl Step<'_> {
 
     /// Executes committed requests in sequence order and responds to their clients (§4.2).
     pub(super) fn execute(&mut self) {
-        while let Some(decision) = self.s.slots.get(&(self.s.executed + 1))
+        while let Some(decision) = self.state.slots.get(&(self.state.executed + 1))
             && let Some(decision) = decision.decided.clone()
         {
-            self.s.executed += 1;
-            let entry = entry(decision.view, decision.request.as_ref());
+            self.state.executed += 1;
+            let entry = to_log_entry(decision.view, decision.request.as_ref());
             self.out.note(ProtocolEvent::Decided { slot: decision.seq, entry });
             if let Some(request) = decision.request {
                 self.apply(&request);
             }
             // Executing a request shows that the view works and that this replica has caught up, so
             // reset the view timeout and forget which peers were ahead.
-            self.s.doubled = 0;
-            self.s.ahead.clear();
-            if self.s.executed.is_multiple_of(self.pbft.spec.checkpoint_every) {
+            self.state.doubled = 0;
+            self.state.ahead.clear();
+            if self.state.executed.is_multiple_of(self.pbft.spec.checkpoint_every) {
                 self.take_checkpoint();
             }
         }
@@ -270,8 +272,8 @@ impl Step<'_> {
 
     fn apply(&mut self, request: &Request) {
         let (call, op) = *request.value();
-        let applied = self.s.store.apply(&Command { call, op, once: true });
-        self.s.waiting.remove(&call.key());
+        let applied = self.state.store.apply(&Command { call, op, once: true });
+        self.state.waiting.remove(&call.key());
         match applied {
             Applied::Fresh(outcome) => self.out.answer(call, outcome),
             before => self.answer_duplicate(call, before),
@@ -280,7 +282,7 @@ impl Step<'_> {
 }
 
 /// Converts a request to the log entry that the property checkers (oracles) read.
-fn entry(view: u64, request: Option<&Request>) -> Entry {
+fn to_log_entry(view: u64, request: Option<&Request>) -> Entry {
     request.map(Signed::value).map_or(Entry::no_op(view), |(call, op)| Entry::of(view, *call, *op))
 }
 
@@ -290,7 +292,7 @@ impl Slot {
     fn accepted(&self, primary: u16, view: u64) -> Option<(Order, Digest)> {
         let digest = self.order(primary, view)?;
         let request = self.request(digest)?;
-        let statement = *self.said.get(&(Phase::PrePrepare, primary))?;
+        let statement = *self.signed_votes.get(&(Phase::PrePrepare, primary))?;
         Some((Order { said: statement, request }, digest))
     }
 
@@ -321,7 +323,7 @@ impl Slot {
     /// Drops the stored requests whose digests appear in no stored pre-prepare.
     fn drop_unreferenced_requests(&mut self) {
         let named = |digest: &Digest| {
-            self.said.iter().any(|((phase, _), statement)| {
+            self.signed_votes.iter().any(|((phase, _), statement)| {
                 *phase == Phase::PrePrepare && statement.value().digest == *digest
             })
         };

@@ -18,7 +18,7 @@ impl Step<'_> {
     /// Returns whether the replica is waiting for something and so may have missed messages. It may
     /// be waiting for a request to commit or execute, for a view to start, or for a state transfer.
     pub(super) fn needs_retransmission(&self) -> bool {
-        let s = &*self.s;
+        let s = &*self.state;
         !s.active
             || !s.waiting.is_empty()
             || s.executed < s.low()
@@ -32,11 +32,12 @@ impl Step<'_> {
     /// primary has pre-prepared it, or f + 1 replicas (so at least one correct replica) have voted
     /// on it.
     fn is_in_progress(&self, slot: &Slot) -> bool {
-        let view = self.s.view;
+        let view = self.state.view;
         if slot.decided.is_some() || slot.order(self.pbft.primary(view), view).is_some() {
             return true;
         }
-        let newer = slot.said.iter().filter(|(_, statement)| statement.value().view >= view);
+        let newer =
+            slot.signed_votes.iter().filter(|(_, statement)| statement.value().view >= view);
         let mut authors: smallvec::SmallVec<[u16; 16]> = newer.map(|((_, by), _)| *by).collect();
         authors.sort_unstable();
         authors.dedup();
@@ -47,22 +48,22 @@ impl Step<'_> {
     /// + 1 replicas are ahead, this replica knows that it is lagging.
     pub(super) fn out_of_window(&mut self, by: u16, seq: u64) {
         if seq > self.high_watermark() {
-            self.s.ahead.insert(by);
+            self.state.ahead.insert(by);
         }
     }
 
     /// Handles the retransmission timer. If nothing was executed during the interval, broadcasts
     /// this replica's status and resends its messages.
     pub(super) fn on_retransmission_timeout(&mut self) {
-        let stuck = self.s.executed == self.s.executed_then;
-        self.s.completing = false;
-        if stuck || self.s.behind || !self.s.active {
+        let stuck = self.state.executed == self.state.executed_then;
+        self.state.completing = false;
+        if stuck || self.state.behind || !self.state.active {
             let status = self.status();
             self.broadcast(&Message::Status(status));
         }
-        self.s.behind = false;
-        if !self.s.active {
-            let change = self.s.changes.get(&self.s.me).cloned();
+        self.state.behind = false;
+        if !self.state.active {
+            let change = self.state.changes.get(&self.state.me).cloned();
             if let Some(change) = change {
                 self.broadcast(&Message::ViewChange(change));
             }
@@ -73,7 +74,7 @@ impl Step<'_> {
     }
 
     fn status(&self) -> Status {
-        let s = &*self.s;
+        let s = &*self.state;
         let executed = if s.diverged { 0 } else { s.executed };
         Status { view: s.view, active: s.active, stable: s.low(), executed }
     }
@@ -81,13 +82,15 @@ impl Step<'_> {
     /// Resends this replica's pre-prepares and votes for the next undecided sequence numbers, and
     /// its checkpoint messages.
     fn resend_own_messages(&mut self) {
-        let (me, view) = (self.s.me, self.s.view);
+        let (me, view) = (self.state.me, self.state.view);
         let mut again = Vec::new();
-        let next = self.s.slots.range(self.s.executed + 1..).map(|(_, slot)| slot);
+        let next = self.state.slots.range(self.state.executed + 1..).map(|(_, slot)| slot);
         for slot in next.filter(|slot| slot.decided.is_none()).take(PUSHED_MAX) {
             for (phase, by) in [Phase::PrePrepare, Phase::Prepare, Phase::Commit].map(|p| (p, me)) {
-                let statement =
-                    slot.said.get(&(phase, by)).filter(|statement| statement.value().view == view);
+                let statement = slot
+                    .signed_votes
+                    .get(&(phase, by))
+                    .filter(|statement| statement.value().view == view);
                 let Some(statement) = statement.copied() else { continue };
                 let request = slot.request(statement.value().digest).flatten();
                 again.push(match (phase, request) {
@@ -101,7 +104,7 @@ impl Step<'_> {
                 });
             }
         }
-        let marks = self.s.marks.get(&me).into_iter().flatten();
+        let marks = self.state.marks.get(&me).into_iter().flatten();
         again.extend(marks.map(|mark| Message::Checkpoint(*mark)));
         again.iter().for_each(|msg| self.broadcast(msg));
     }
@@ -109,34 +112,37 @@ impl Step<'_> {
     /// Resends to the primary the client requests that have had no sequence number for a full
     /// retransmission interval.
     fn forward_late_requests(&mut self) {
-        let passes = self.s.active && !self.is_primary();
-        let primary = self.pbft.primary(self.s.view);
-        let late = self.s.waiting.values().filter(|w| passes && w.late && !w.ordered);
+        let passes = self.state.active && !self.is_primary();
+        let primary = self.pbft.primary(self.state.view);
+        let late = self.state.waiting.values().filter(|w| passes && w.late && !w.ordered);
         let late: Vec<_> = late.map(|waiting| waiting.request).take(RELAYED_MAX).collect();
         for request in late {
             self.send(primary, Message::Request(request));
         }
-        self.s.waiting.values_mut().for_each(|waiting| waiting.late = true);
+        self.state.waiting.values_mut().for_each(|waiting| waiting.late = true);
     }
 
     /// Handles a status message by sending what the peer is missing: the new view, the stable
     /// checkpoint and decisions.
     pub(super) fn on_status(&mut self, from: u16, status: Status) {
         let theirs = (status.view, status.active);
-        if let Some(new) = self.s.new_view.clone().filter(|new| (new.value().view, true) > theirs) {
+        if let Some(new) =
+            self.state.new_view.clone().filter(|new| (new.value().view, true) > theirs)
+        {
             self.send(from, Message::NewView(new));
         }
-        let low = self.s.low();
-        let checkpoint = self.s.checkpoints.get(&low).filter(|c| c.mark == self.s.stable.mark);
+        let low = self.state.low();
+        let checkpoint =
+            self.state.checkpoints.get(&low).filter(|c| c.mark == self.state.stable.mark);
         if let Some(checkpoint) = checkpoint
             && (status.stable < low || status.executed < low)
         {
             let store = (status.executed < low).then(|| checkpoint.store.clone());
-            let snapshot = Snapshot { proof: self.s.stable.clone(), store };
+            let snapshot = Snapshot { proof: self.state.stable.clone(), store };
             self.send(from, Message::State(Arc::new(snapshot)));
         }
         let after = status.executed.max(low).saturating_add(1);
-        let decided = self.s.slots.range(after..).map_while(|(_, slot)| slot.decided.clone());
+        let decided = self.state.slots.range(after..).map_while(|(_, slot)| slot.decided.clone());
         let decided: Vec<_> = decided.take(DECISIONS_MAX).collect();
         for decision in decided {
             self.send(from, Message::Decision(decision));
@@ -154,7 +160,7 @@ impl Step<'_> {
         let slot = self.slot(decision.seq);
         if slot.decided.is_none() {
             slot.decided = Some(decision);
-            self.s.behind = true;
+            self.state.behind = true;
             self.execute();
         }
     }

@@ -119,7 +119,7 @@ pub struct SlotMessages {
     /// The latest signed pre-prepare, prepare and commit from each replica, including this one,
     /// keyed by phase and signer. If a replica sends two messages for the same phase and view, only
     /// the first is kept.
-    pub said: BTreeMap<(Phase, u16), Signed<Statement>>,
+    pub signed_votes: BTreeMap<(Phase, u16), Signed<Statement>>,
     /// The requests that the pre-prepares refer to, by digest.
     pub requests: BTreeMap<Digest, Request>,
     /// The most recent proof that a quorum prepared a request at this sequence number.
@@ -127,13 +127,13 @@ pub struct SlotMessages {
     /// The commit certificate, which fixes the request at this sequence number in all later views.
     pub decided: Option<Arc<Decision>>,
     /// Whether a prepare that conflicts with the pre-prepare has already been reported.
-    pub warned: bool,
+    pub conflict_reported: bool,
 }
 
 impl Slot {
     /// Returns the digest that `primary` pre-prepared in `view`.
     pub fn order(&self, primary: u16, view: u64) -> Option<Digest> {
-        let statement = self.said.get(&(Phase::PrePrepare, primary))?.value();
+        let statement = self.signed_votes.get(&(Phase::PrePrepare, primary))?.value();
         (statement.view == view).then_some(statement.digest)
     }
 
@@ -149,7 +149,7 @@ impl Slot {
     /// `false` instead if a message from `by` for the same phase is already stored, from the same
     /// view or a later one.
     pub fn put(&mut self, by: u16, statement: Signed<Statement>) -> bool {
-        match self.said.entry((statement.value().phase, by)) {
+        match self.signed_votes.entry((statement.value().phase, by)) {
             Entry::Occupied(old) if old.get().value().view >= statement.value().view => false,
             place => {
                 place.insert_entry(statement);
@@ -161,7 +161,7 @@ impl Slot {
     /// Iterates over the signed messages for `phase` and their signers, sorted by signer.
     pub fn phase(&self, phase: Phase) -> impl Iterator<Item = (u16, &Signed<Statement>)> {
         let range = (phase, 0)..=(phase, u16::MAX);
-        self.said.range(range).map(|((_, by), statement)| (*by, statement))
+        self.signed_votes.range(range).map(|((_, by), statement)| (*by, statement))
     }
 }
 

@@ -30,8 +30,8 @@ impl Pbft {
             ("executed", format!("up to {}", s.executed)),
             ("watermarks", format!("{} to {}", s.low(), s.low() + self.window())),
             ("checkpoint", s.low().to_string()),
-            ("waiting for", self.waits_for(s)),
-            ("requests", waiting(s)),
+            ("waiting for", self.describe_wait(s)),
+            ("requests", describe_pending(s)),
         ];
         let asked = s.changes.values().filter(|change| change.value().view >= s.view).count();
         if !s.active {
@@ -41,15 +41,15 @@ impl Pbft {
             lines.push(("state", "differs from the quorum's".to_owned()));
         }
         if let Some((seq, slot)) = s.slots.range(s.executed + 1..).next() {
-            lines.push(("next", self.phases(s, *seq, slot)));
+            lines.push(("next", self.describe_phases(s, *seq, slot)));
         }
         let skipped = s.slots.len().saturating_sub(rows);
         let log = s.slots.iter().skip(skipped);
-        let log = log.map(|(seq, slot)| Pbft::row(s, *seq, slot)).collect();
+        let log = log.map(|(seq, slot)| Pbft::log_row(s, *seq, slot)).collect();
         Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 
-    fn waits_for(&self, s: &State) -> String {
+    fn describe_wait(&self, s: &State) -> String {
         let timeout =
             self.spec.view_timeout.0 << s.doubled.saturating_sub(1).min(super::DOUBLINGS_MAX);
         let timeout = crate::sim::Span(timeout);
@@ -63,7 +63,7 @@ impl Pbft {
 
     /// Describes how far a sequence number has progressed through the pre-prepare, prepare and
     /// commit phases.
-    fn phases(&self, s: &State, seq: u64, slot: &Slot) -> String {
+    fn describe_phases(&self, s: &State, seq: u64, slot: &Slot) -> String {
         let count = |phase| {
             slot.phase(phase).filter(|(_, statement)| statement.value().view == s.view).count()
         };
@@ -73,8 +73,8 @@ impl Pbft {
         format!("{seq} {ordered}, prepares: {prepares}, commits: {commits}")
     }
 
-    fn row(s: &State, seq: u64, slot: &Slot) -> LogRow {
-        let order = slot.said.iter().filter(|((phase, _), _)| *phase == Phase::PrePrepare);
+    fn log_row(s: &State, seq: u64, slot: &Slot) -> LogRow {
+        let order = slot.signed_votes.iter().filter(|((phase, _), _)| *phase == Phase::PrePrepare);
         let newest =
             order.map(|(_, statement)| statement.value()).max_by_key(|statement| statement.view);
         let (epoch, request) = match (&slot.decided, newest) {
@@ -96,7 +96,7 @@ fn describe_request(request: Option<Option<Request>>) -> String {
     }
 }
 
-fn waiting(s: &State) -> String {
+fn describe_pending(s: &State) -> String {
     let unordered = s.waiting.values().filter(|waiting| !waiting.ordered).count();
     match (s.waiting.len(), unordered) {
         (0, _) => "none pending".to_owned(),

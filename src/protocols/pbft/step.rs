@@ -9,7 +9,7 @@ use crate::sim::{Address, Event, MessageKind, Outbox, ProtocolEvent, Role, Signe
 /// A replica's configuration, state and outbox, borrowed while it handles one event.
 pub struct Step<'a> {
     pub pbft: &'a Pbft,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Pbft>,
 }
 
@@ -40,20 +40,20 @@ impl Step<'_> {
             Message::Status(status) => self.on_status(node, status),
             Message::Decision(decision) => self.on_decision(from, decision),
             Message::State(snapshot) => self.on_state(from, &snapshot),
-            Message::Garbled(kind) => self.garbled(from, kind),
+            Message::Garbled(kind) => self.on_corrupt_message(from, kind),
         }
     }
 
-    fn garbled(&mut self, from: Address, _: &'static MessageKind) {
+    fn on_corrupt_message(&mut self, from: Address, _: &'static MessageKind) {
         self.report_containment("signature", from);
     }
 
     /// Restores the log from disk, so that the replica honors the votes it sent before the crash.
     pub fn restore(&mut self, disk: &Stable) {
-        let me = self.s.me;
-        if let Some(new) = self.s.new_view.clone() {
+        let me = self.state.me;
+        if let Some(new) = self.state.new_view.clone() {
             let opening = Opening::of(&new.value().changes);
-            self.s.given = opening.stable.mark.seq + opening.requests.len() as u64;
+            self.state.given = opening.stable.mark.seq + opening.requests.len() as u64;
             self.store_initial_pre_prepares(&new, &opening);
         }
         for (seq, kept) in &disk.kept {
@@ -71,16 +71,16 @@ impl Step<'_> {
                     let again = self.out.sign(Statement { phase, ..*signed });
                     self.slot(*seq).put(me, again);
                 }
-                if signed.view == self.s.view && primary == me {
-                    self.s.given = self.s.given.max(*seq);
+                if signed.view == self.state.view && primary == me {
+                    self.state.given = self.state.given.max(*seq);
                 }
                 if let Some(request) = order.request {
                     self.mark_ordered(&request);
                 }
             }
         }
-        if self.s.active {
-            let numbers: Vec<u64> = self.s.slots.keys().copied().collect();
+        if self.state.active {
+            let numbers: Vec<u64> = self.state.slots.keys().copied().collect();
             numbers.into_iter().for_each(|seq| self.accept(seq));
         } else {
             self.sign_view_change();
@@ -89,25 +89,25 @@ impl Step<'_> {
 
     /// Returns whether this replica is its view's primary.
     pub fn is_primary(&self) -> bool {
-        self.pbft.primary(self.s.view) == self.s.me
+        self.pbft.primary(self.state.view) == self.state.me
     }
 
     /// Returns the high watermark, which is the highest sequence number that this replica accepts
     /// (§4.2).
     pub fn high_watermark(&self) -> u64 {
-        self.s.low() + self.pbft.window()
+        self.state.low() + self.pbft.window()
     }
 
     /// Returns whether a sequence number is between the watermarks (§4.2).
     pub fn in_window(&self, seq: u64) -> bool {
-        self.s.low() < seq && seq <= self.high_watermark()
+        self.state.low() < seq && seq <= self.high_watermark()
     }
 
     /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
     /// record if needed. `seq` must be between the watermarks.
     pub fn slot(&mut self, seq: u64) -> &mut Slot {
         debug_assert!(self.in_window(seq), "there are slots between the watermarks alone");
-        self.s.slots.entry(seq).or_default()
+        self.state.slots.entry(seq).or_default()
     }
 
     pub fn send(&mut self, to: u16, msg: Message) {
@@ -116,7 +116,7 @@ impl Step<'_> {
 
     /// Broadcasts to all other replicas.
     pub fn broadcast(&mut self, msg: &Message) {
-        for to in (1..=self.pbft.nodes).filter(|to| *to != self.s.me) {
+        for to in (1..=self.pbft.nodes).filter(|to| *to != self.state.me) {
             self.out.send(Address::Node(to), msg.clone());
         }
     }
@@ -129,7 +129,7 @@ impl Step<'_> {
     /// Signs a prepare or commit, stores it locally and broadcasts it.
     pub fn cast_vote(&mut self, statement: Statement) {
         let signed: Signed<Statement> = self.out.sign(statement);
-        let me = self.s.me;
+        let me = self.state.me;
         self.slot(statement.seq).put(me, signed);
         self.broadcast(&Message::Vote(signed));
     }
@@ -142,16 +142,16 @@ impl Step<'_> {
 
     /// Emits the replica's role in the current view to the trace.
     pub fn report_role(&mut self) {
-        let leads = self.s.active && self.is_primary();
+        let leads = self.state.active && self.is_primary();
         let role = if leads { Role::Primary } else { Role::Backup };
-        self.out.note(ProtocolEvent::Role { role, epoch: self.s.view });
+        self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
 
     /// Arms or disarms the view and retransmission timers to match the current state.
     pub fn update_timers(&mut self) {
-        let watch = self.watch();
-        if watch != self.s.watch {
-            self.s.watch = watch;
+        let watch = self.awaited_event();
+        if watch != self.state.watch {
+            self.state.watch = watch;
             if watch == Watch::Nothing {
                 self.out.disarm(Timer::View);
             } else {
@@ -160,39 +160,40 @@ impl Step<'_> {
             }
         }
         let lacks = self.needs_retransmission();
-        if lacks && !self.s.completing {
-            self.s.executed_then = self.s.executed;
+        if lacks && !self.state.completing {
+            self.state.executed_then = self.state.executed;
             let every = self.pbft.spec.complete_every;
             self.out.arm(Timer::Complete, every..=every);
-        } else if !lacks && self.s.completing {
+        } else if !lacks && self.state.completing {
             self.out.disarm(Timer::Complete);
         }
-        self.s.completing = lacks;
+        self.state.completing = lacks;
     }
 
     /// Returns the event that the view timer should wait for. Normally a backup waits for its
     /// oldest pending request to execute. During a view change, a replica waits for the new view,
     /// but only once a quorum has left the old one, so that it does not move through views on its
     /// own (§4.4, §4.5.2).
-    fn watch(&self) -> Watch {
-        if !self.s.active {
-            let left = self.s.changes.values().filter(|c| c.value().view >= self.s.view).count();
+    fn awaited_event(&self) -> Watch {
+        if !self.state.active {
+            let left =
+                self.state.changes.values().filter(|c| c.value().view >= self.state.view).count();
             let all = left >= self.pbft.quorum();
-            return if all { Watch::View(self.s.view) } else { Watch::Nothing };
+            return if all { Watch::View(self.state.view) } else { Watch::Nothing };
         }
-        match self.s.watch {
+        match self.state.watch {
             _ if self.is_primary() => Watch::Nothing,
             // If the view timer is already waiting for a request that is still pending, leave it
             // running. That request is still the oldest one.
-            Watch::Request(key) if self.s.waiting.contains_key(&key) => self.s.watch,
-            _ => self.s.oldest().map_or(Watch::Nothing, Watch::Request),
+            Watch::Request(key) if self.state.waiting.contains_key(&key) => self.state.watch,
+            _ => self.state.oldest().map_or(Watch::Nothing, Watch::Request),
         }
     }
 
     /// Returns the view timeout. It doubles with each consecutive view change after the first, and
     /// resets when a request is executed (§4.5.2).
     pub fn view_timeout(&self) -> Span {
-        let doublings = self.s.doubled.saturating_sub(1).min(DOUBLINGS_MAX);
+        let doublings = self.state.doubled.saturating_sub(1).min(DOUBLINGS_MAX);
         Span(self.pbft.spec.view_timeout.0 << doublings)
     }
 }

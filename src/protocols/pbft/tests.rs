@@ -255,7 +255,7 @@ fn memory_use_is_bounded_under_message_floods() {
     }
     let s = &node.state;
     assert!(s.slots.len() as u64 <= node.pbft.window());
-    assert!(s.slots.values().all(|slot| slot.said.len() <= 12 && slot.requests.len() <= 4));
+    assert!(s.slots.values().all(|slot| slot.signed_votes.len() <= 12 && slot.requests.len() <= 4));
     assert!(s.marks.values().all(|marks| marks.len() <= MARKS_MAX));
     assert!(s.waiting.len() <= WAITING_MAX && s.changes.len() <= 4);
     assert_eq!((s.view, s.active), (0, true), "one replica starts no view change");

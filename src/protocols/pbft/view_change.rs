@@ -12,20 +12,20 @@ impl Step<'_> {
     /// Handles the view timeout: a request was not executed, or a new view did not start, in time.
     /// The replica leaves its view and requests the next one (§4.4).
     pub(super) fn on_view_timeout(&mut self) {
-        self.s.watch = Watch::Nothing;
-        let primary = Address::Node(self.pbft.primary(self.s.view));
-        if self.s.suspected.insert(primary) {
+        self.state.watch = Watch::Nothing;
+        let primary = Address::Node(self.pbft.primary(self.state.view));
+        if self.state.suspected.insert(primary) {
             self.out.note(ProtocolEvent::Suspects(primary));
         }
-        self.start_view_change(self.s.view + 1);
+        self.start_view_change(self.state.view + 1);
         self.advance_view_change();
     }
 
     /// Moves to `view` and broadcasts a view-change message with the last stable checkpoint and a
     /// certificate for each request prepared after it (§4.4).
     fn start_view_change(&mut self, view: u64) {
-        (self.s.view, self.s.active) = (view, false);
-        self.s.doubled = self.s.doubled.saturating_add(1);
+        (self.state.view, self.state.active) = (view, false);
+        self.state.doubled = self.state.doubled.saturating_add(1);
         self.save(Delta::Leave(view));
         self.report_role();
         let change = self.sign_view_change();
@@ -35,10 +35,11 @@ impl Step<'_> {
     /// Signs, stores and returns this replica's view-change message for the view that it is moving
     /// to.
     pub(super) fn sign_view_change(&mut self) -> Arc<Signed<ViewChange>> {
-        let prepared = self.s.slots.values().filter_map(|slot| slot.prepared.clone()).collect();
-        let change = ViewChange { view: self.s.view, stable: self.s.stable.clone(), prepared };
+        let prepared = self.state.slots.values().filter_map(|slot| slot.prepared.clone()).collect();
+        let change =
+            ViewChange { view: self.state.view, stable: self.state.stable.clone(), prepared };
         let change = Arc::new(self.out.sign(change));
-        self.s.changes.insert(self.s.me, change.clone());
+        self.state.changes.insert(self.state.me, change.clone());
         change
     }
 
@@ -48,12 +49,12 @@ impl Step<'_> {
         let by = self.pbft.signer(&change).filter(|_| self.pbft.is_view_change(&change));
         let Some(by) = by else { return self.report_containment("prepared certificate", from) };
         let view = change.value().view;
-        let begun = self.s.active && view <= self.s.view;
-        if by != self.s.me
+        let begun = self.state.active && view <= self.state.view;
+        if by != self.state.me
             && !begun
-            && self.s.changes.get(&by).is_none_or(|known| known.value().view < view)
+            && self.state.changes.get(&by).is_none_or(|known| known.value().view < view)
         {
-            self.s.changes.insert(by, change);
+            self.state.changes.insert(by, change);
             self.advance_view_change();
         }
     }
@@ -63,8 +64,8 @@ impl Step<'_> {
     /// this replica is its primary.
     pub(super) fn advance_view_change(&mut self) {
         loop {
-            let (me, view) = (self.s.me, self.s.view);
-            let others = self.s.changes.iter().filter(|(by, _)| **by != me);
+            let (me, view) = (self.state.me, self.state.view);
+            let others = self.state.changes.iter().filter(|(by, _)| **by != me);
             let later = others.map(|(_, change)| change.value().view).filter(|to| *to > view);
             let (count, least) = later.fold((0, u64::MAX), |(n, least), to| (n + 1, least.min(to)));
             if count < self.pbft.weak() {
@@ -73,15 +74,15 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Other("joins a view change", [least, count as u64]));
             self.start_view_change(least);
         }
-        if !self.s.active && self.is_primary() {
+        if !self.state.active && self.is_primary() {
             self.start_view_as_primary();
         }
     }
 
     /// Starts the view as its primary once a quorum has requested it (§4.4).
     fn start_view_as_primary(&mut self) {
-        let view = self.s.view;
-        let asked = self.s.changes.values().filter(|change| change.value().view == view);
+        let view = self.state.view;
+        let asked = self.state.changes.values().filter(|change| change.value().view == view);
         let changes: Vec<_> = asked.cloned().collect();
         if changes.len() < self.pbft.quorum() {
             return;
@@ -89,17 +90,17 @@ impl Step<'_> {
         let opening = Opening::of(&changes);
         let orders = opening.statements(view).map(|statement| self.out.sign(statement)).collect();
         let new = self.out.sign(NewView { view, changes, orders });
-        self.enter(Arc::new(new), &opening);
+        self.enter_view(Arc::new(new), &opening);
     }
 
     /// Validates a new-view message and enters the view (§4.4).
     pub(super) fn on_new_view(&mut self, from: Address, new: Arc<Signed<NewView>>) {
         let view = new.value().view;
-        if view < self.s.view || (view == self.s.view && self.s.active) {
+        if view < self.state.view || (view == self.state.view && self.state.active) {
             return;
         }
         match self.pbft.opening(&new) {
-            Some(opening) => self.enter(new, &opening),
+            Some(opening) => self.enter_view(new, &opening),
             None => self.report_containment("prepared certificate", from),
         }
     }
@@ -107,25 +108,25 @@ impl Step<'_> {
     /// Enters the view announced by `new`. The requests carried over from earlier views go through
     /// the three phases again, but none is executed twice (§4.4).
     #[expect(clippy::needless_pass_by_value, reason = "it is kept")]
-    fn enter(&mut self, new: Arc<Signed<NewView>>, opening: &Opening) {
+    fn enter_view(&mut self, new: Arc<Signed<NewView>>, opening: &Opening) {
         let view = new.value().view;
-        (self.s.view, self.s.active) = (view, true);
-        self.s.new_view = Some(new.clone());
+        (self.state.view, self.state.active) = (view, true);
+        self.state.new_view = Some(new.clone());
         self.save(Delta::Enter(new.clone()));
         self.report_role();
         if self.is_primary() {
             self.broadcast(&Message::NewView(new.clone()));
         }
-        self.s.given = opening.stable.mark.seq + opening.requests.len() as u64;
-        for waiting in self.s.waiting.values_mut() {
+        self.state.given = opening.stable.mark.seq + opening.requests.len() as u64;
+        for waiting in self.state.waiting.values_mut() {
             (waiting.ordered, waiting.late) = (false, false);
         }
         self.stabilise(opening.stable.clone());
         self.store_initial_pre_prepares(&new, opening);
-        for primary in std::mem::take(&mut self.s.suspected) {
+        for primary in std::mem::take(&mut self.state.suspected) {
             self.out.note(ProtocolEvent::Trusts(primary));
         }
-        let numbers: Vec<u64> = self.s.slots.keys().copied().collect();
+        let numbers: Vec<u64> = self.state.slots.keys().copied().collect();
         for seq in numbers {
             self.accept(seq);
         }
@@ -142,7 +143,7 @@ impl Step<'_> {
                 continue;
             }
             let slot = self.slot(statement.seq);
-            slot.said.insert((Phase::PrePrepare, primary), *order);
+            slot.signed_votes.insert((Phase::PrePrepare, primary), *order);
             if let Some(request) = request {
                 slot.requests.insert(statement.digest, *request);
                 self.mark_ordered(request);

@@ -11,7 +11,7 @@ pub const INTERVAL_MAX: Span = Span::secs(3_600);
 pub struct Window {
     intervals: ChunkedList<u64>,
     sum: u64,
-    squares: u128,
+    sum_of_squares: u128,
 }
 
 impl Window {
@@ -30,7 +30,7 @@ impl Window {
         let interval = interval.min(INTERVAL_MAX).0;
         self.intervals.push(interval);
         self.sum += interval;
-        self.squares += u128::from(interval) * u128::from(interval);
+        self.sum_of_squares += u128::from(interval) * u128::from(interval);
         while self.intervals.len() > usize::from(most.max(1)) {
             self.evict_oldest();
         }
@@ -39,7 +39,7 @@ impl Window {
     fn evict_oldest(&mut self) {
         if let Some(oldest) = self.intervals.pop_front() {
             self.sum -= oldest;
-            self.squares -= u128::from(oldest) * u128::from(oldest);
+            self.sum_of_squares -= u128::from(oldest) * u128::from(oldest);
         }
     }
 
@@ -65,13 +65,13 @@ impl Window {
         // Compute the variance with integers, so that it is exactly zero if all intervals are
         // equal.
         let sum = u128::from(self.sum);
-        let spread = (count * self.squares).saturating_sub(sum * sum);
+        let spread = (count * self.sum_of_squares).saturating_sub(sum * sum);
         libm::sqrt(spread as f64) / count as f64
     }
 
     /// Simulates memory corruption: flips one bit of one stored interval and updates the running
     /// sums to match. Returns `false` if the window is empty.
-    pub(super) fn flip(&mut self, bit: u64) -> bool {
+    pub(super) fn flip_bit(&mut self, bit: u64) -> bool {
         let count = self.len() as u64;
         if count == 0 {
             return false;
@@ -82,7 +82,7 @@ impl Window {
         self.intervals[place] = is;
         self.sum = self.sum - was + is;
         let squared = |interval: u64| u128::from(interval) * u128::from(interval);
-        self.squares = self.squares - squared(was) + squared(is);
+        self.sum_of_squares = self.sum_of_squares - squared(was) + squared(is);
         true
     }
 }
@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(window.len(), 3);
         assert!((window.mean_us() - 1_100_000.0).abs() < 1e-6);
         assert!((window.deviation_us() - 81_649.658).abs() < 1e-3);
-        window.flip(5);
+        window.flip_bit(5);
         let by_hand: u64 = window.intervals.iter().sum();
         assert_eq!(window.sum, by_hand);
     }

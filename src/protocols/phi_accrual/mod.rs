@@ -67,7 +67,7 @@ pub use kv_service::KEYS_MAX;
 use serde::{Deserialize, Serialize};
 pub use suspicion_level::{Detector, Judge, Level};
 
-use super::{Entry, InvalidSetting, ProtocolSpec, TIMER_MAX, within};
+use super::{Entry, InvalidSetting, ProtocolSpec, TIMER_MAX, check_range};
 use crate::protocols::message_labels::Label;
 use crate::sim::time::SpanRange;
 use crate::sim::{
@@ -171,12 +171,12 @@ impl PhiSpec {
     /// # Errors
     /// Fails if a setting is out of range, or `monitors` has a duplicate or unknown node.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        super::timers("heartbeat", &self.heartbeat)?;
-        super::timer("look", self.look)?;
+        super::check_timer_range("heartbeat", &self.heartbeat)?;
+        super::check_timer("look", self.look)?;
         if let Detector::Fixed(timeout) = self.detector {
-            super::timer("detector", timeout)?;
+            super::check_timer("detector", timeout)?;
         }
-        within("window", u64::from(self.window), 1..=u64::from(WINDOW_MAX))?;
+        check_range("window", u64::from(self.window), 1..=u64::from(WINDOW_MAX))?;
         let allowances =
             [("min_deviation", self.min_deviation), ("acceptable_pause", self.acceptable_pause)];
         for (field, found) in allowances {
@@ -274,7 +274,7 @@ pub struct Peer {
     window: Window,
     last_heartbeat_at: ClockReading,
     /// The last heartbeat received, if any.
-    last: Option<Heartbeat>,
+    last_heartbeat: Option<Heartbeat>,
     /// φ at the last evaluation.
     level: Level,
     /// Whether the peer is suspected.
@@ -286,7 +286,7 @@ pub struct Peer {
 pub struct State {
     me: u16,
     // The last heartbeat that this node sent.
-    last: Heartbeat,
+    last_sent: Heartbeat,
     // The failure detector's state for each node. The entry for this node is `None`, and so are all
     // entries if this node does not monitor its peers.
     peers: Vec<Option<Peer>>,
@@ -318,10 +318,10 @@ impl PhiAccrual {
 
     /// Sends a heartbeat to every monitor.
     fn send_heartbeat(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
-        state.last.number += 1;
+        state.last_sent.number += 1;
         for node in (1..=self.nodes).filter(|node| *node != state.me) {
             if self.spec.watches(Address::Node(node)) {
-                out.send(Address::Node(node), state.last);
+                out.send(Address::Node(node), state.last_sent);
             }
         }
         out.arm(Timer::Beat, self.spec.heartbeat.0.clone());
@@ -345,7 +345,7 @@ impl PhiAccrual {
         out: &mut Outbox<PhiAccrual>,
     ) {
         let Some(Some(peer)) = state.peers.get_mut(usize::from(from) - 1) else { return };
-        let previous = peer.last.filter(|last| last.life == beat.life);
+        let previous = peer.last_heartbeat.filter(|last| last.life == beat.life);
         if previous.is_some_and(|last| beat.number <= last.number) {
             return; // A duplicate or reordered heartbeat.
         }
@@ -355,7 +355,7 @@ impl PhiAccrual {
             let interval = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
             peer.window.push(interval, self.spec.window);
         }
-        (peer.last, peer.last_heartbeat_at, peer.level) =
+        (peer.last_heartbeat, peer.last_heartbeat_at, peer.level) =
             (Some(beat), ClockReading::now(out), Level::default());
         if std::mem::take(&mut peer.suspected) {
             out.note(ProtocolEvent::Trusts(Address::Node(from)));
@@ -416,7 +416,7 @@ impl Protocol for PhiAccrual {
         let peer = Peer {
             window: Window::expecting(self.spec.expected_interval()),
             last_heartbeat_at: ClockReading::now(out),
-            last: None,
+            last_heartbeat: None,
             level: Level::default(),
             suspected: false,
         };
@@ -429,8 +429,8 @@ impl Protocol for PhiAccrual {
             is_monitored.then(|| peer.clone())
         };
         let peers = (1..=self.nodes).map(watch).collect();
-        let last = Heartbeat { number: 0, life: out.now().0 };
-        State { me: number, last, peers, store: OrdMap::new() }
+        let last_sent = Heartbeat { number: 0, life: out.now().0 };
+        State { me: number, last_sent, peers, store: OrdMap::new() }
     }
 
     fn step(&self, state: &mut State, event: Event<PhiAccrual>, out: &mut Outbox<PhiAccrual>) {
@@ -458,7 +458,7 @@ impl Protocol for PhiAccrual {
     }
 
     fn report(&self, state: &State, _: usize) -> Report {
-        self.full_report(state)
+        self.node_report(state)
     }
 
     fn describe(msg: &Heartbeat) -> MessageSummary {
@@ -506,7 +506,7 @@ impl Protocol for PhiAccrual {
                 let watched: Vec<&mut Peer> = state.peers.iter_mut().flatten().collect();
                 let count = watched.len().max(1) as u64;
                 let peer = watched.into_iter().nth((bit / 64 % count) as usize);
-                peer.is_some_and(|peer| peer.window.flip(bit))
+                peer.is_some_and(|peer| peer.window.flip_bit(bit))
             }
             Flip::Stable(()) => false,
         }

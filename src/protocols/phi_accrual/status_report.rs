@@ -8,7 +8,7 @@ use crate::sim::{Address, Protocol, Report};
 const PEERS_LISTED: usize = 9;
 
 impl PhiAccrual {
-    pub(super) fn full_report(&self, state: &State) -> Report {
+    pub(super) fn node_report(&self, state: &State) -> Report {
         let spec = &self.spec;
         let mut rows = vec![
             ("detector", spec.detector.word().to_owned()),

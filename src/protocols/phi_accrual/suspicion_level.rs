@@ -122,8 +122,8 @@ impl Judge {
     pub fn exact(&self, silence: Span, window: &Window) -> f64 {
         let silence_us = silence.0 as f64;
         match self.detector {
-            Detector::Normal => normal(self.z_score(silence_us, window)),
-            Detector::Akka => logistic(self.z_score(silence_us, window)),
+            Detector::Normal => normal_phi(self.z_score(silence_us, window)),
+            Detector::Akka => logistic_phi(self.z_score(silence_us, window)),
             Detector::Cassandra if window.is_empty() => 0.0,
             Detector::Cassandra => silence_us / window.mean_us().max(1.0) / std::f64::consts::LN_10,
             // A fixed timeout has no real φ. Report a level that grows linearly and reaches the
@@ -210,14 +210,14 @@ impl Judge {
 }
 
 /// Returns −log₁₀ of the normal tail probability beyond `score` standard deviations.
-fn normal(score: f64) -> f64 {
+fn normal_phi(score: f64) -> f64 {
     -libm::log10(0.5 * libm::erfc(score / std::f64::consts::SQRT_2))
 }
 
 /// Returns φ as Akka computes it: −log₁₀ of the tail probability beyond `score` standard
 /// deviations, using a logistic approximation of the normal distribution. The approximation falls
 /// off too fast far from the mean, so it suspects a peer earlier than the exact formula.
-fn logistic(score: f64) -> f64 {
+fn logistic_phi(score: f64) -> f64 {
     if score.is_infinite() {
         return if score > 0.0 { f64::INFINITY } else { 0.0 };
     }
@@ -265,7 +265,7 @@ mod tests {
             (12.0, 7.035),
         ];
         for (level, offset) in published {
-            let found = score_at(normal, level);
+            let found = score_at(normal_phi, level);
             assert!((found - offset).abs() < 1e-3, "φ = {level} at {found} σ, not {offset}");
         }
     }
@@ -273,12 +273,12 @@ mod tests {
     #[test]
     fn akka_approximation_diverges_from_the_normal_tail() {
         for (level, offset) in [(8.0, 5.226), (12.0, 6.292)] {
-            let found = score_at(logistic, level);
+            let found = score_at(logistic_phi, level);
             assert!((found - offset).abs() < 1e-3, "φ = {level} at {found} σ, not {offset}");
         }
         // One standard deviation above the mean, the normal and logistic formulas still agree to
         // two decimal places.
-        assert!((normal(1.0) - logistic(1.0)).abs() < 5e-3);
+        assert!((normal_phi(1.0) - logistic_phi(1.0)).abs() < 5e-3);
     }
 
     #[test]

@@ -14,10 +14,10 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
     Some(match (signer.lie_kind(), msg) {
         // Replace the key-value data in the message with a corrupted copy.
         (LieKind::Contrary | LieKind::Value, Message::Update { version, store }) => {
-            Message::Update { version: *version, store: falsified(store) }
+            Message::Update { version: *version, store: forge_store(store) }
         }
         (LieKind::Value, Message::Copy { epoch, version, store }) => {
-            Message::Copy { epoch: *epoch, version: *version, store: falsified(store) }
+            Message::Copy { epoch: *epoch, version: *version, store: forge_store(store) }
         }
         // When a new primary asks for this replica's data, claim to have none.
         (LieKind::Denial, Message::Copy { epoch, .. }) => {
@@ -27,7 +27,7 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
     })
 }
 
-fn falsified(store: &Store) -> Store {
+fn forge_store(store: &Store) -> Store {
     let mut other = store.clone();
     other.flip(FORGED_BIT);
     other
@@ -35,7 +35,7 @@ fn falsified(store: &Store) -> Store {
 
 /// Flips one bit of a value in the key-value data held in memory, on disk or in a message. Returns
 /// whether there was a value to corrupt.
-pub(super) fn flip(what: &mut Flip<'_, PrimaryBackup>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: &mut Flip<'_, PrimaryBackup>, bit: u64) -> bool {
     match what {
         Flip::State(State { store, .. })
         | Flip::Stable(Stable { store, .. })

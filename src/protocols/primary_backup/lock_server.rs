@@ -8,13 +8,13 @@ impl Step<'_> {
     /// Boots the lock server. After a restart, an earlier lease may still be valid, so the server
     /// grants no new lease for a full lease period.
     pub(super) fn boot_lock_server(&mut self) {
-        if self.s.waits {
+        if self.state.waits {
             self.arm_expiry_timer();
         }
     }
 
     fn arm_expiry_timer(&mut self) {
-        let whole = self.p.spec.lease + self.p.spec.margin;
+        let whole = self.protocol.spec.lease + self.protocol.spec.margin;
         self.out.arm(Timer::LeaseOver, whole..=whole);
     }
 
@@ -25,20 +25,20 @@ impl Step<'_> {
     /// how far it got. The epoch is persisted before it is sent, so that epochs keep increasing
     /// across restarts.
     pub(super) fn on_acquire(&mut self, from: Address, at: Instant) {
-        if self.s.holder.is_some_and(|holder| holder != from) || self.s.waits {
+        if self.state.holder.is_some_and(|holder| holder != from) || self.state.waits {
             return self.deny(from);
         }
-        self.s.granted += 1;
-        self.s.holder = Some(from);
-        self.out.save(Delta::Grant(self.s.granted));
-        self.out.send(from, Message::Granted { epoch: self.s.granted, at });
+        self.state.granted += 1;
+        self.state.holder = Some(from);
+        self.out.save(Delta::Grant(self.state.granted));
+        self.out.send(from, Message::Granted { epoch: self.state.granted, at });
         self.arm_expiry_timer();
     }
 
     /// Renews the holder's lease. After expiry, the holder must acquire a new lease with a new
     /// epoch.
     pub(super) fn on_renew(&mut self, from: Address, epoch: u64, at: Instant) {
-        if self.s.holder != Some(from) || epoch != self.s.granted {
+        if self.state.holder != Some(from) || epoch != self.state.granted {
             return self.deny(from);
         }
         self.out.send(from, Message::Granted { epoch, at });
@@ -46,12 +46,12 @@ impl Step<'_> {
     }
 
     fn deny(&mut self, to: Address) {
-        let (epoch, holder) = (self.s.granted, self.s.holder);
+        let (epoch, holder) = (self.state.granted, self.state.holder);
         self.out.send(to, Message::Denied { epoch, holder });
     }
 
     /// Frees a lease that expired without renewal.
     pub(super) fn release_expired_lease(&mut self) {
-        (self.s.holder, self.s.waits) = (None, false);
+        (self.state.holder, self.state.waits) = (None, false);
     }
 }

@@ -220,10 +220,10 @@ impl PrimaryBackupSpec {
     /// Fails if a setting is out of range, or `renew` is not less than `lease`.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("lock", self.lock, nodes)?;
-        super::timer("lease", self.lease)?;
-        super::timer("renew", self.renew)?;
-        super::timers("poll", &self.poll)?;
-        super::timers("resend", &self.resend)?;
+        super::check_timer("lease", self.lease)?;
+        super::check_timer("renew", self.renew)?;
+        super::check_timer_range("poll", &self.poll)?;
+        super::check_timer_range("resend", &self.resend)?;
         if self.margin > super::TIMER_MAX {
             let message = format!("`{}` is out of range", self.margin);
             let expected = format!("up to {}", super::TIMER_MAX);
@@ -314,8 +314,8 @@ pub struct State {
 
 /// Context for handling one event.
 struct Step<'a> {
-    p: &'a PrimaryBackup,
-    s: &'a mut State,
+    protocol: &'a PrimaryBackup,
+    state: &'a mut State,
     out: &'a mut Outbox<PrimaryBackup>,
 }
 
@@ -342,9 +342,9 @@ impl PrimaryBackup {
 
 impl Step<'_> {
     fn deliver(&mut self, from: Address, msg: Message) {
-        let Some(node) = from.node().filter(|node| *node <= self.p.nodes) else { return };
-        let from_lock = self.p.is_lock_server(node);
-        if self.p.is_lock_server(self.s.me) {
+        let Some(node) = from.node().filter(|node| *node <= self.protocol.nodes) else { return };
+        let from_lock = self.protocol.is_lock_server(node);
+        if self.protocol.is_lock_server(self.state.me) {
             match msg {
                 Message::Acquire { at } => self.on_acquire(from, at),
                 Message::Renew { epoch, at } => self.on_renew(from, epoch, at),
@@ -368,20 +368,20 @@ impl Step<'_> {
         }
     }
 
-    fn request(&mut self, call: CallId, op: Op) {
-        if self.p.is_lock_server(self.s.me) {
-            self.out.answer(call, Outcome::Redirect(self.s.holder));
-        } else if self.s.lead.is_some() {
+    fn on_client_request(&mut self, call: CallId, op: Op) {
+        if self.protocol.is_lock_server(self.state.me) {
+            self.out.answer(call, Outcome::Redirect(self.state.holder));
+        } else if self.state.lead.is_some() {
             self.serve(call, op);
         } else {
-            let other = self.s.primary.filter(|node| *node != Address::Node(self.s.me));
+            let other = self.state.primary.filter(|node| *node != Address::Node(self.state.me));
             self.out.answer(call, Outcome::Redirect(other));
         }
     }
 
     fn send_to_others(&mut self, msg: &Message) {
-        let me = self.s.me;
-        for node in self.p.replicas().filter(|node| *node != me) {
+        let me = self.state.me;
+        for node in self.protocol.replicas().filter(|node| *node != me) {
             self.out.send(Address::Node(node), msg.clone());
         }
     }
@@ -411,7 +411,7 @@ impl Protocol for PrimaryBackup {
         };
         if self.is_lock_server(me) {
             out.note(ProtocolEvent::Role { role: Role::Member, epoch: granted });
-            Step { p: self, s: &mut state, out }.boot_lock_server();
+            Step { protocol: self, state: &mut state, out }.boot_lock_server();
         } else {
             out.note(ProtocolEvent::Role { role: Role::Backup, epoch: fence });
             out.arm(Timer::Ask, self.spec.poll.0.clone());
@@ -420,14 +420,14 @@ impl Protocol for PrimaryBackup {
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
-        let mut step = Step { p: self, s: state, out };
+        let mut step = Step { protocol: self, state: state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
             Event::Timeout(Timer::Ask) => step.request_lease(),
             Event::Timeout(Timer::LeaseEnds) => step.on_lease_timer(),
             Event::Timeout(Timer::LeaseOver) => step.release_expired_lease(),
             Event::Timeout(Timer::Resend) => step.resend(),
-            Event::Request { call, op } => step.request(call, op),
+            Event::Request { call, op } => step.on_client_request(call, op),
             Event::Saved(write_id) => step.on_saved(write_id),
         }
     }
@@ -443,11 +443,11 @@ impl Protocol for PrimaryBackup {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.status_summary(state)
+        self.node_status(state)
     }
 
     fn report(&self, state: &State, _: usize) -> Report {
-        self.full_report(state)
+        self.node_report(state)
     }
 
     fn describe(msg: &Message) -> MessageSummary {
@@ -487,6 +487,6 @@ impl Protocol for PrimaryBackup {
     }
 
     fn flip(mut what: Flip<'_, Self>, bit: u64) -> bool {
-        byzantine::flip(&mut what, bit)
+        byzantine::flip_bit(&mut what, bit)
     }
 }

@@ -67,18 +67,18 @@ pub struct PrimaryState {
 impl Step<'_> {
     /// Handles a lease grant or renewal. The lease runs from the time of the request.
     pub(super) fn on_granted(&mut self, epoch: u64, at: Instant) {
-        let until = at + self.p.spec.lease;
-        if let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == epoch) {
+        let until = at + self.protocol.spec.lease;
+        if let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == epoch) {
             lead.until = lead.until.max(until);
             return self.arm_lease_timer();
         }
         // Ignore the grant if this node has already seen its epoch or a higher one, or if the lease
         // expired while the grant was in transit.
-        let late = self.p.spec.check_lease && self.out.now() >= until;
-        if epoch <= self.s.fence || late {
+        let late = self.protocol.spec.check_lease && self.out.now() >= until;
+        if epoch <= self.state.fence || late {
             return;
         }
-        self.s.lead = Some(PrimaryState {
+        self.state.lead = Some(PrimaryState {
             epoch,
             until,
             copies: Some(BTreeMap::new()),
@@ -92,24 +92,24 @@ impl Step<'_> {
             confirmed: BTreeMap::new(),
             reads: VecDeque::new(),
         });
-        self.s.primary = Some(Address::Node(self.s.me));
-        self.s.fence = epoch;
+        self.state.primary = Some(Address::Node(self.state.me));
+        self.state.fence = epoch;
         self.out.save(Delta::Fence(epoch));
         self.out.note(ProtocolEvent::Role { role: Role::Primary, epoch });
         self.arm_lease_timer();
-        self.out.arm(Timer::Ask, self.p.spec.renew..=self.p.spec.renew);
-        self.out.arm(Timer::Resend, self.p.spec.resend.0.clone());
-        if self.p.spec.catch_up {
+        self.out.arm(Timer::Ask, self.protocol.spec.renew..=self.protocol.spec.renew);
+        self.out.arm(Timer::Resend, self.protocol.spec.resend.0.clone());
+        if self.protocol.spec.catch_up {
             self.send_to_others(&Message::Fence { epoch });
             self.try_finish_catch_up();
         } else {
             // Catch-up is disabled, so the new primary serves its own data, which may be stale.
-            self.begin_epoch(self.s.store.clone(), true);
+            self.begin_epoch(self.state.store.clone(), true);
         }
     }
 
     fn arm_lease_timer(&mut self) {
-        let Some(lead) = &self.s.lead else { return };
+        let Some(lead) = &self.state.lead else { return };
         let left = lead.until.since(self.out.now());
         self.out.arm(Timer::LeaseEnds, left..=left);
     }
@@ -117,8 +117,8 @@ impl Step<'_> {
     /// Handles the expiry of the lease timer by stepping down. With `check_lease`, rearms the timer
     /// instead if the local clock shows that the lease is still valid.
     pub(super) fn on_lease_timer(&mut self) {
-        let Some(lead) = &self.s.lead else { return };
-        if self.p.spec.check_lease && self.out.now() < lead.until {
+        let Some(lead) = &self.state.lead else { return };
+        if self.protocol.spec.check_lease && self.out.now() < lead.until {
             return self.arm_lease_timer();
         }
         self.step_down();
@@ -126,13 +126,13 @@ impl Step<'_> {
 
     /// Steps down to backup. Pending requests get no response, because their outcome is unknown.
     pub(super) fn step_down(&mut self) {
-        self.s.lead = None;
+        self.state.lead = None;
         self.out.disarm(Timer::LeaseEnds);
         self.out.disarm(Timer::Resend);
-        self.out.arm(Timer::Ask, self.p.spec.poll.0.clone());
-        self.out.note(ProtocolEvent::Role { role: Role::Backup, epoch: self.s.fence });
-        if self.s.primary == Some(Address::Node(self.s.me)) {
-            self.s.primary = None;
+        self.out.arm(Timer::Ask, self.protocol.spec.poll.0.clone());
+        self.out.note(ProtocolEvent::Role { role: Role::Backup, epoch: self.state.fence });
+        if self.state.primary == Some(Address::Node(self.state.me)) {
+            self.state.primary = None;
         }
     }
 
@@ -143,7 +143,9 @@ impl Step<'_> {
         version: Version,
         store: Store,
     ) {
-        let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == epoch) else { return };
+        let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == epoch) else {
+            return;
+        };
         if let Some(stored) = &mut lead.copies {
             stored.insert(node, (version, store));
             self.try_finish_catch_up();
@@ -153,16 +155,16 @@ impl Step<'_> {
     /// Finishes a new primary's catch-up once it has the data of a majority of replicas, counting
     /// its own: adopts the newest version and replicates it.
     fn try_finish_catch_up(&mut self) {
-        let Some(stored) = self.s.lead.as_ref().and_then(|lead| lead.copies.as_ref()) else {
+        let Some(stored) = self.state.lead.as_ref().and_then(|lead| lead.copies.as_ref()) else {
             return;
         };
-        if stored.len() + 1 < self.p.majority() {
+        if stored.len() + 1 < self.protocol.majority() {
             return;
         }
         let theirs = stored.iter().max_by_key(|(_, (version, _))| *version);
-        let newest = theirs.filter(|(_, (version, _))| *version > self.s.version);
+        let newest = theirs.filter(|(_, (version, _))| *version > self.state.version);
         let Some((node, (_, store))) = newest else {
-            return self.begin_epoch(self.s.store.clone(), false);
+            return self.begin_epoch(self.state.store.clone(), false);
         };
         let (from, store) = (Address::Node(*node), store.clone());
         self.out.note(ProtocolEvent::Contained { by: "catch-up", from });
@@ -172,12 +174,12 @@ impl Step<'_> {
     /// Starts this primary's epoch with the data in `store`, and replicates that data. If `serves`
     /// is set, the primary accepts requests at once instead of waiting for the data to commit.
     fn begin_epoch(&mut self, store: Store, serves: bool) {
-        let Some(lead) = &mut self.s.lead else { return };
+        let Some(lead) = &mut self.state.lead else { return };
         (lead.copies, lead.serves) = (None, serves);
         if serves {
             lead.committed = store.clone();
         }
-        let (me, epoch) = (Address::Node(self.s.me), lead.epoch);
+        let (me, epoch) = (Address::Node(self.state.me), lead.epoch);
         let stored =
             store.values().map(|(key, value)| StoredVersion { key, version: (epoch, me), value });
         let found = stored.collect();
@@ -187,13 +189,13 @@ impl Step<'_> {
 
     /// Stores a new snapshot of the data locally and sends it to all backups.
     fn replicate(&mut self, call: Option<CallId>, store: Store) {
-        let Some(lead) = &mut self.s.lead else { return };
+        let Some(lead) = &mut self.state.lead else { return };
         lead.last += 1;
         let number = lead.last;
         let version = Version { epoch: lead.epoch, number };
         lead.pending.push_back(Pending { number, call, store: store.clone() });
         let write_id = self.install_snapshot(version, store.clone());
-        if let Some(lead) = &mut self.s.lead {
+        if let Some(lead) = &mut self.state.lead {
             lead.saves.push_back((write_id, number));
         }
         self.send_to_others(&Message::Update { version, store });
@@ -202,8 +204,8 @@ impl Step<'_> {
     /// Serves a client request if the lease is still valid. This check alone is not safe: the
     /// process can pause after it and write when the lease has expired.
     pub(super) fn serve(&mut self, call: CallId, op: Op) {
-        let Some(lead) = &self.s.lead else { return };
-        if self.p.spec.check_lease && self.out.now() >= lead.until {
+        let Some(lead) = &self.state.lead else { return };
+        if self.protocol.spec.check_lease && self.out.now() >= lead.until {
             self.out.note(ProtocolEvent::Contained { by: "lease", from: call.client });
             self.step_down();
             return self.out.answer(call, Outcome::Redirect(None));
@@ -218,13 +220,13 @@ impl Step<'_> {
     }
 
     fn write(&mut self, call: CallId, op: Op) {
-        let Some(lead) = &self.s.lead else { return };
-        let deduplicate = self.p.spec.idempotency;
+        let Some(lead) = &self.state.lead else { return };
+        let deduplicate = self.protocol.spec.idempotency;
         let same = |pending: &Pending| pending.call.is_some_and(|one| one.key() == call.key());
         if lead.pending.len() >= PENDING_MAX || (deduplicate && lead.pending.iter().any(same)) {
             return; // A retry; the first attempt is still in progress.
         }
-        let mut store = self.s.store.clone();
+        let mut store = self.state.store.clone();
         match store.apply(&Command { call, op, once: deduplicate }) {
             Applied::Fresh(_) => self.replicate(Some(call), store),
             Applied::Duplicate(outcome) => {
@@ -236,8 +238,8 @@ impl Step<'_> {
     }
 
     fn read(&mut self, call: CallId, key: u64) {
-        let Some(lead) = &mut self.s.lead else { return };
-        if self.p.spec.lease_reads {
+        let Some(lead) = &mut self.state.lead else { return };
+        if self.protocol.spec.lease_reads {
             let value = lead.committed.read(key);
             return self.out.answer(call, Outcome::Read(value));
         }
@@ -252,15 +254,17 @@ impl Step<'_> {
     }
 
     pub(super) fn on_confirmed(&mut self, node: u16, epoch: u64, round: u64) {
-        let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == epoch) else { return };
+        let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == epoch) else {
+            return;
+        };
         let newest = lead.confirmed.entry(node).or_insert(0);
         *newest = round.max(*newest).min(lead.round);
         self.answer_reads();
     }
 
     fn answer_reads(&mut self) {
-        let needed = self.p.majority() - 1;
-        let Some(lead) = &mut self.s.lead else { return };
+        let needed = self.protocol.majority() - 1;
+        let Some(lead) = &mut self.state.lead else { return };
         let confirmed = nth_highest(lead.confirmed.values().copied(), needed, lead.round);
         while let Some(read) = lead.reads.pop_front_if(|read| read.round <= confirmed) {
             self.out.answer(read.call, Outcome::Read(lead.committed.read(read.key)));
@@ -268,7 +272,7 @@ impl Step<'_> {
     }
 
     pub(super) fn on_ack(&mut self, node: u16, version: Version) {
-        let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == version.epoch) else {
+        let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == version.epoch) else {
             return;
         };
         let acked = lead.acked.entry(node).or_insert(0);
@@ -279,8 +283,8 @@ impl Step<'_> {
     /// Handles the completion of a local disk write, which counts as the primary's own ack of the
     /// data written.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
-        let me = self.s.me;
-        let Some(lead) = &mut self.s.lead else { return };
+        let me = self.state.me;
+        let Some(lead) = &mut self.state.lead else { return };
         let mut own = None;
         while let Some((_, number)) = lead.saves.pop_front_if(|(of, _)| *of <= write_id) {
             own = Some(number);
@@ -294,8 +298,8 @@ impl Step<'_> {
     /// Commits the pending snapshots of the data that have enough acks, and responds to the clients
     /// whose writes produced them.
     fn advance_commit(&mut self) {
-        let (me, spec, majority) = (self.s.me, &self.p.spec, self.p.majority());
-        let Some(lead) = &mut self.s.lead else { return };
+        let (me, spec, majority) = (self.state.me, &self.protocol.spec, self.protocol.majority());
+        let Some(lead) = &mut self.state.lead else { return };
         let safe = if spec.copy_first {
             nth_highest(lead.acked.values().copied(), majority, 0)
         } else {
@@ -316,10 +320,10 @@ impl Step<'_> {
     /// Resends the latest state to lagging replicas, and repeats outstanding `Fence` and `Confirm`
     /// requests.
     pub(super) fn resend(&mut self) {
-        let me = self.s.me;
-        let Some(lead) = &self.s.lead else { return };
+        let me = self.state.me;
+        let Some(lead) = &self.state.lead else { return };
         let (epoch, round) = (lead.epoch, lead.round);
-        let others = self.p.replicas().filter(|node| *node != me);
+        let others = self.protocol.replicas().filter(|node| *node != me);
         if let Some(stored) = &lead.copies {
             let silent: Vec<u16> = others.filter(|node| !stored.contains_key(node)).collect();
             for node in silent {
@@ -331,14 +335,14 @@ impl Step<'_> {
             let behind: BTreeSet<u16> = others.filter(behind).collect();
             let asks = !lead.reads.is_empty();
             for node in behind {
-                let store = self.s.store.clone();
+                let store = self.state.store.clone();
                 self.out.send(Address::Node(node), Message::Update { version, store });
             }
             if asks {
                 self.send_to_others(&Message::Confirm { epoch, round });
             }
         }
-        self.out.arm(Timer::Resend, self.p.spec.resend.0.clone());
+        self.out.arm(Timer::Resend, self.protocol.spec.resend.0.clone());
     }
 }
 

@@ -8,13 +8,13 @@ use crate::sim::{Address, ProtocolEvent};
 impl Step<'_> {
     /// Sends a request to acquire or renew the lease.
     pub(super) fn request_lease(&mut self) {
-        let (lock, at) = (self.p.spec.lock, self.out.now());
-        if let Some(lead) = &self.s.lead {
+        let (lock, at) = (self.protocol.spec.lock, self.out.now());
+        if let Some(lead) = &self.state.lead {
             self.out.send(lock, Message::Renew { epoch: lead.epoch, at });
-            self.out.arm(Timer::Ask, self.p.spec.renew..=self.p.spec.renew);
+            self.out.arm(Timer::Ask, self.protocol.spec.renew..=self.protocol.spec.renew);
         } else {
             self.out.send(lock, Message::Acquire { at });
-            self.out.arm(Timer::Ask, self.p.spec.poll.0.clone());
+            self.out.arm(Timer::Ask, self.protocol.spec.poll.0.clone());
         }
     }
 
@@ -22,42 +22,42 @@ impl Step<'_> {
     /// and steps down if this node's lease has ended. A delayed rejection from an earlier epoch
     /// does not end a newer lease.
     pub(super) fn on_denied(&mut self, epoch: u64, holder: Option<Address>) {
-        self.s.primary = holder;
-        let mine = holder == Some(Address::Node(self.s.me));
+        self.state.primary = holder;
+        let mine = holder == Some(Address::Node(self.state.me));
         let is_over = |lead: u64| lead < epoch || (lead == epoch && !mine);
-        if self.s.lead.as_ref().is_some_and(|lead| is_over(lead.epoch)) {
+        if self.state.lead.as_ref().is_some_and(|lead| is_over(lead.epoch)) {
             self.step_down();
         }
     }
 
     /// Durably fences all epochs below `epoch` and sends the local state to the new primary.
     pub(super) fn on_fence(&mut self, from: Address, epoch: u64) {
-        if self.p.spec.fencing && self.reject_if_fenced(from, epoch) {
+        if self.protocol.spec.fencing && self.reject_if_fenced(from, epoch) {
             return;
         }
         self.advance_fence(epoch);
-        self.s.primary = Some(from);
-        let (version, store) = (self.s.version, self.s.store.clone());
+        self.state.primary = Some(from);
+        let (version, store) = (self.state.version, self.state.store.clone());
         self.out.send(from, Message::Copy { epoch, version, store });
     }
 
     /// Rejects a primary's message if this replica has seen a higher epoch than `epoch`. Returns
     /// whether the message was rejected.
     fn reject_if_fenced(&mut self, from: Address, epoch: u64) -> bool {
-        let closed = epoch < self.s.fence;
+        let closed = epoch < self.state.fence;
         if closed {
             self.out.note(ProtocolEvent::Contained { by: "fencing token", from });
-            self.out.send(from, Message::Closed { epoch: self.s.fence });
+            self.out.send(from, Message::Closed { epoch: self.state.fence });
         }
         closed
     }
 
     fn advance_fence(&mut self, epoch: u64) {
-        if epoch > self.s.fence {
-            self.s.fence = epoch;
+        if epoch > self.state.fence {
+            self.state.fence = epoch;
             self.out.save(Delta::Fence(epoch));
         }
-        if self.s.lead.as_ref().is_some_and(|lead| lead.epoch < epoch) {
+        if self.state.lead.as_ref().is_some_and(|lead| lead.epoch < epoch) {
             self.step_down();
         }
     }
@@ -65,24 +65,24 @@ impl Step<'_> {
     /// Applies an update from a primary. With fencing, an update from an older epoch is rejected.
     /// Without fencing, an update from any other epoch is applied, even if that epoch is older.
     pub(super) fn on_update(&mut self, from: Address, version: Version, store: Store) {
-        let newer = if self.p.spec.fencing {
+        let newer = if self.protocol.spec.fencing {
             if self.reject_if_fenced(from, version.epoch) {
                 return;
             }
             self.advance_fence(version.epoch);
-            version > self.s.version
+            version > self.state.version
         } else {
-            version.epoch != self.s.version.epoch || version.number > self.s.version.number
+            version.epoch != self.state.version.epoch || version.number > self.state.version.number
         };
-        self.s.primary = Some(from);
+        self.state.primary = Some(from);
         if newer {
             self.install_snapshot(version, store);
         }
         // Acknowledge the version that this replica now holds, which may be newer than the update.
         // That also acknowledges the update, because a version includes all older ones of its
         // epoch.
-        if self.s.version.epoch == version.epoch {
-            self.out.send(from, Message::Ack { version: self.s.version });
+        if self.state.version.epoch == version.epoch {
+            self.out.send(from, Message::Ack { version: self.state.version });
         }
     }
 
@@ -92,15 +92,15 @@ impl Step<'_> {
         store: Store,
     ) -> crate::sim::WriteId {
         self.out.note(ProtocolEvent::Stored { epoch: version.epoch });
-        self.s.version = version;
-        self.s.store = store;
-        self.out.save(Delta::State(version, self.s.store.clone()))
+        self.state.version = version;
+        self.state.store = store;
+        self.out.save(Delta::State(version, self.state.store.clone()))
     }
 
     /// Answers a primary's check that it is still current: confirms unless this replica has seen a
     /// higher epoch. With fencing off, always confirms.
     pub(super) fn on_confirm(&mut self, from: Address, epoch: u64, round: u64) {
-        if self.p.spec.fencing && self.reject_if_fenced(from, epoch) {
+        if self.protocol.spec.fencing && self.reject_if_fenced(from, epoch) {
             return;
         }
         self.out.send(from, Message::Confirmed { epoch, round });
@@ -108,7 +108,7 @@ impl Step<'_> {
 
     /// Steps down if another replica reports a higher epoch.
     pub(super) fn on_epoch_rejected(&mut self, epoch: u64) {
-        if self.s.lead.as_ref().is_some_and(|lead| lead.epoch < epoch) {
+        if self.state.lead.as_ref().is_some_and(|lead| lead.epoch < epoch) {
             self.step_down();
         }
     }

@@ -5,7 +5,7 @@ use super::{PrimaryBackup, State};
 use crate::sim::{Address, NodeStatus, Report, Role};
 
 impl PrimaryBackup {
-    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
+    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
         if self.is_lock_server(s.me) {
             let (role, epoch, leader) = (Role::Member, s.granted, s.holder);
             return NodeStatus { role, epoch, leader, ..NodeStatus::default() };
@@ -21,8 +21,8 @@ impl PrimaryBackup {
         NodeStatus { role, epoch, leader: s.primary, length, decided }
     }
 
-    pub(super) fn full_report(&self, s: &State) -> Report {
-        let status = self.status_summary(s);
+    pub(super) fn node_report(&self, s: &State) -> Report {
+        let status = self.node_status(s);
         let name = |node: Option<Address>| node.map_or("none".to_owned(), |node| node.to_string());
         if self.is_lock_server(s.me) {
             let waits = match (s.waits, s.holder) {

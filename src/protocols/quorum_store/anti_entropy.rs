@@ -11,22 +11,22 @@ use crate::sim::{Address, ProtocolEvent};
 impl Step<'_> {
     /// Starts an anti-entropy exchange: sends the next peer this replica's versions for one range
     /// of keys.
-    pub(super) fn reconcile(&mut self) {
+    pub(super) fn start_anti_entropy(&mut self) {
         self.out.arm(Timer::Reconcile, self.store.spec.anti_entropy.0.clone());
         if !self.store.spec.reconciliation || self.store.nodes < 2 {
             return;
         }
         let peer = self.next_peer();
-        let from = self.s.next_key;
+        let from = self.state.next_key;
         let run: Vec<(u64, VersionedValue)> =
-            self.s.store.from(from).take(DIGEST_MAX + 1).collect();
+            self.state.store.from(from).take(DIGEST_MAX + 1).collect();
         // A digest holds at most `DIGEST_MAX` keys. `next` is the first key that does not fit, if
         // any. This digest's range ends just before that key, and the following range starts at it.
         let next = run.get(DIGEST_MAX).map(|(key, _)| *key);
         let to = next.map_or(u64::MAX, |key| key - 1);
         // Move on to the next key range once a digest of the current range has gone to every peer.
         if self.peer_after(peer) == self.first_peer() {
-            self.s.next_key = next.unwrap_or(0);
+            self.state.next_key = next.unwrap_or(0);
         }
         let run = run.iter().take(DIGEST_MAX);
         let versions = run.map(|(key, versioned)| (*key, versioned.version)).collect();
@@ -35,19 +35,19 @@ impl Step<'_> {
 
     /// Advances the round robin and returns the next peer.
     fn next_peer(&mut self) -> u16 {
-        self.s.next_peer = self.peer_after(self.s.next_peer);
-        self.s.next_peer
+        self.state.next_peer = self.peer_after(self.state.next_peer);
+        self.state.next_peer
     }
 
     fn first_peer(&self) -> u16 {
-        self.peer_after(self.s.me)
+        self.peer_after(self.state.me)
     }
 
     /// Returns the peer after `node`, wrapping around and skipping this node.
     fn peer_after(&self, node: u16) -> u16 {
         let after = |node: u16| node % self.store.nodes + 1;
         let next = after(node);
-        if next == self.s.me { after(next) } else { next }
+        if next == self.state.me { after(next) } else { next }
     }
 
     /// Compares a peer's digest with the local store and replies with any differences.
@@ -58,13 +58,13 @@ impl Step<'_> {
         versions: &[(u64, Version)],
     ) {
         let theirs: BTreeMap<u64, Version> = versions.iter().take(DIGEST_MAX).copied().collect();
-        let ours = self.s.store.from(first).take_while(|(key, _)| *key <= last);
+        let ours = self.state.store.from(first).take_while(|(key, _)| *key <= last);
         let newer = |(key, versioned): &(u64, VersionedValue)| {
             theirs.get(key).is_none_or(|version| *version < versioned.version)
         };
         let values: Vec<(u64, VersionedValue)> = ours.filter(newer).take(DIGEST_MAX).collect();
         let lacks = |(key, version): &(&u64, &Version)| {
-            self.s.store.get(**key).is_none_or(|versioned| versioned.version < **version)
+            self.state.store.get(**key).is_none_or(|versioned| versioned.version < **version)
         };
         let wanted: Vec<u64> = theirs.iter().filter(lacks).map(|(key, _)| *key).collect();
         if !values.is_empty() || !wanted.is_empty() {
@@ -87,7 +87,7 @@ impl Step<'_> {
             let from = Address::Node(from);
             self.out.note(ProtocolEvent::Contained { by: "reconciliation", from });
         }
-        let held = |key: &u64| Some((*key, self.s.store.get(*key)?));
+        let held = |key: &u64| Some((*key, self.state.store.get(*key)?));
         let values: Vec<(u64, VersionedValue)> =
             wanted.iter().take(DIGEST_MAX).filter_map(held).collect();
         if !values.is_empty() {

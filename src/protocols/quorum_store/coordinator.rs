@@ -10,41 +10,41 @@ use crate::sim::{Address, CallId, Op, Outbox, Outcome, ProtocolEvent};
 /// Context for handling one event.
 pub(super) struct Step<'a> {
     pub store: &'a QuorumStore,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<QuorumStore>,
     /// Faults that a mechanism (such as the sloppy quorum) masked while handling this event, as
     /// (mechanism name, node at fault). They are written to the trace only at the end, because an
     /// earlier trace event would change the random latency of the messages sent after it.
-    pub contained: Vec<(&'static str, Address)>,
+    pub masked_faults: Vec<(&'static str, Address)>,
 }
 
 impl Step<'_> {
     /// Writes a `Contained` trace event for each fault that a mechanism (such as the sloppy quorum)
     /// masked during this step.
     pub(super) fn emit_contained(self) {
-        for (by, from) in self.contained {
+        for (by, from) in self.masked_faults {
             self.out.note(ProtocolEvent::Contained { by, from });
         }
     }
 
     /// Handles a client request, with this node as coordinator.
-    pub(super) fn request(&mut self, call: CallId, op: Op) {
+    pub(super) fn on_client_request(&mut self, call: CallId, op: Op) {
         // Drop the request if it is already in progress or the node is at capacity. The client
         // retries.
-        if self.s.pending.contains_key(&call) || self.s.pending.len() >= PENDING_MAX {
+        if self.state.pending.contains_key(&call) || self.state.pending.len() >= PENDING_MAX {
             return;
         }
-        let own = self.s.store.get(op.key());
+        let own = self.state.store.get(op.key());
         let is_write = matches!(op, Op::Write { .. });
         let known = if is_write { self.earlier_version(call) } else { None };
         let pending = Pending {
             op,
             phase: Phase::Querying,
-            replies: BTreeMap::from([(self.s.me, own)]),
+            replies: BTreeMap::from([(self.state.me, own)]),
             earlier_version: known,
             acked: BTreeSet::new(),
         };
-        self.s.pending.insert(call, pending);
+        self.state.pending.insert(call, pending);
         self.out.arm(Timer::Patience(call), self.store.spec.patience.0.clone());
         if is_write && !self.store.spec.ask_first {
             return self.put(call);
@@ -56,16 +56,16 @@ impl Step<'_> {
     /// Returns the version assigned to an earlier attempt of this write, if this replica knows it.
     fn earlier_version(&self, call: CallId) -> Option<Version> {
         let once = self.store.spec.idempotency;
-        self.s.store.version_of(call.key()).filter(|_| once)
+        self.state.store.version_of(call.key()).filter(|_| once)
     }
 
-    fn others(&self) -> impl Iterator<Item = u16> + use<> {
-        let me = self.s.me;
+    fn other_replicas(&self) -> impl Iterator<Item = u16> + use<> {
+        let me = self.state.me;
         (1..=self.store.nodes).filter(move |node| *node != me)
     }
 
     fn send_to_others(&mut self, msg: &Message) {
-        for node in self.others() {
+        for node in self.other_replicas() {
             self.out.send(Address::Node(node), msg.clone());
         }
     }
@@ -75,7 +75,7 @@ impl Step<'_> {
         let sender = Address::Node(from);
         match msg {
             Message::Ask { call, key } => {
-                let (versioned, made) = (self.s.store.get(key), self.earlier_version(call));
+                let (versioned, made) = (self.state.store.get(key), self.earlier_version(call));
                 self.out.send(sender, Message::Tell { call, key, copy: versioned, made });
             }
             Message::Tell { call, key, copy: versioned, made } => {
@@ -103,14 +103,14 @@ impl Step<'_> {
     /// Stores a versioned value in memory and on disk. Returns whether it was newer than the stored
     /// one.
     pub(super) fn store_if_newer(&mut self, key: u64, versioned: VersionedValue) -> bool {
-        self.s.highest_stamp = self.s.highest_stamp.max(versioned.version.stamp);
-        let is_newer = self.s.store.is_news(key, &versioned);
+        self.state.highest_stamp = self.state.highest_stamp.max(versioned.version.stamp);
+        let is_newer = self.state.store.is_news(key, &versioned);
         if is_newer {
-            self.s.writes_stored += 1;
+            self.state.writes_stored += 1;
             self.out.note(ProtocolEvent::Holds(versioned.held(key)));
         }
-        if is_newer || self.s.store.version_of(versioned.call).is_none() {
-            self.s.store.keep(key, versioned);
+        if is_newer || self.state.store.version_of(versioned.call).is_none() {
+            self.state.store.keep(key, versioned);
             self.out.save(Delta { key, versioned });
         }
         is_newer
@@ -124,7 +124,7 @@ impl Step<'_> {
         (key, versioned): (u64, Option<VersionedValue>),
         made: Option<Version>,
     ) {
-        let Some(pending) = self.s.pending.get_mut(&call) else { return };
+        let Some(pending) = self.state.pending.get_mut(&call) else { return };
         if key != pending.op.key() || pending.replies.contains_key(&from) {
             return;
         }
@@ -135,7 +135,7 @@ impl Step<'_> {
             Phase::Querying => self.continue_if_read_quorum(call),
             Phase::Storing(_) => {}
             Phase::Repairing => {
-                self.repair(call);
+                self.read_repair(call);
                 self.remove_if_all_responded(call);
             }
         }
@@ -145,7 +145,7 @@ impl Step<'_> {
     /// key. A write is then sent to the replicas. A read is answered, after a write-back if
     /// `wait_for_repair` is on.
     fn continue_if_read_quorum(&mut self, call: CallId) {
-        let Some(pending) = self.s.pending.get(&call) else { return };
+        let Some(pending) = self.state.pending.get(&call) else { return };
         if pending.replies.len() < self.store.read_quorum() {
             return;
         }
@@ -158,9 +158,9 @@ impl Step<'_> {
 
     /// Assigns a version to a write, stores it locally and sends it to the other replicas.
     fn put(&mut self, call: CallId) {
-        let Some(pending) = self.s.pending.get(&call) else { return };
+        let Some(pending) = self.state.pending.get(&call) else { return };
         let Op::Write { key, value } = pending.op else { return };
-        let (made, reported) = (pending.earlier_version, self.newest(call));
+        let (made, reported) = (pending.earlier_version, self.newest_value(call));
         let version = made.unwrap_or_else(|| self.next_version(key, reported));
         let versioned = VersionedValue { version, value, call: call.key() };
         self.send_puts(call, key, versioned);
@@ -173,18 +173,18 @@ impl Step<'_> {
     /// returned. It is also higher than the locally stored version, which a concurrent write on
     /// this coordinator may have raised since the replicas were asked.
     fn next_version(&mut self, key: u64, reported: Option<VersionedValue>) -> Version {
-        let held = self.s.store.get(key);
+        let held = self.state.store.get(key);
         let above = |stamp: u64| stamp.saturating_add(1);
         let own = match self.store.spec.stamps {
             TimestampSource::Clock => self.out.now().0,
-            TimestampSource::Counter => above(self.s.highest_stamp),
+            TimestampSource::Counter => above(self.state.highest_stamp),
         };
-        let mut version = Version { stamp: own, by: self.s.me };
+        let mut version = Version { stamp: own, by: self.state.me };
         if let Some(known) = reported.max(held).filter(|_| self.store.spec.ask_first)
             && known.version.stamp >= own
         {
             version.stamp = above(known.version.stamp);
-            self.contained.push(("version query", Address::Node(known.version.by)));
+            self.masked_faults.push(("version query", Address::Node(known.version.by)));
         }
         let is_taken = held.is_some_and(|versioned| versioned.version == version);
         if is_taken { Version { stamp: above(version.stamp), ..version } } else { version }
@@ -192,8 +192,8 @@ impl Step<'_> {
 
     /// Sends a versioned value to the replicas and waits for W acks.
     fn send_puts(&mut self, call: CallId, key: u64, versioned: VersionedValue) {
-        let me = self.s.me;
-        let Some(pending) = self.s.pending.get_mut(&call) else { return };
+        let me = self.state.me;
+        let Some(pending) = self.state.pending.get_mut(&call) else { return };
         pending.phase = Phase::Storing(versioned);
         pending.acked.insert(me);
         let is_read = matches!(pending.op, Op::Read { .. });
@@ -207,7 +207,7 @@ impl Step<'_> {
         let kept = pending.acked.clone();
         self.store_if_newer(key, versioned);
         let msg = Message::Put { call, key, copy: versioned, repairs: is_read };
-        for node in self.others().filter(|node| !kept.contains(node)) {
+        for node in self.other_replicas().filter(|node| !kept.contains(node)) {
             self.out.send(Address::Node(node), msg.clone());
         }
         self.respond_if_acked(call);
@@ -215,7 +215,7 @@ impl Step<'_> {
 
     /// Handles a replica's ack of a `Put`.
     fn on_put_ack(&mut self, from: u16, call: CallId, version: Version) {
-        let Some(pending) = self.s.pending.get_mut(&call) else { return };
+        let Some(pending) = self.state.pending.get_mut(&call) else { return };
         if !matches!(pending.phase, Phase::Storing(copy) if copy.version == version) {
             return;
         }
@@ -224,7 +224,7 @@ impl Step<'_> {
     }
 
     fn respond_if_acked(&mut self, call: CallId) {
-        let Some(pending) = self.s.pending.get(&call) else { return };
+        let Some(pending) = self.state.pending.get(&call) else { return };
         let Phase::Storing(versioned) = pending.phase else { return };
         if pending.acked.len() < self.store.write_quorum() {
             return;
@@ -237,36 +237,36 @@ impl Step<'_> {
     }
 
     fn finish(&mut self, call: CallId, outcome: Outcome) {
-        self.s.pending.remove(&call);
+        self.state.pending.remove(&call);
         self.out.disarm(Timer::Patience(call));
         self.out.answer(call, outcome);
     }
 
     /// Returns the newest of the values that replicas have reported for the request `call`.
-    fn newest(&self, call: CallId) -> Option<VersionedValue> {
-        let pending = self.s.pending.get(&call)?;
+    fn newest_value(&self, call: CallId) -> Option<VersionedValue> {
+        let pending = self.state.pending.get(&call)?;
         pending.replies.values().flatten().copied().max()
     }
 
     /// Responds to a read with the newest value, then starts read repair.
     fn answer_read(&mut self, call: CallId) {
-        let newest = self.newest(call);
+        let newest = self.newest_value(call);
         self.out.answer(call, Outcome::Read(newest.map(|versioned| versioned.value)));
-        let Some(pending) = self.s.pending.get_mut(&call) else { return };
+        let Some(pending) = self.state.pending.get_mut(&call) else { return };
         pending.phase = Phase::Repairing;
-        self.repair(call);
+        self.read_repair(call);
         self.remove_if_all_responded(call);
     }
 
     /// Read repair: sends the newest value to the replicas that returned an older one, without
     /// waiting for acks.
-    fn repair(&mut self, call: CallId) {
+    fn read_repair(&mut self, call: CallId) {
         if !self.store.spec.read_repair {
             return;
         }
-        let Some(newest) = self.newest(call) else { return };
-        let me = self.s.me;
-        let Some(pending) = self.s.pending.get_mut(&call) else { return };
+        let Some(newest) = self.newest_value(call) else { return };
+        let me = self.state.me;
+        let Some(pending) = self.state.pending.get_mut(&call) else { return };
         let key = pending.op.key();
         let mut old = Vec::new();
         for (node, reported) in &mut pending.replies {
@@ -290,8 +290,8 @@ impl Step<'_> {
 
     fn remove_if_all_responded(&mut self, call: CallId) {
         let all = usize::from(self.store.nodes);
-        if self.s.pending.get(&call).is_some_and(|pending| pending.replies.len() == all) {
-            self.s.pending.remove(&call);
+        if self.state.pending.get(&call).is_some_and(|pending| pending.replies.len() == all) {
+            self.state.pending.remove(&call);
             self.out.disarm(Timer::Patience(call));
         }
     }
@@ -299,10 +299,10 @@ impl Step<'_> {
     /// Writes a read's result back to W replicas before responding, so that later reads also see
     /// it.
     fn write_back(&mut self, call: CallId) {
-        let Some(newest) = self.newest(call) else {
+        let Some(newest) = self.newest_value(call) else {
             return self.finish(call, Outcome::Read(None));
         };
-        let Some(pending) = self.s.pending.get(&call) else { return };
+        let Some(pending) = self.state.pending.get(&call) else { return };
         let key = pending.op.key();
         self.send_puts(call, key, newest);
     }
@@ -310,29 +310,29 @@ impl Step<'_> {
     /// Handles a quorum timeout. With `sloppy`, responds using the replies so far; otherwise drops
     /// the request, and the client retries.
     pub(super) fn on_quorum_timeout(&mut self, call: CallId) {
-        let Some(pending) = self.s.pending.get(&call) else { return };
+        let Some(pending) = self.state.pending.get(&call) else { return };
         let (op, phase) = (pending.op, pending.phase);
         if !self.store.spec.sloppy || phase == Phase::Repairing {
-            self.s.pending.remove(&call);
+            self.state.pending.remove(&call);
             return;
         }
         let answered = |node: &u16| match phase {
             Phase::Querying => pending.replies.contains_key(node),
             _ => pending.acked.contains(node),
         };
-        let silent = self.others().find(|node| !answered(node));
-        self.contained.extend(silent.map(|node| ("sloppy quorum", Address::Node(node))));
-        self.s.sloppy_responses += 1;
+        let silent = self.other_replicas().find(|node| !answered(node));
+        self.masked_faults.extend(silent.map(|node| ("sloppy quorum", Address::Node(node))));
+        self.state.sloppy_responses += 1;
         match (op, phase) {
             (Op::Write { .. }, Phase::Querying) => {
                 self.put(call);
-                if self.s.pending.contains_key(&call) {
+                if self.state.pending.contains_key(&call) {
                     self.finish(call, Outcome::Written);
                 }
             }
             (Op::Write { .. }, _) => self.finish(call, Outcome::Written),
             (Op::Read { .. }, _) => {
-                let newest = self.newest(call);
+                let newest = self.newest_value(call);
                 self.finish(call, Outcome::Read(newest.map(|versioned| versioned.value)));
             }
         }

@@ -105,7 +105,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message's kind and key fields, for display.
-    pub(super) fn detail(&self) -> MessageSummary {
+    pub(super) fn trace_summary(&self) -> MessageSummary {
         let of_copy = |key: u64, versioned: &VersionedValue| {
             let VersionedValue { version, value, .. } = versioned;
             [key, *value, version.stamp, u64::from(version.by)]

@@ -72,7 +72,7 @@ pub use message::{ASK, DIFFERENCES, DIGEST, KEPT, Message, PUT, REPAIR, TELL};
 pub use replica_store::{CALLS_KEPT, KEYS_MAX, ReplicaStore, Version, VersionedValue};
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, InvalidSetting, ProtocolSpec, within};
+use super::{Entry, InvalidSetting, ProtocolSpec, check_range};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_quorum_store::*;
 use crate::sim::time::SpanRange;
@@ -192,11 +192,11 @@ impl QuorumSpec {
     /// # Errors
     /// Fails if a timer or quorum size is out of range.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        super::timers("anti_entropy", &self.anti_entropy)?;
-        super::timers("patience", &self.patience)?;
+        super::check_timer_range("anti_entropy", &self.anti_entropy)?;
+        super::check_timer_range("patience", &self.patience)?;
         for (field, quorum) in [("read", self.read), ("write", self.write)] {
             if let Some(quorum) = quorum {
-                within(field, u64::from(quorum), 1..=u64::from(nodes))?;
+                check_range(field, u64::from(quorum), 1..=u64::from(nodes))?;
             }
         }
         Ok(())
@@ -325,12 +325,12 @@ impl Protocol for QuorumStore {
     }
 
     fn step(&self, state: &mut State, event: Event<QuorumStore>, out: &mut Outbox<QuorumStore>) {
-        let mut step = Step { store: self, s: state, out, contained: Vec::new() };
+        let mut step = Step { store: self, state: state, out, masked_faults: Vec::new() };
         match event {
-            Event::Request { call, op } => step.request(call, op),
+            Event::Request { call, op } => step.on_client_request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => step.deliver(from, msg),
             Event::Timeout(Timer::Patience(call)) => step.on_quorum_timeout(call),
-            Event::Timeout(Timer::Reconcile) => step.reconcile(),
+            Event::Timeout(Timer::Reconcile) => step.start_anti_entropy(),
             Event::Deliver { .. } | Event::Saved(_) => {}
         }
         step.emit_contained();
@@ -368,7 +368,7 @@ impl Protocol for QuorumStore {
     }
 
     fn describe(msg: &Message) -> MessageSummary {
-        msg.detail()
+        msg.trace_summary()
     }
 
     fn timer(timer: &Timer) -> TimerKind {
@@ -424,8 +424,8 @@ impl Protocol for QuorumStore {
                 versioned.value ^= 1 << (bit % 32);
                 true
             }),
-            Flip::State(state) => state.store.flip(bit),
-            Flip::Stable(shelf) => shelf.flip(bit),
+            Flip::State(state) => state.store.flip_bit(bit),
+            Flip::Stable(shelf) => shelf.flip_bit(bit),
         }
     }
 }

@@ -99,7 +99,7 @@ impl ReplicaStore {
 
     /// Simulates corruption by flipping one bit of one stored value. Returns `false` if the store
     /// is empty.
-    pub(super) fn flip(&mut self, bit: u64) -> bool {
+    pub(super) fn flip_bit(&mut self, bit: u64) -> bool {
         let count = self.len() as u64;
         let Some(key) = (bit / 32).checked_rem(count) else { return false };
         let Some(key) = self.values.keys().nth(key as usize).copied() else { return false };

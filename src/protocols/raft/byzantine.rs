@@ -49,7 +49,7 @@ fn forge_value(msg: &Message) -> Option<Message> {
         is_changed |= command != entry.command;
         Entry { command, ..*entry }
     };
-    *place = entries.with(entries.as_slice().iter().map(change));
+    *place = entries.with_entries(entries.as_slice().iter().map(change));
     is_changed.then_some(forged)
 }
 
@@ -74,11 +74,11 @@ fn forge_denial(state: &State, msg: &Message) -> Option<Message> {
 }
 
 /// Flips a bit in a stored or replicated value, or inverts a vote.
-pub(super) fn flip(what: Flip<'_, Raft>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, Raft>, bit: u64) -> bool {
     match what {
-        Flip::State(state) => state.store.flip(bit) || state.log.flip(bit),
-        Flip::Stable(stable) => stable.log.flip(bit),
-        Flip::Msg(Message::AppendEntries { entries, .. }) => flip_one(entries, bit),
+        Flip::State(state) => state.store.flip(bit) || state.log.flip_bit(bit),
+        Flip::Stable(stable) => stable.log.flip_bit(bit),
+        Flip::Msg(Message::AppendEntries { entries, .. }) => flip_entry_bit(entries, bit),
         Flip::Msg(Message::Vote { granted, .. } | Message::PreVoteReply { granted, .. }) => {
             *granted = !*granted;
             true
@@ -87,12 +87,12 @@ pub(super) fn flip(what: Flip<'_, Raft>, bit: u64) -> bool {
     }
 }
 
-fn flip_one(entries: &mut Entries, bit: u64) -> bool {
+fn flip_entry_bit(entries: &mut Entries, bit: u64) -> bool {
     let mut copy: Vec<Entry> = entries.as_slice().to_vec();
     let values = copy.iter_mut().filter_map(|entry| entry.command.as_mut());
     let flipped = kv_store::flip_one(values, bit);
     if flipped {
-        *entries = entries.with(copy);
+        *entries = entries.with_entries(copy);
     }
     flipped
 }

@@ -10,13 +10,13 @@ use crate::sim::{Address, Outcome, ProtocolEvent, Role, Span};
 
 impl Step<'_> {
     /// Handles the election timeout by starting a pre-vote or an election (§5.2).
-    pub(super) fn election_timeout(&mut self) {
-        if self.s.role == Role::Leader || !self.may_campaign() {
+    pub(super) fn on_election_timeout(&mut self) {
+        if self.state.role == Role::Leader || !self.may_campaign() {
             return;
         }
-        if let Some(leader) = self.s.leader.take() {
+        if let Some(leader) = self.state.leader.take() {
             let leader = Address::Node(leader);
-            if self.s.suspected.insert(leader) {
+            if self.state.suspected.insert(leader) {
                 self.out.note(ProtocolEvent::Suspects(leader));
             }
         }
@@ -27,10 +27,10 @@ impl Step<'_> {
         // If this node is still a pre-candidate, its last pre-vote failed, so the trace should
         // record that pre-vote kept it from raising its term. The failure cannot be a mere split
         // vote, because nodes may grant a pre-vote to several candidates.
-        let is_held_back = self.s.role == Role::PreCandidate;
+        let is_held_back = self.state.role == Role::PreCandidate;
         self.start_pre_vote();
         if is_held_back {
-            self.report_containment("pre-vote", Address::Node(self.s.me));
+            self.report_containment("pre-vote", Address::Node(self.state.me));
         }
     }
 
@@ -42,21 +42,21 @@ impl Step<'_> {
     /// Starts a pre-vote without incrementing the term (Raft dissertation §9.6), so that a
     /// partitioned node rejoins with its old term and does not disrupt the leader.
     fn start_pre_vote(&mut self) {
-        self.s.voters.clear();
+        self.state.voters.clear();
         self.set_role(Role::PreCandidate);
-        let (term, log) = (self.s.term + 1, self.s.log_end());
+        let (term, log) = (self.state.term + 1, self.state.log_end());
         self.send_to_voters(&Message::PreVote { term, log });
-        let me = self.s.me;
+        let me = self.state.me;
         self.on_pre_vote_reply(me, term, true);
     }
 
     /// Starts an election: increments the term, votes for itself and requests votes (§5.2).
     fn campaign(&mut self) {
-        let me = self.s.me;
-        self.s.voters.clear();
-        self.set_term_and_vote(self.s.term + 1, Some(me));
+        let me = self.state.me;
+        self.state.voters.clear();
+        self.set_term_and_vote(self.state.term + 1, Some(me));
         self.set_role(Role::Candidate);
-        let request = Message::RequestVote { term: self.s.term, log: self.s.log_end() };
+        let request = Message::RequestVote { term: self.state.term, log: self.state.log_end() };
         // Send `RequestVote` without waiting for the new term and vote to reach the disk. Figure 2
         // of the paper requires persistence only before responses. This is safe because the node
         // cannot become leader until its own vote is durable (see `on_saved`). The log that the
@@ -64,41 +64,43 @@ impl Step<'_> {
         self.send_to_voters(&request);
         self.record_vote(me);
         if !self.raft.spec.sync_first {
-            self.on_vote_reply(me, self.s.term, true);
+            self.on_vote_reply(me, self.state.term, true);
         }
     }
 
     /// Persists the vote and emits its trace event once it is durable. Without `sync_first`, emits
     /// the event immediately.
     fn record_vote(&mut self, candidate: u16) {
-        let note = ProtocolEvent::Voted { epoch: self.s.term, candidate: Address::Node(candidate) };
+        let note =
+            ProtocolEvent::Voted { epoch: self.state.term, candidate: Address::Node(candidate) };
         if !self.raft.spec.sync_first {
             return self.out.note(note);
         }
         let write_id = self.save().expect("the ballot has just changed");
-        self.s.unsaid.once(write_id, note);
-        if candidate == self.s.me {
-            self.s.own_vote = write_id;
+        self.state.unsaid.once(write_id, note);
+        if candidate == self.state.me {
+            self.state.own_vote = write_id;
         }
     }
 
     /// Handles a `PreVote` request (Raft dissertation §9.6).
     pub(super) fn on_pre_vote(&mut self, from: u16, asked: u64, log: LogEnd) {
-        let granted = asked >= self.s.term && log >= self.s.log_end() && !self.has_recent_leader();
-        if asked < self.s.term {
+        let granted =
+            asked >= self.state.term && log >= self.state.log_end() && !self.has_recent_leader();
+        if asked < self.state.term {
             self.report_containment("term check", Address::Node(from));
         } else if !granted {
             self.report_containment("pre-vote", Address::Node(from));
         }
-        self.reply(from, Message::PreVoteReply { term: self.s.term, asked, granted });
+        self.reply(from, Message::PreVoteReply { term: self.state.term, asked, granted });
     }
 
     /// Handles a `PreVoteReply` (Raft dissertation §9.6).
     pub(super) fn on_pre_vote_reply(&mut self, from: u16, asked: u64, granted: bool) {
-        if self.s.role != Role::PreCandidate || asked != self.s.term + 1 || !granted {
+        if self.state.role != Role::PreCandidate || asked != self.state.term + 1 || !granted {
             return;
         }
-        self.s.voters.insert(from);
+        self.state.voters.insert(from);
         if self.is_elected() {
             self.campaign();
         }
@@ -107,40 +109,40 @@ impl Step<'_> {
     /// Handles a `RequestVote` (§5.2, §5.4.1).
     pub(super) fn on_request_vote(&mut self, from: u16, term: u64, log: LogEnd) {
         let candidate = Address::Node(from);
-        let granted = if term < self.s.term {
+        let granted = if term < self.state.term {
             self.report_containment("term check", candidate);
             false
-        } else if self.s.vote.is_some_and(|vote| vote != from) {
+        } else if self.state.vote.is_some_and(|vote| vote != from) {
             // Refuse a second candidate in the same term. Any two majorities share a voter, so one
             // vote per term allows at most one leader (§5.2).
             self.report_containment("one vote a term", candidate);
             false
-        } else if log < self.s.log_end() {
+        } else if log < self.state.log_end() {
             // Refuse a candidate whose log is less up to date than this node's. This keeps a
             // candidate that lacks a committed entry from winning a majority (§5.4.1).
             self.report_containment("election restriction", candidate);
             false
         } else {
-            if self.s.vote.is_none() {
+            if self.state.vote.is_none() {
                 self.set_term_and_vote(term, Some(from));
                 self.record_vote(from);
             }
             self.arm_election();
             true
         };
-        self.reply(from, Message::Vote { term: self.s.term, granted });
+        self.reply(from, Message::Vote { term: self.state.term, granted });
     }
 
     /// Counts a vote from a peer, or the node's own vote once it is durable (§5.2).
     pub(super) fn on_vote_reply(&mut self, from: u16, term: u64, granted: bool) {
-        if self.s.role != Role::Candidate || term != self.s.term || !granted {
+        if self.state.role != Role::Candidate || term != self.state.term || !granted {
             return;
         }
-        self.s.voters.insert(from);
+        self.state.voters.insert(from);
         // To win, a candidate needs a majority and also its own vote, which counts only once the
         // new term is on disk. Otherwise a leader could crash, forget the term and win it again
         // with a different log.
-        if self.is_elected() && self.s.voters.contains(self.s.me) {
+        if self.is_elected() && self.state.voters.contains(self.state.me) {
             self.become_leader();
         }
     }
@@ -148,37 +150,37 @@ impl Step<'_> {
     /// Becomes leader of the current term (§5.2).
     fn become_leader(&mut self) {
         self.set_role(Role::Leader);
-        self.s.leader = Some(self.s.me);
-        let next = self.s.log.last_index() + 1;
+        self.state.leader = Some(self.state.me);
+        let next = self.state.log.last_index() + 1;
         let peer = Peer { next, ..Peer::default() };
-        self.s.peers = vec![peer; usize::from(self.raft.nodes)];
-        self.s.round = 1;
-        self.s.term_start = next;
-        self.s.settled = self.configuration_index() <= self.s.commit;
+        self.state.peers = vec![peer; usize::from(self.raft.nodes)];
+        self.state.round = 1;
+        self.state.term_start = next;
+        self.state.settled = self.configuration_index() <= self.state.commit;
         self.out.disarm(Timer::Election);
         self.arm_heartbeat();
         self.arm_check_quorum();
         // Start the term with a no-op entry. A new leader learns which earlier entries are
         // committed only by committing an entry of its own term (§5.4.2, §8).
-        self.append_and_replicate(Entries::one(Entry::no_op(self.s.term)));
+        self.append_and_replicate(Entries::one(Entry::no_op(self.state.term)));
     }
 
     /// Becomes or remains a follower, in the current term or a newer one (§5.1).
     pub(super) fn become_follower(&mut self, term: u64, leader: Option<u16>) {
-        let was = self.s.role;
-        self.s.leader = leader;
-        if term == self.s.term && was == Role::Follower {
+        let was = self.state.role;
+        self.state.leader = leader;
+        if term == self.state.term && was == Role::Follower {
             return;
         }
-        if term > self.s.term {
+        if term > self.state.term {
             self.set_term_and_vote(term, None);
         }
         if was == Role::Leader {
             self.out.disarm(Timer::Heartbeat);
             self.out.disarm(Timer::CheckQuorum);
-            self.s.checking = false;
+            self.state.checking = false;
             self.arm_election();
-            self.s.peers = Vec::new();
+            self.state.peers = Vec::new();
         }
         self.set_role(Role::Follower);
         self.redirect_reads();
@@ -187,37 +189,37 @@ impl Step<'_> {
     /// Steps down unless a majority has responded since the last check (Raft dissertation §6.2). A
     /// leader without a quorum cannot commit.
     pub(super) fn check_quorum(&mut self) {
-        self.s.checking = false;
-        if self.s.role != Role::Leader || !self.raft.spec.check_quorum {
+        self.state.checking = false;
+        if self.state.role != Role::Leader || !self.raft.spec.check_quorum {
             return;
         }
         if !self.has_majority(true, |peer| peer.heard) {
-            let me = Address::Node(self.s.me);
+            let me = Address::Node(self.state.me);
             self.report_containment("check quorum", me);
-            self.become_follower(self.s.term, None);
+            self.become_follower(self.state.term, None);
             return;
         }
-        self.s.peers.iter_mut().for_each(|peer| peer.heard = false);
+        self.state.peers.iter_mut().for_each(|peer| peer.heard = false);
         self.arm_check_quorum();
     }
 
     /// Arms the `CheckQuorum` timer if it is enabled and not yet armed. Its period is the minimum
     /// election timeout, after which a follower may start an election.
     pub(super) fn arm_check_quorum(&mut self) {
-        if self.raft.spec.check_quorum && !self.s.checking {
+        if self.raft.spec.check_quorum && !self.state.checking {
             let wait = self.min_election_timeout();
             self.out.arm(Timer::CheckQuorum, wait..=wait);
-            self.s.checking = true;
+            self.state.checking = true;
         }
     }
 
     /// Returns whether this node is the leader, or has heard from it within the minimum election
     /// timeout.
     fn has_recent_leader(&self) -> bool {
-        let silence: Span = self.out.now().since(self.s.heard_at);
-        match self.s.role {
+        let silence: Span = self.out.now().since(self.state.heard_at);
+        match self.state.role {
             Role::Leader => true,
-            _ => self.s.leader.is_some() && silence < self.min_election_timeout(),
+            _ => self.state.leader.is_some() && silence < self.min_election_timeout(),
         }
     }
 
@@ -232,8 +234,8 @@ impl Step<'_> {
     /// elsewhere. Pending writes get no response: they are in the log and may still commit, so the
     /// client must retry with the same request ID.
     fn redirect_reads(&mut self) {
-        let leader = self.s.leader_address();
-        while let Some(read) = self.s.reads.pop_front() {
+        let leader = self.state.leader_address();
+        while let Some(read) = self.state.reads.pop_front() {
             self.report_containment("read index", read.call.client);
             self.out.answer(read.call, Outcome::Redirect(leader));
         }

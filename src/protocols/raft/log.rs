@@ -71,12 +71,16 @@ impl Entries {
     /// Returns all but the first `count` entries, without copying if `count` is 0.
     #[must_use]
     pub fn skip(&self, count: usize) -> Entries {
-        if count == 0 { self.clone() } else { self.with(self.as_slice()[count..].iter().copied()) }
+        if count == 0 {
+            self.clone()
+        } else {
+            self.with_entries(self.as_slice()[count..].iter().copied())
+        }
     }
 
     /// Returns a batch that holds `entries` but keeps this batch's membership configurations.
     #[must_use]
-    pub(super) fn with(&self, entries: impl IntoIterator<Item = Entry>) -> Entries {
+    pub(super) fn with_entries(&self, entries: impl IntoIterator<Item = Entry>) -> Entries {
         Entries { configurations: self.configurations.clone(), ..entries.into_iter().collect() }
     }
 }
@@ -153,7 +157,7 @@ impl Log {
     }
 
     /// Flips a bit in one entry's value. Returns `false` if no entry has a value.
-    pub(super) fn flip(&mut self, bit: u64) -> bool {
+    pub(super) fn flip_bit(&mut self, bit: u64) -> bool {
         kv_store::flip_one(self.entries.iter_mut().filter_map(|entry| entry.command.as_mut()), bit)
     }
 

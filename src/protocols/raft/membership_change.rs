@@ -45,29 +45,29 @@ impl Raft {
 impl Step<'_> {
     /// Returns the current configuration, or `None` if all nodes are permanent members.
     pub(super) fn members(&self) -> Option<Members> {
-        self.raft.members(self.s)
+        self.raft.members(self.state)
     }
 
     /// Returns the log index of the latest configuration, or 0 if there is none.
     pub(super) fn configuration_index(&self) -> u64 {
-        self.s.log.newest_list().map_or(0, |(index, _)| index)
+        self.state.log.newest_list().map_or(0, |(index, _)| index)
     }
 
     /// Returns whether this node is a voter in the latest configuration.
     fn has_vote(&self) -> bool {
-        self.members().is_none_or(|members| members.all().contains(self.s.me))
+        self.members().is_none_or(|members| members.all().contains(self.state.me))
     }
 
     /// Returns whether this node may start an election. A removed node may still do so until it
     /// knows that its removal is committed, because it may be the only node that can win and commit
     /// the removal (Raft dissertation §4.2.2).
     pub(super) fn may_campaign(&self) -> bool {
-        self.has_vote() || self.configuration_index() > self.s.commit
+        self.has_vote() || self.configuration_index() > self.state.commit
     }
 
     /// Returns whether the votes received form a majority.
     pub(super) fn is_elected(&self) -> bool {
-        let voters = &self.s.voters;
+        let voters = &self.state.voters;
         match self.members() {
             None => voters.count() >= self.quorum(),
             Some(members) => members.agree(|node| voters.contains(node)),
@@ -76,23 +76,23 @@ impl Step<'_> {
 
     /// Returns whether a candidate should request a vote from `node`.
     pub(super) fn should_request_vote(&self, node: u16) -> bool {
-        node != self.s.me && self.members().is_none_or(|members| members.all().contains(node))
+        node != self.state.me && self.members().is_none_or(|members| members.all().contains(node))
     }
 
     /// Returns whether the leader replicates to `node`. It replicates to members, to learners that
     /// are catching up (Raft dissertation §4.2.1), and to removed nodes until their removal is
     /// committed.
     pub(super) fn replicates_to(&self, node: u16) -> bool {
-        let Some(members) = self.members() else { return node != self.s.me };
-        let is_leaving = || !self.s.settled && self.previous_voters().contains(node);
+        let Some(members) = self.members() else { return node != self.state.me };
+        let is_leaving = || !self.state.settled && self.previous_voters().contains(node);
         let counts = members.all().contains(node) || self.raft.spec.members.wanted().contains(node);
-        node != self.s.me && (counts || is_leaving())
+        node != self.state.me && (counts || is_leaving())
     }
 
     /// Returns the voters of the previous configuration.
     fn previous_voters(&self) -> Group {
-        let former = self.s.log.configurations().rev().nth(1);
-        let former = former.unwrap_or_else(|| self.raft.initial_configuration(self.s.me));
+        let former = self.state.log.configurations().rev().nth(1);
+        let former = former.unwrap_or_else(|| self.raft.initial_configuration(self.state.me));
         former.all()
     }
 
@@ -100,22 +100,23 @@ impl Step<'_> {
     /// now, appends a configuration entry that moves one step closer to it.
     pub(super) fn change_members(&mut self) {
         let Some(members) = self.members() else { return };
-        let is_committed = self.configuration_index() <= self.s.commit;
-        self.s.settled |= is_committed;
+        let is_committed = self.configuration_index() <= self.state.commit;
+        self.state.settled |= is_committed;
         // Wait until no other membership change can be in progress, because two uncommitted changes
         // may have disjoint majorities (Raft dissertation §4.1). That includes a change that an
         // earlier leader began and this leader never saw. Committing an entry of the current term
         // rules out such a change (Ongaro, "Bug in single-server membership changes", raft-dev,
         // 2015).
-        let is_known = !self.raft.spec.commit_before_change || self.s.commit >= self.s.term_start;
+        let is_known =
+            !self.raft.spec.commit_before_change || self.state.commit >= self.state.term_start;
         if !is_committed || !is_known {
             return;
         }
         if let Some(next) = self.next_members(members) {
             self.trace_change(members, next);
-            self.s.settled = false;
-            let index = self.s.log.last_index() + 1;
-            self.append_and_replicate(Entries::list(index, self.s.term, next));
+            self.state.settled = false;
+            let index = self.state.log.last_index() + 1;
+            self.append_and_replicate(Entries::list(index, self.state.term, next));
         }
     }
 
@@ -136,17 +137,17 @@ impl Step<'_> {
             return Some(Members::only(now.and(Group::from_iter([ready]))));
         }
         // Choose the next node to remove. If the leader is among those leaving, it goes last.
-        let goes = leaving.iter().max_by_key(|node| *node != self.s.me)?;
+        let goes = leaving.iter().max_by_key(|node| *node != self.state.me)?;
         Some(Members::only(now.but(Group::from_iter([goes]))))
     }
 
     /// Returns whether `node` is within one `AppendEntries` batch of the leader's log, so that
     /// making it a voter does not stall commits (Raft dissertation §4.2.1).
     fn has_caught_up(&self, node: u16) -> bool {
-        let peer = self.s.peers.get(usize::from(node) - 1);
+        let peer = self.state.peers.get(usize::from(node) - 1);
         let matched =
-            if node == self.s.me { u64::MAX } else { peer.map_or(0, |peer| peer.matched) };
-        matched > 0 && matched.saturating_add(ENTRIES_MAX) >= self.s.log.last_index()
+            if node == self.state.me { u64::MAX } else { peer.map_or(0, |peer| peer.matched) };
+        matched > 0 && matched.saturating_add(ENTRIES_MAX) >= self.state.log.last_index()
     }
 
     /// Emits a trace event for each added or removed node.
@@ -168,11 +169,11 @@ impl Step<'_> {
         if self.raft.spec.members.is_empty() {
             return;
         }
-        if self.s.role == Role::Leader && !self.may_campaign() {
-            self.become_follower(self.s.term, None);
+        if self.state.role == Role::Leader && !self.may_campaign() {
+            self.become_follower(self.state.term, None);
         }
-        if self.raft.role(self.s) != self.s.said {
-            self.set_role(self.s.role);
+        if self.raft.role(self.state) != self.state.said {
+            self.set_role(self.state.role);
         }
     }
 }

@@ -300,8 +300,8 @@ impl RaftSpec {
     /// Fails if a timer is out of range, or `heartbeat` is not less than the minimum election
     /// timeout.
     pub fn check(&self) -> Result<(), InvalidSetting> {
-        super::timers("election_timeout", &self.election_timeout)?;
-        super::timer("heartbeat", self.heartbeat)?;
+        super::check_timer_range("election_timeout", &self.election_timeout)?;
+        super::check_timer("heartbeat", self.heartbeat)?;
         let (heartbeat, shortest) = (self.heartbeat, *self.election_timeout.0.start());
         if heartbeat < shortest {
             return Ok(());
@@ -457,7 +457,7 @@ impl Protocol for Raft {
     }
 
     fn flip(what: Flip<'_, Raft>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {

@@ -9,8 +9,8 @@ use crate::sim::{Address, ProtocolEvent, Role};
 /// The log entries most recently sent to a follower, cached so that followers at the same index can
 /// share them.
 #[derive(Default)]
-struct Batch {
-    first: u64,
+struct CachedBatch {
+    first_index: u64,
     entries: Entries,
 }
 
@@ -21,16 +21,16 @@ impl Step<'_> {
     /// The leader counts itself toward a majority only once that write is durable (Raft
     /// dissertation §10.2.1).
     pub(super) fn append_and_replicate(&mut self, entries: Entries) {
-        let first = self.s.log.last_index() + 1;
+        let first_index = self.state.log.last_index() + 1;
         self.append(entries.clone());
-        self.replicate(&mut Batch { first, entries });
+        self.replicate(&mut CachedBatch { first_index, entries });
         self.save();
         if !self.raft.spec.sync_first {
             self.advance_commit();
         }
     }
 
-    fn replicate(&mut self, batch: &mut Batch) {
+    fn replicate(&mut self, batch: &mut CachedBatch) {
         for node in 1..=self.raft.nodes {
             if self.replicates_to(node) {
                 self.replicate_to(node, batch);
@@ -39,25 +39,26 @@ impl Step<'_> {
     }
 
     /// Sends a follower its missing entries, up to the in-flight limit.
-    fn replicate_to(&mut self, node: u16, batch: &mut Batch) {
-        let last = self.s.log.last_index();
+    fn replicate_to(&mut self, node: u16, batch: &mut CachedBatch) {
+        let last = self.state.log.last_index();
         loop {
-            let peer = &self.s.peers[usize::from(node) - 1];
+            let peer = &self.state.peers[usize::from(node) - 1];
             if peer.probing || peer.next > last || peer.unanswered >= UNANSWERED_MAX {
                 return;
             }
             let sent = self.send_entries(node, batch);
-            let peer = &mut self.s.peers[usize::from(node) - 1];
+            let peer = &mut self.state.peers[usize::from(node) - 1];
             peer.next += sent;
             peer.unanswered += 1;
         }
     }
 
     /// Sends a follower one batch, starting at its `next` index. Returns the number of entries.
-    fn send_entries(&mut self, node: u16, batch: &mut Batch) -> u64 {
-        let next = self.s.peers[usize::from(node) - 1].next;
-        if batch.first != next || batch.entries.is_empty() {
-            *batch = Batch { first: next, entries: self.s.log.slice(next, ENTRIES_MAX) };
+    fn send_entries(&mut self, node: u16, batch: &mut CachedBatch) -> u64 {
+        let next = self.state.peers[usize::from(node) - 1].next;
+        if batch.first_index != next || batch.entries.is_empty() {
+            *batch =
+                CachedBatch { first_index: next, entries: self.state.log.slice(next, ENTRIES_MAX) };
         }
         let sent = batch.entries.len();
         self.send_append(node, next, batch.entries.clone());
@@ -66,8 +67,8 @@ impl Step<'_> {
 
     fn send_append(&mut self, node: u16, next: u64, entries: Entries) {
         let previous_index = next - 1;
-        let previous_term = self.s.log.term_at(previous_index).unwrap_or(0);
-        let (term, commit, round) = (self.s.term, self.s.commit, self.s.round);
+        let previous_term = self.state.log.term_at(previous_index).unwrap_or(0);
+        let (term, commit, round) = (self.state.term, self.state.commit, self.state.round);
         let msg =
             Message::AppendEntries { term, previous_index, previous_term, entries, commit, round };
         self.send(node, msg);
@@ -80,7 +81,7 @@ impl Step<'_> {
 
     /// Handles the heartbeat timer (§5.2).
     pub(super) fn heartbeat_due(&mut self) {
-        if self.s.role != Role::Leader {
+        if self.state.role != Role::Leader {
             return;
         }
         self.arm_heartbeat();
@@ -92,10 +93,10 @@ impl Step<'_> {
     /// Starts a heartbeat round: sends each follower an empty `AppendEntries`, which also detects
     /// lost entries.
     pub(super) fn begin_round(&mut self) {
-        self.s.round += 1;
+        self.state.round += 1;
         for node in 1..=self.raft.nodes {
             if self.replicates_to(node) {
-                let next = self.s.peers[usize::from(node) - 1].next;
+                let next = self.state.peers[usize::from(node) - 1].next;
                 self.send_append(node, next, Entries::NONE);
             }
         }
@@ -103,7 +104,7 @@ impl Step<'_> {
 
     /// Handles an `AppendReply` (§5.3).
     pub(super) fn on_append_reply(&mut self, node: u16, round: u64, check: Check) {
-        let peer = &mut self.s.peers[usize::from(node) - 1];
+        let peer = &mut self.state.peers[usize::from(node) - 1];
         peer.heard = true;
         peer.unanswered = peer.unanswered.saturating_sub(1);
         let newer = round > peer.round;
@@ -116,10 +117,10 @@ impl Step<'_> {
                 if index + 1 == peer.next {
                     peer.unanswered = 0;
                 }
-                if peer.matched > self.s.commit {
+                if peer.matched > self.state.commit {
                     self.advance_commit();
                 }
-                self.replicate_to(node, &mut Batch::default());
+                self.replicate_to(node, &mut CachedBatch::default());
             }
             Check::Conflict { at, term, first } => self.backtrack(node, at, term, first),
         }
@@ -132,7 +133,7 @@ impl Step<'_> {
     /// `next` index back, and resends one batch of entries from there. Each call can skip a whole
     /// term of entries (the optimization at the end of §5.3).
     fn backtrack(&mut self, node: u16, at: u64, term: u64, first: u64) {
-        let peer = &self.s.peers[usize::from(node) - 1];
+        let peer = &self.state.peers[usize::from(node) - 1];
         let answers_the_latest = at + 1 == peer.next;
         if !answers_the_latest && (peer.probing || at <= peer.matched) {
             return; // A reply to an earlier request.
@@ -140,30 +141,31 @@ impl Step<'_> {
         // Choose where to resume. If the leader also has entries from the follower's conflicting
         // `term`, resume after the last of them. Otherwise resume at `first`, which skips all of
         // the follower's entries from that term.
-        let after = self.s.log.first_since(term + 1);
-        let shared = term > 0 && self.s.log.term_at(after - 1) == Some(term);
+        let after = self.state.log.first_since(term + 1);
+        let shared = term > 0 && self.state.log.term_at(after - 1) == Some(term);
         let next = if shared { after } else { first }.clamp(1, at.max(1));
-        let peer = &mut self.s.peers[usize::from(node) - 1];
+        let peer = &mut self.state.peers[usize::from(node) - 1];
         (peer.next, peer.probing, peer.unanswered) = (next, true, 0);
-        self.send_entries(node, &mut Batch::default());
+        self.send_entries(node, &mut CachedBatch::default());
     }
 
     /// Advances the commit index to the highest entry on a majority of disks (§5.3, §5.4.2).
     pub(super) fn advance_commit(&mut self) {
-        if self.s.role != Role::Leader {
+        if self.state.role != Role::Leader {
             return;
         }
-        let own = if self.raft.spec.sync_first { self.s.synced } else { self.s.log.last_index() };
+        let own =
+            if self.raft.spec.sync_first { self.state.synced } else { self.state.log.last_index() };
         // Return early unless a majority has entries beyond the commit index. Usually it has not,
         // and this count is cheaper than finding the highest replicated index below.
-        let commit = self.s.commit;
+        let commit = self.state.commit;
         if !self.has_majority(own > commit, |peer| peer.matched > commit) {
             return;
         }
-        let index = self.reached(own, |peer| peer.matched);
+        let index = self.majority_value(own, |peer| peer.matched);
         // Commit only if the entry at `index` is from the current term. A later leader may still
         // overwrite an entry from an older term, even one stored on a majority (§5.4.2, figure 8).
-        if index > self.s.commit && self.s.log.term_at(index) == Some(self.s.term) {
+        if index > self.state.commit && self.state.log.term_at(index) == Some(self.state.term) {
             self.commit_to(index);
             self.serve_reads();
         }
@@ -175,9 +177,9 @@ impl Step<'_> {
     pub(super) fn reject_stale_append(&mut self, from: u16, msg: &Message) {
         let Message::AppendEntries { previous_index, round, .. } = *msg else { return };
         self.report_containment("term check", Address::Node(from));
-        let first = self.s.log.last_index() + 1;
+        let first = self.state.log.last_index() + 1;
         let check = Check::Conflict { at: previous_index, term: 0, first };
-        self.reply(from, Message::AppendReply { term: self.s.term, round, check });
+        self.reply(from, Message::AppendReply { term: self.state.term, round, check });
     }
 
     /// Handles an `AppendEntries` or heartbeat (figure 2).
@@ -188,41 +190,42 @@ impl Step<'_> {
         else {
             return;
         };
-        if self.s.role == Role::Leader {
+        if self.state.role == Role::Leader {
             // Two nodes are leaders in the same term. That can happen only after a fault, such as a
             // voter forgetting its vote in a crash. Record it in the trace and keep leading, so
             // that the invariant checks can detect the consequences.
-            self.out.note(ProtocolEvent::Other("another leader", [self.s.term, u64::from(from)]));
+            self.out
+                .note(ProtocolEvent::Other("another leader", [self.state.term, u64::from(from)]));
             return;
         }
-        self.become_follower(self.s.term, Some(from));
-        self.s.heard_at = self.out.now();
+        self.become_follower(self.state.term, Some(from));
+        self.state.heard_at = self.out.now();
         self.arm_election();
         let check = self.check_and_append(from, previous_index, previous_term, &entries);
         if let Check::Matched { index } = check {
             self.commit_to(commit.min(index));
         }
-        self.reply(from, Message::AppendReply { term: self.s.term, round, check });
+        self.reply(from, Message::AppendReply { term: self.state.term, round, check });
     }
 
     /// Runs the consistency check on the preceding entry, and appends the entries if it passes
     /// (§5.3).
     fn check_and_append(&mut self, from: u16, at: u64, term: u64, entries: &Entries) -> Check {
-        let found = self.s.log.term_at(at);
+        let found = self.state.log.term_at(at);
         if found != Some(term) {
             self.report_containment("log check", Address::Node(from));
             return match found {
-                None => Check::Conflict { at, term: 0, first: self.s.log.last_index() + 1 },
-                Some(term) => Check::Conflict { at, term, first: self.s.log.first_since(term) },
+                None => Check::Conflict { at, term: 0, first: self.state.log.last_index() + 1 },
+                Some(term) => Check::Conflict { at, term, first: self.state.log.first_since(term) },
             };
         }
         let index = at + entries.len();
-        let last = self.s.log.last_index();
+        let last = self.state.log.last_index();
         // Skip the entries that the log already has, and truncate only where a term differs. A
         // delayed, older `AppendEntries` must not remove entries that arrived after it (§5.3).
         let same = |k: &u64| {
             let offered = entries.as_slice()[(*k - at - 1) as usize].term;
-            self.s.log.term_at(*k) == Some(offered)
+            self.state.log.term_at(*k) == Some(offered)
         };
         let known = if entries.is_empty() || at == last {
             0

@@ -32,7 +32,7 @@ impl Raft {
             ("commit index", s.commit.to_string()),
             ("last entry", format!("index {}, term {}", last.index, last.term)),
             ("on disk", format!("up to {}", s.synced)),
-            ("waiting for", self.waits_for(s)),
+            ("waiting for", self.describe_wait(s)),
         ];
         if let Some(members) = self.members(s) {
             lines.push(("members", members.in_words()));
@@ -53,7 +53,7 @@ impl Raft {
         Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 
-    fn waits_for(&self, s: &State) -> String {
+    fn describe_wait(&self, s: &State) -> String {
         let timeout = &self.spec.election_timeout;
         match s.role {
             Role::PreCandidate => format!("pre-votes; retries after {timeout}"),

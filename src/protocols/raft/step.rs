@@ -17,7 +17,7 @@ use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, Span, WriteId};
 /// changes to write to disk.
 pub(super) struct Step<'a> {
     pub raft: &'a Raft,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Raft>,
     /// Whether the term or vote has changed since the last disk write.
     term_or_vote_changed: bool,
@@ -29,10 +29,10 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(raft: &'a Raft, s: &'a mut State, out: &'a mut Outbox<Raft>) -> Step<'a> {
+    pub fn new(raft: &'a Raft, state: &'a mut State, out: &'a mut Outbox<Raft>) -> Step<'a> {
         Step {
             raft,
-            s,
+            state,
             out,
             term_or_vote_changed: false,
             truncated_after: None,
@@ -44,10 +44,10 @@ impl<'a> Step<'a> {
     pub fn handle(mut self, event: Event<Raft>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
-            Event::Timeout(Timer::Election) => self.election_timeout(),
+            Event::Timeout(Timer::Election) => self.on_election_timeout(),
             Event::Timeout(Timer::Heartbeat) => self.heartbeat_due(),
             Event::Timeout(Timer::CheckQuorum) => self.check_quorum(),
-            Event::Request { call, op } => self.request(call, op),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(write_id) => self.on_saved(write_id),
         }
         self.update_role_for_membership();
@@ -56,7 +56,7 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.raft.nodes) else { return };
-        if !self.s.suspected.is_empty() && self.s.suspected.remove(&from) {
+        if !self.state.suspected.is_empty() && self.state.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
         // Decide whether this message raises the node's term. A `PreVote` never does (Raft
@@ -65,12 +65,12 @@ impl<'a> Step<'a> {
         let raises = match msg {
             Message::PreVote { .. } => false,
             Message::RequestVote { term, .. }
-                if term > self.s.term && self.ignores_candidates() =>
+                if term > self.state.term && self.ignores_candidates() =>
             {
                 self.out.note(ProtocolEvent::Other("leader stickiness", [term, u64::from(node)]));
                 return;
             }
-            _ => msg.term() > self.s.term,
+            _ => msg.term() > self.state.term,
         };
         if raises {
             // The message has a newer term, so adopt that term and become a follower (§5.1). If the
@@ -85,12 +85,12 @@ impl<'a> Step<'a> {
             }
             Message::RequestVote { term, log } => self.on_request_vote(node, term, log),
             Message::Vote { term, granted } => self.on_vote_reply(node, term, granted),
-            Message::AppendEntries { term, .. } if term < self.s.term => {
+            Message::AppendEntries { term, .. } if term < self.state.term => {
                 self.reject_stale_append(node, &msg);
             }
             Message::AppendEntries { .. } => self.on_append_entries(node, msg),
             Message::AppendReply { term, round, check } => {
-                if term == self.s.term && self.s.role == Role::Leader {
+                if term == self.state.term && self.state.role == Role::Leader {
                     self.on_append_reply(node, round, check);
                 }
             }
@@ -99,17 +99,17 @@ impl<'a> Step<'a> {
 
     /// Handles the completion of a disk write.
     fn on_saved(&mut self, write_id: WriteId) {
-        self.s.unsaid.say(write_id, self.out);
-        let before = self.s.synced;
-        while let Some((_, index)) = self.s.saves.pop_front_if(|(of, _)| *of <= write_id) {
-            self.s.synced = self.s.synced.max(index);
+        self.state.unsaid.say(write_id, self.out);
+        let before = self.state.synced;
+        while let Some((_, index)) = self.state.saves.pop_front_if(|(of, _)| *of <= write_id) {
+            self.state.synced = self.state.synced.max(index);
         }
-        match self.s.role {
-            Role::Candidate if write_id >= self.s.own_vote => {
-                let me = self.s.me;
-                self.on_vote_reply(me, self.s.term, true);
+        match self.state.role {
+            Role::Candidate if write_id >= self.state.own_vote => {
+                let me = self.state.me;
+                self.on_vote_reply(me, self.state.term, true);
             }
-            Role::Leader if self.s.synced > before => self.advance_commit(),
+            Role::Leader if self.state.synced > before => self.advance_commit(),
             _ => {}
         }
     }
@@ -122,22 +122,22 @@ impl<'a> Step<'a> {
     /// Returns whether the followers that satisfy `predicate` form a majority. The leader counts
     /// too if `own` is true.
     pub fn has_majority(&self, own: bool, predicate: impl Fn(&Peer) -> bool) -> bool {
-        let me = usize::from(self.s.me) - 1;
+        let me = usize::from(self.state.me) - 1;
         if let Some(members) = self.members() {
             let at = |node: u16| usize::from(node) - 1;
             return members
-                .agree(|n| if at(n) == me { own } else { predicate(&self.s.peers[at(n)]) });
+                .agree(|n| if at(n) == me { own } else { predicate(&self.state.peers[at(n)]) });
         }
         let count = |peers: &[Peer]| peers.iter().filter(|peer| predicate(peer)).count();
-        let others = count(&self.s.peers[..me]) + count(&self.s.peers[me + 1..]);
+        let others = count(&self.state.peers[..me]) + count(&self.state.peers[me + 1..]);
         others + usize::from(own) >= usize::from(self.quorum())
     }
 
     /// Returns the highest value, such as a log index or heartbeat round, that a majority has
     /// reached. `own` is the leader's value, and the function `number` returns a follower's.
-    pub fn reached(&self, own: u64, number: impl Fn(&Peer) -> u64) -> u64 {
-        let mut numbers: SmallVec<[u64; 16]> = self.s.peers.iter().map(number).collect();
-        numbers[usize::from(self.s.me) - 1] = own;
+    pub fn majority_value(&self, own: u64, number: impl Fn(&Peer) -> u64) -> u64 {
+        let mut numbers: SmallVec<[u64; 16]> = self.state.peers.iter().map(number).collect();
+        numbers[usize::from(self.state.me) - 1] = own;
         if let Some(members) = self.members() {
             return members.reached(&numbers);
         }
@@ -168,32 +168,32 @@ impl<'a> Step<'a> {
     #[inline]
     pub fn save(&mut self) -> Option<WriteId> {
         let log_changed = self.truncated_after.is_some() || !self.unsaved_entries.is_empty();
-        (self.term_or_vote_changed || log_changed).then(|| self.write(log_changed))
+        (self.term_or_vote_changed || log_changed).then(|| self.write_to_disk(log_changed))
     }
 
-    fn write(&mut self, log_changed: bool) -> WriteId {
+    fn write_to_disk(&mut self, log_changed: bool) -> WriteId {
         let (keep, entries) =
             (self.truncated_after.take(), std::mem::take(&mut self.unsaved_entries));
-        let vote = self.s.vote.map(Address::Node);
+        let vote = self.state.vote.map(Address::Node);
         self.term_or_vote_changed = false;
-        let write_id = self.out.save(Delta { term: self.s.term, vote, keep, entries });
+        let write_id = self.out.save(Delta { term: self.state.term, vote, keep, entries });
         if log_changed {
-            self.s.saves.push_back((write_id, self.s.log.last_index()));
+            self.state.saves.push_back((write_id, self.state.log.last_index()));
         }
         write_id
     }
 
     /// Sets the term and vote in memory, and flags them for the next disk write.
     pub fn set_term_and_vote(&mut self, term: u64, vote: Option<u16>) {
-        (self.s.term, self.s.vote) = (term, vote);
+        (self.state.term, self.state.vote) = (term, vote);
         self.term_or_vote_changed = true;
     }
 
     /// Sets the role and emits it to the trace.
     pub fn set_role(&mut self, role: Role) {
-        self.s.role = role;
-        self.s.said = self.raft.role(self.s);
-        self.out.note(ProtocolEvent::Role { role: self.s.said, epoch: self.s.term });
+        self.state.role = role;
+        self.state.said = self.raft.role(self.state);
+        self.out.note(ProtocolEvent::Role { role: self.state.said, epoch: self.state.term });
     }
 
     /// Records in the trace that the safeguard named `by`, such as "term check", rejected or
@@ -204,46 +204,50 @@ impl<'a> Step<'a> {
 
     /// Removes all log entries after index `last` (§5.3).
     pub fn truncate(&mut self, last: u64) {
-        self.s.log.truncate(last);
-        self.s.synced = self.s.synced.min(last);
-        self.s.saves.iter_mut().for_each(|(_, index)| *index = (*index).min(last));
+        self.state.log.truncate(last);
+        self.state.synced = self.state.synced.min(last);
+        self.state.saves.iter_mut().for_each(|(_, index)| *index = (*index).min(last));
         self.truncated_after = Some(last);
         self.out.note(ProtocolEvent::Truncated { from: last + 1 });
-        if last < self.s.commit {
+        if last < self.state.commit {
             // The truncation removed a committed entry, which cannot happen in a correct run.
             // Record that in the trace, but do not roll back the store. The invariant checks will
             // detect that this node has diverged.
-            self.out
-                .note(ProtocolEvent::Other("committed entry overwritten", [last + 1, self.s.term]));
+            self.out.note(ProtocolEvent::Other(
+                "committed entry overwritten",
+                [last + 1, self.state.term],
+            ));
         }
     }
 
     /// Appends entries to the log. May be called at most once per handled event.
     pub fn append(&mut self, entries: Entries) {
         debug_assert!(self.unsaved_entries.is_empty(), "a step appends once");
-        let first = self.s.log.last_index() + 1;
-        self.s.log.extend(&entries);
+        let first = self.state.log.last_index() + 1;
+        self.state.log.extend(&entries);
         for (slot, entry) in (first..).zip(entries.as_slice()) {
-            self.out.note(ProtocolEvent::Appended { slot, entry: self.s.log.slot(slot, entry) });
+            self.out
+                .note(ProtocolEvent::Appended { slot, entry: self.state.log.slot(slot, entry) });
         }
         self.unsaved_entries = entries;
     }
 
     /// Advances the commit index to `index` and applies the newly committed entries (§5.3).
     pub fn commit_to(&mut self, index: u64) {
-        while self.s.commit < index {
-            let Some(entry) = self.s.log.get(self.s.commit + 1) else { break };
-            self.s.commit += 1;
-            let slot = self.s.commit;
-            self.out.note(ProtocolEvent::Decided { slot, entry: self.s.log.slot(slot, &entry) });
+        while self.state.commit < index {
+            let Some(entry) = self.state.log.get(self.state.commit + 1) else { break };
+            self.state.commit += 1;
+            let slot = self.state.commit;
+            self.out
+                .note(ProtocolEvent::Decided { slot, entry: self.state.log.slot(slot, &entry) });
             self.apply(&entry);
         }
     }
 
     fn apply(&mut self, entry: &Entry) {
         let Some(command) = entry.command else { return };
-        let applied = self.s.store.apply(&command);
-        if self.s.role != Role::Leader {
+        let applied = self.state.store.apply(&command);
+        if self.state.role != Role::Leader {
             return;
         }
         if !matches!(applied, Applied::Fresh(_)) {
@@ -251,7 +255,7 @@ impl<'a> Step<'a> {
         }
         // Respond to the client only if the entry was created in the current term. Clients whose
         // requests went to an earlier leader will retry.
-        if entry.term == self.s.term
+        if entry.term == self.state.term
             && let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied
         {
             self.out.answer(command.call, outcome);

@@ -8,7 +8,7 @@ use crate::sim::{Address, ByzantineSigner, Flip, LieKind};
 /// An incarnation number too high to refute.
 const IRREFUTABLE_INCARNATION: u64 = u64::MAX;
 /// Number of low bits of an incarnation number that can be flipped.
-const BITS: u64 = 40;
+const FLIPPABLE_BITS: u64 = 40;
 
 /// Returns `msg` with its membership updates forged according to the signer's `LieKind`:
 ///
@@ -53,9 +53,9 @@ pub(super) fn forge(
 }
 
 /// Flips a bit of an incarnation number.
-pub(super) fn flip(what: Flip<'_, Swim>, bit: u64) -> bool {
-    let mask = 1 << (bit % BITS);
-    let index = (bit / BITS) as usize;
+pub(super) fn flip_bit(what: Flip<'_, Swim>, bit: u64) -> bool {
+    let mask = 1 << (bit % FLIPPABLE_BITS);
+    let index = (bit / FLIPPABLE_BITS) as usize;
     match what {
         Flip::State(state) => {
             let count = state.members.len().max(1);

@@ -15,7 +15,7 @@ impl Step<'_> {
             if !(1..=self.swim.nodes).contains(&updates.of) {
                 continue;
             }
-            if updates.of == self.s.me {
+            if updates.of == self.state.me {
                 self.on_update_about_self(from, updates);
                 continue;
             }
@@ -46,7 +46,7 @@ impl Step<'_> {
             return self.reject_unsigned(from);
         }
         if health != Health::Alive
-            && incarnation >= self.s.incarnation
+            && incarnation >= self.state.incarnation
             && let Some(next) = incarnation.checked_add(1)
         {
             self.raise_incarnation(next);
@@ -55,27 +55,27 @@ impl Step<'_> {
 
     /// Adopts a higher incarnation, persists it and queues it for gossip.
     pub fn raise_incarnation(&mut self, incarnation: u64) {
-        let me = self.s.me;
-        self.s.incarnation = incarnation;
+        let me = self.state.me;
+        self.state.incarnation = incarnation;
         self.out.save(Delta { incarnation });
         self.out.note(ProtocolEvent::Other("lives, incarnation", [incarnation, 0]));
         let claim = Claim { incarnation, health: Health::Alive };
-        let (seal, told) = (Some(self.out.sign(incarnation)), self.s.member(me).told);
-        self.s.members.insert(me, Member { claim, seal, over: 0, told });
+        let (seal, told) = (Some(self.out.sign(incarnation)), self.state.member(me).told);
+        self.state.members.insert(me, Member { claim, seal, over: 0, told });
         self.queue_gossip(me);
     }
 
     /// Records a claim about the status of member `of`, and queues it for gossip, unless the claim
     /// already held takes precedence.
     pub fn update_member(&mut self, of: u16, claim: Claim, seal: Option<Signed<u64>>) {
-        let old = self.s.member(of);
+        let old = self.state.member(of);
         if claim <= old.claim {
             return;
         }
         match old.claim.health {
             Health::Alive => {}
-            Health::Suspect => drop(self.s.suspects.remove(&(old.over, of))),
-            Health::Dead => drop(self.s.dead.remove(&of)),
+            Health::Suspect => drop(self.state.suspects.remove(&(old.over, of))),
+            Health::Dead => drop(self.state.dead.remove(&of)),
         }
         let mut over = 0;
         let about = Address::Node(of);
@@ -88,40 +88,40 @@ impl Step<'_> {
             }
             Health::Alive => {}
             Health::Suspect => {
-                over = self.s.period + self.swim.patience();
-                self.s.suspects.insert((over, of));
+                over = self.state.period + self.swim.patience();
+                self.state.suspects.insert((over, of));
                 if old.claim.health != Health::Suspect {
                     self.out.note(ProtocolEvent::Suspects(about));
                 }
             }
             Health::Dead => {
-                self.s.dead.insert(of);
+                self.state.dead.insert(of);
                 if old.claim.health != Health::Dead {
                     self.out.note(ProtocolEvent::Buries(about));
                 }
             }
         }
-        self.s.members.insert(of, Member { claim, seal, over, told: old.told });
+        self.state.members.insert(of, Member { claim, seal, over, told: old.told });
         self.queue_gossip(of);
     }
 
     /// Declares dead the suspects whose suspicion timeout has expired.
     pub fn expire_suspects(&mut self) {
-        while let Some((over, of)) = self.s.suspects.get_min().copied() {
-            if over > self.s.period {
+        while let Some((over, of)) = self.state.suspects.get_min().copied() {
+            if over > self.state.period {
                 return;
             }
             // Remove the entry here instead of relying on `update_member`, which may ignore the
             // update. Otherwise the loop could keep finding the same entry.
-            self.s.suspects.remove(&(over, of));
-            let Member { claim, seal, .. } = self.s.member(of);
+            self.state.suspects.remove(&(over, of));
+            let Member { claim, seal, .. } = self.state.member(of);
             self.update_member(of, Claim { health: Health::Dead, ..claim }, seal);
         }
     }
 
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
     pub fn on_probe_failed(&mut self, of: u16) {
-        let Member { claim, seal, .. } = self.s.member(of);
+        let Member { claim, seal, .. } = self.state.member(of);
         let suspicion = self.swim.spec.suspicion;
         let health = if suspicion { Health::Suspect } else { Health::Dead };
         self.update_member(of, Claim { health, ..claim }, seal);
@@ -135,12 +135,12 @@ impl Step<'_> {
     /// Sets how many times the status of member `of` has been gossiped. `None` removes that member
     /// from the gossip queue.
     fn set_gossip_count(&mut self, of: u16, told: Option<u16>) {
-        let Some(member) = self.s.members.get_mut(&of) else { return };
+        let Some(member) = self.state.members.get_mut(&of) else { return };
         if let Some(before) = std::mem::replace(&mut member.told, told) {
-            self.s.news.remove(&(before, of));
+            self.state.news.remove(&(before, of));
         }
         if let Some(told) = told {
-            self.s.news.insert((told, of));
+            self.state.news.insert((told, of));
         }
     }
 
@@ -149,18 +149,18 @@ impl Step<'_> {
     /// gossiped updates follow.
     pub fn updates_for(&mut self, to: u16) -> SmallVec<[MembershipUpdate; 1]> {
         let mut updates = SmallVec::new();
-        if self.s.health(to) != Health::Alive {
-            updates.push(self.s.as_news(to));
+        if self.state.health(to) != Health::Alive {
+            updates.push(self.state.as_news(to));
         }
-        if self.s.news.is_empty() {
+        if self.state.news.is_empty() {
             return updates;
         }
         let retransmit_limit = self.swim.tellings();
         let room = NEWS_MAX - updates.len();
         let picked: SmallVec<[(u16, u16); NEWS_MAX]> =
-            self.s.news.iter().filter(|(_, of)| *of != to).take(room).copied().collect();
+            self.state.news.iter().filter(|(_, of)| *of != to).take(room).copied().collect();
         for (told, of) in picked {
-            updates.push(self.s.as_news(of));
+            updates.push(self.state.as_news(of));
             self.set_gossip_count(of, Some(told + 1).filter(|told| *told < retransmit_limit));
         }
         updates
@@ -172,5 +172,5 @@ impl Step<'_> {
 fn has_valid_signature(updates: &MembershipUpdate) -> bool {
     let (incarnation, owner) = (updates.claim.incarnation, Address::Node(updates.of));
     incarnation == 0
-        || updates.seal.is_some_and(|seal| seal.by() == owner && *seal.value() == incarnation)
+        || updates.seal.is_some_and(|seal| seal.signer() == owner && *seal.value() == incarnation)
 }

@@ -143,11 +143,11 @@ impl SwimSpec {
     /// # Errors
     /// Fails if a setting is out of range, or `period` is less than three times `ping_timeout`.
     pub fn check(&self) -> Result<(), InvalidSetting> {
-        super::timer("period", self.period)?;
-        super::timer("ping_timeout", self.ping_timeout)?;
-        super::within("helpers", u64::from(self.helpers), 0..=20)?;
-        super::within("suspicion_rounds", u64::from(self.suspicion_rounds), 1..=100)?;
-        super::within("lambda", u64::from(self.lambda), 1..=20)?;
+        super::check_timer("period", self.period)?;
+        super::check_timer("ping_timeout", self.ping_timeout)?;
+        super::check_range("helpers", u64::from(self.helpers), 0..=20)?;
+        super::check_range("suspicion_rounds", u64::from(self.suspicion_rounds), 1..=100)?;
+        super::check_range("lambda", u64::from(self.lambda), 1..=20)?;
         if self.period.0 >= self.ping_timeout.0 * 3 {
             return Ok(());
         }
@@ -283,6 +283,6 @@ impl Protocol for Swim {
     }
 
     fn flip(what: Flip<'_, Swim>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }

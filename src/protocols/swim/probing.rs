@@ -16,7 +16,7 @@ const DRAWS_MAX: u32 = 16;
 /// Context for handling one event.
 pub(super) struct Step<'a> {
     pub swim: &'a Swim,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Swim>,
     /// Suspected members found to be alive while handling this event. Their trace events are
     /// emitted only at the end, because an earlier trace event would change the random latency of
@@ -25,8 +25,8 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(swim: &'a Swim, s: &'a mut State, out: &'a mut Outbox<Swim>) -> Step<'a> {
-        Step { swim, s, out, refuted_suspects: SmallVec::new() }
+    pub fn new(swim: &'a Swim, state: &'a mut State, out: &'a mut Outbox<Swim>) -> Step<'a> {
+        Step { swim, state, out, refuted_suspects: SmallVec::new() }
     }
 
     /// Boots the member. After a restart it increments its incarnation, to override claims made
@@ -52,7 +52,7 @@ impl<'a> Step<'a> {
             Event::Deliver { from, msg } => self.deliver(from, &msg),
             Event::Timeout(Timer::Period) => self.begin_period(),
             Event::Timeout(Timer::Ack) => self.probe_indirectly(),
-            Event::Request { call, op } => self.request(call, op),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(_) => {}
         }
         for from in self.refuted_suspects {
@@ -62,7 +62,7 @@ impl<'a> Step<'a> {
 
     /// Serves a client request as a query of the membership view. A read of key `k3` returns the
     /// incarnation of member `n3`, or no value if `n3` is declared dead. Writes are rejected.
-    fn request(&mut self, call: CallId, op: Op) {
+    fn on_client_request(&mut self, call: CallId, op: Op) {
         let outcome = match op {
             Op::Read { key } => Outcome::Read(self.incarnation_of(key)),
             Op::Write { .. } => Outcome::Refused,
@@ -72,7 +72,7 @@ impl<'a> Step<'a> {
 
     fn incarnation_of(&self, key: u64) -> Option<u64> {
         let of = u16::try_from(key).ok().filter(|of| (1..=self.swim.nodes).contains(of))?;
-        let claim = self.s.member(of).claim;
+        let claim = self.state.member(of).claim;
         (claim.health != Health::Dead).then_some(claim.incarnation)
     }
 
@@ -81,10 +81,10 @@ impl<'a> Step<'a> {
         self.apply_updates(from, &msg.news);
         match msg.body {
             Body::Ping { by, number } => {
-                self.send(node, Body::Ack { target: self.s.me, by, number });
+                self.send(node, Body::Ack { target: self.state.me, by, number });
             }
             Body::PingRequest { target, number } => {
-                if self.is_other(target) {
+                if self.is_peer(target) {
                     self.send(target, Body::Ping { by: node, number });
                 }
             }
@@ -92,21 +92,21 @@ impl<'a> Step<'a> {
         }
     }
 
-    fn is_other(&self, of: u16) -> bool {
-        (1..=self.swim.nodes).contains(&of) && of != self.s.me
+    fn is_peer(&self, of: u16) -> bool {
+        (1..=self.swim.nodes).contains(&of) && of != self.state.me
     }
 
     /// Handles an ack from member `from`. If this member pinged `target` on behalf of member `by`
     /// (an indirect probe), it forwards the target's ack to `by`.
     fn on_ack(&mut self, from: u16, target: u16, by: u16, number: u64) {
-        if by != self.s.me {
-            if self.is_other(by) && from == target {
+        if by != self.state.me {
+            if self.is_peer(by) && from == target {
                 self.send(by, Body::Ack { target, by, number });
             }
             return;
         }
-        let period = self.s.period;
-        if let Some(probe) = self.s.probe.as_mut()
+        let period = self.state.period;
+        if let Some(probe) = self.state.probe.as_mut()
             && (probe.target, period) == (target, number)
         {
             probe.answered = true;
@@ -118,11 +118,11 @@ impl<'a> Step<'a> {
     fn begin_period(&mut self) {
         let period = self.swim.spec.period;
         self.out.arm(Timer::Period, period..=period);
-        self.s.period += 1;
-        if let Some(probe) = self.s.probe.take() {
-            self.s.probes += 1;
+        self.state.period += 1;
+        if let Some(probe) = self.state.probe.take() {
+            self.state.probes += 1;
             if !probe.answered {
-                self.s.unanswered += 1;
+                self.state.unanswered += 1;
                 self.on_probe_failed(probe.target);
             }
         }
@@ -130,16 +130,16 @@ impl<'a> Step<'a> {
         self.reconnect();
         let Some(target) = self.next_target() else { return };
         self.ping_expiring_suspects(target);
-        self.s.probe = Some(Probe { target, answered: false });
-        self.send(target, Body::Ping { by: self.s.me, number: self.s.period });
+        self.state.probe = Some(Probe { target, answered: false });
+        self.send(target, Body::Ping { by: self.state.me, number: self.state.period });
         let wait = self.swim.spec.ping_timeout;
         self.out.arm(Timer::Ack, wait..=wait);
     }
 
     /// Handles the ack timeout by asking other members to probe the target indirectly.
     fn probe_indirectly(&mut self) {
-        let Some(Probe { target, answered: false }) = self.s.probe else { return };
-        let number = self.s.period;
+        let Some(Probe { target, answered: false }) = self.state.probe else { return };
+        let number = self.state.period;
         let mut helpers: SmallVec<[u16; 4]> = SmallVec::new();
         for _ in 0..self.swim.spec.helpers {
             let fits = |s: &State, of| of != target && !helpers.contains(&of) && !s.is_dead(of);
@@ -155,8 +155,8 @@ impl<'a> Step<'a> {
     /// about the suspicion, and the ping lets them refute it. Skips `probed`, the member that this
     /// period's regular probe pings anyway.
     fn ping_expiring_suspects(&mut self, probed: u16) {
-        let last = self.s.period + LAST_PERIODS;
-        let asked = self.s.suspects.range(..=(last, u16::MAX)).map(|(_, of)| *of);
+        let last = self.state.period + LAST_PERIODS;
+        let asked = self.state.suspects.range(..=(last, u16::MAX)).map(|(_, of)| *of);
         let asked: SmallVec<[u16; 4]> = asked.filter(|of| *of != probed).collect();
         asked.into_iter().for_each(|of| self.ping_with_status(of));
     }
@@ -166,21 +166,21 @@ impl<'a> Step<'a> {
     fn ping_with_status(&mut self, of: u16) {
         // Use probe number 0. Real probes are numbered from 1, so the ack to this ping cannot be
         // mistaken for the ack to a probe.
-        self.send(of, Body::Ping { by: self.s.me, number: 0 });
+        self.send(of, Body::Ping { by: self.state.me, number: 0 });
     }
 
     /// Occasionally pings a member that was declared dead. The ping tells the member so, and if it
     /// is in fact alive, it refutes the claim.
     fn reconnect(&mut self) {
         if !self.swim.spec.reconnect
-            || self.s.dead.is_empty()
+            || self.state.dead.is_empty()
             || self.out.draw(&(1..=RECONNECT_PERIODS)) > 1
         {
             return;
         }
         let from = self.out.draw(&(1..=u64::from(self.swim.nodes))) as u16;
-        let later = self.s.dead.range(from..).next();
-        let dead = later.or_else(|| self.s.dead.get_min()).copied();
+        let later = self.state.dead.range(from..).next();
+        let dead = later.or_else(|| self.state.dead.get_min()).copied();
         if let Some(of) = dead {
             self.ping_with_status(of);
         }
@@ -194,9 +194,9 @@ impl<'a> Step<'a> {
         // Look for a live peer in the rest of the current probe order. If there is none, reshuffle
         // and scan the whole order once more.
         for _ in 0..2 {
-            while let Some(of) = self.s.order.get(self.s.place).copied() {
-                self.s.place += 1;
-                if !self.s.is_dead(of) {
+            while let Some(of) = self.state.order.get(self.state.place).copied() {
+                self.state.place += 1;
+                if !self.state.is_dead(of) {
                     return Some(of);
                 }
             }
@@ -207,14 +207,14 @@ impl<'a> Step<'a> {
 
     /// Reshuffles the probe order (Fisher-Yates), seeded by a single random draw.
     fn shuffle(&mut self) {
-        let me = self.s.me;
+        let me = self.state.me;
         let mut order: Vec<u16> = (1..=self.swim.nodes).filter(|of| *of != me).collect();
         let mut rng = self.out.draw(&(0..=u64::MAX - 1));
         for last in (1..order.len()).rev() {
             rng = mix(rng);
             order.swap(last, (rng % (last as u64 + 1)) as usize);
         }
-        (self.s.order, self.s.place) = (Arc::from(order), 0);
+        (self.state.order, self.state.place) = (Arc::from(order), 0);
     }
 
     /// Picks a random peer that satisfies `fits`.
@@ -223,22 +223,22 @@ impl<'a> Step<'a> {
         if others == 0 {
             return None;
         }
-        let me = self.s.me;
+        let me = self.state.me;
         let name = |place: u16| if place >= me { place + 1 } else { place };
         let mut drawn = 1;
         for _ in 0..DRAWS_MAX {
             drawn = self.out.draw(&(1..=u64::from(others))) as u16;
-            if fits(self.s, name(drawn)) {
+            if fits(self.state, name(drawn)) {
                 return Some(name(drawn));
             }
         }
-        (0..others).map(|k| name((drawn + k) % others + 1)).find(|of| fits(self.s, *of))
+        (0..others).map(|k| name((drawn + k) % others + 1)).find(|of| fits(self.state, *of))
     }
 
     /// Sends a message with piggybacked updates.
     fn send(&mut self, to: u16, body: Body) {
         let updates = self.updates_for(to);
-        self.s.sent += 1;
+        self.state.sent += 1;
         self.out.send(Address::Node(to), Message { body, news: updates });
     }
 }

@@ -6,7 +6,7 @@ use crate::sim::{Address, NodeStatus, Report, Role};
 
 /// Maximum number of member names in one row of a member's report. Longer lists are shown as a
 /// count.
-const NAMED_MAX: usize = 6;
+const LISTED_MEMBERS_MAX: usize = 6;
 
 impl Swim {
     pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
@@ -32,11 +32,11 @@ impl Swim {
         let rows = vec![
             ("incarnation", s.incarnation.to_string()),
             ("alive", format!("{} of {all}", all - dead)),
-            ("suspects", names(s.suspects.iter().map(|(_, of)| *of), s.suspects.len())),
-            ("dead", names(s.dead.iter().copied(), dead)),
+            ("suspects", format_members(s.suspects.iter().map(|(_, of)| *of), s.suspects.len())),
+            ("dead", format_members(s.dead.iter().copied(), dead)),
             ("probes", format!("{probe}; {order}, every {}", self.spec.period)),
             ("unanswered", format!("{} of {}", s.unanswered, s.probes)),
-            ("messages", messages(s.sent, s.period)),
+            ("messages", format_message_rate(s.sent, s.period)),
             ("gossip queue", s.news.len().to_string()),
         ];
         Report { glance: self.status_summary(s), rows, ..Report::default() }
@@ -44,15 +44,17 @@ impl Swim {
 }
 
 /// Formats the message count and its average per period, to one decimal place.
-fn messages(sent: u64, periods: u64) -> String {
+fn format_message_rate(sent: u64, periods: u64) -> String {
     let tenths = (sent * 10).checked_div(periods).unwrap_or(0);
     format!("{sent}, {}.{} per period", tenths / 10, tenths % 10)
 }
 
-fn names(of: impl Iterator<Item = u16>, count: usize) -> String {
+fn format_members(of: impl Iterator<Item = u16>, count: usize) -> String {
     match count {
         0 => "none".to_owned(),
-        1..=NAMED_MAX => of.map(|of| Address::Node(of).to_string()).collect::<Vec<_>>().join(" "),
+        1..=LISTED_MEMBERS_MAX => {
+            of.map(|of| Address::Node(of).to_string()).collect::<Vec<_>>().join(" ")
+        }
         many => format!("{many} members"),
     }
 }

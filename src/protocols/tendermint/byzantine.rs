@@ -26,11 +26,11 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
             let proposal = signed.value();
             let block = match signer.lie_kind() {
                 LieKind::Contrary => proposal.block.contrary(),
-                LieKind::Value => replay(state, &proposal.block),
+                LieKind::Value => forge_replayed_block(state, &proposal.block),
                 LieKind::Denial => return None,
             };
             let other = Proposal { block, valid_round: None, ..proposal.clone() };
-            signer.sign(signed.by(), other).map(Message::Propose)
+            signer.sign(signed.signer(), other).map(Message::Propose)
         }
         Message::Vote(signed) => {
             let vote = signed.value();
@@ -46,7 +46,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
                 }
                 LieKind::Denial => forge_unjustified_vote(vote, proposed?),
             };
-            signer.sign(signed.by(), other).map(Message::Vote)
+            signer.sign(signed.signer(), other).map(Message::Vote)
         }
         Message::Decisions(_) | Message::Known { .. } if signer.lie_kind() == LieKind::Denial => {
             Some(Message::Decisions(Arc::default()))
@@ -57,7 +57,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
 
 /// Forges a block that repeats the requests of the last decided block, or a conflicting block if
 /// the chain is empty.
-fn replay(state: &State, block: &Block) -> Arc<Block> {
+fn forge_replayed_block(state: &State, block: &Block) -> Arc<Block> {
     let last = state.chain.last().map(|decided| &decided.commit.block);
     last.map_or_else(|| block.contrary(), |last| block.replayed(last))
 }
@@ -84,7 +84,7 @@ fn forge_unjustified_vote(vote: &Vote, proposed: &Proposal) -> Vote {
 /// A corrupted message fails its signature check. A corrupted block fails its commit proof when it
 /// is read. A corrupted value goes undetected and the validator returns wrong results, which
 /// clients mask by waiting for `f + 1` matching replies.
-pub(super) fn flip(what: Flip<'_, Tendermint>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, Tendermint>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit),
         Flip::Stable(stable) => {

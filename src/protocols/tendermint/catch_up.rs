@@ -16,22 +16,23 @@ pub const DECISIONS_MAX: u64 = 32;
 
 impl Step<'_> {
     /// Arms the retransmission timer if it is not running.
-    pub(super) fn arm_resend(&mut self) {
-        if !self.s.resends {
-            self.s.resends = true;
-            self.out.arm(Timer::Resend, self.t.round_timeout(self.s.round));
+    pub(super) fn arm_resend_timer(&mut self) {
+        if !self.state.resends {
+            self.state.resends = true;
+            self.out.arm(Timer::Resend, self.config.round_timeout(self.state.round));
         }
     }
 
     /// Resends this validator's messages for the current round and broadcasts its status.
     pub(super) fn resend(&mut self) {
-        self.s.resends = false;
-        let (height, round, me) = (self.s.height(), self.s.round, self.s.me);
-        if self.s.begun || self.is_behind() {
-            self.arm_resend();
+        self.state.resends = false;
+        let (height, round, me) = (self.state.height(), self.state.round, self.state.me);
+        if self.state.begun || self.is_behind() {
+            self.arm_resend_timer();
         }
-        if let Some(received) = self.s.rounds.get(round).filter(|_| self.s.begun) {
-            let mine = received.proposals.first().filter(|signed| signed.by() == self.s.address());
+        if let Some(received) = self.state.rounds.get(round).filter(|_| self.state.begun) {
+            let mine =
+                received.proposals.first().filter(|signed| signed.signer() == self.state.address());
             let votes = [VoteKind::Prevote, VoteKind::Precommit];
             let votes = votes.map(|kind| received.first(kind, me));
             let mine = mine.cloned().map(Message::Propose);
@@ -47,31 +48,32 @@ impl Step<'_> {
     /// request what this validator is missing.
     pub(super) fn on_status(&mut self, from: u16, height: u64, round: u64) {
         let to = Address::Node(from);
-        if height < self.s.height() {
+        if height < self.state.height() {
             return self.send_catch_up(from, height);
         }
-        if height > self.s.height() {
-            let top = self.s.heights.entry(from).or_default();
+        if height > self.state.height() {
+            let top = self.state.heights.entry(from).or_default();
             *top = height.max(*top);
-            let (height, round) = (self.s.height(), self.s.round);
+            let (height, round) = (self.state.height(), self.state.round);
             return self.out.send(to, Message::Status { height, round });
         }
         // The peer is at the same height. Send it the proposals and votes of up to four rounds: the
         // peer's current round, this validator's current round, the round in which it locked, and
         // the last round in which it saw a prevote quorum.
-        let locked = self.s.locked().map(|(round, _)| round);
-        let rounds = [Some(round), Some(self.s.round), self.s.valid_round(), locked];
+        let locked = self.state.locked().map(|(round, _)| round);
+        let rounds = [Some(round), Some(self.state.round), self.state.valid_round(), locked];
         let (mut proposals, mut votes) = (Vec::<Signed<Proposal>>::new(), Vec::new());
-        for (_, received) in self.s.rounds.iter().filter(|(of, _)| rounds.contains(&Some(*of))) {
+        for (_, received) in self.state.rounds.iter().filter(|(of, _)| rounds.contains(&Some(*of)))
+        {
             proposals.extend(received.proposals.iter().cloned());
-            votes.extend(received.votes().filter(|vote| vote.by() != to).copied());
+            votes.extend(received.votes().filter(|vote| vote.signer() != to).copied());
         }
         let grounds = self
-            .s
+            .state
             .promise
             .grounds
             .iter()
-            .filter(|vote| vote.by() != to && !rounds.contains(&Some(vote.value().round)));
+            .filter(|vote| vote.signer() != to && !rounds.contains(&Some(vote.value().round)));
         votes.extend(grounds.copied());
         if !proposals.is_empty() || !votes.is_empty() {
             let (proposals, votes) = (proposals.into(), votes.into());
@@ -82,8 +84,8 @@ impl Step<'_> {
     /// Sends a peer a batch of decided blocks with their commit proofs, starting at height `first`.
     pub(super) fn send_catch_up(&mut self, to: u16, first: u64) {
         let first = first.max(1);
-        let last = (first + DECISIONS_MAX).min(self.s.height());
-        let decided = (first..last).filter_map(|height| self.s.decided(height));
+        let last = (first + DECISIONS_MAX).min(self.state.height());
+        let decided = (first..last).filter_map(|height| self.state.decided(height));
         let commits: Arc<[Arc<Commit>]> =
             decided.map(|decided| Arc::clone(&decided.commit)).collect();
         if !commits.is_empty() {
@@ -96,26 +98,26 @@ impl Step<'_> {
     pub(super) fn on_catch_up(&mut self, from: u16, commits: &[Arc<Commit>]) {
         let mut learnt = 0;
         for commit in commits.iter().take(DECISIONS_MAX as usize) {
-            if !commit.is_proven(self.t.nodes, self.quorum()) {
+            if !commit.is_proven(self.config.nodes, self.quorum()) {
                 return;
             }
             let height = commit.block.height();
-            if height < self.s.height() {
-                if self.contradicts(commit) {
+            if height < self.state.height() {
+                if self.conflicts_with_decision(commit) {
                     return self.on_conflicting_commit(from, commit, true);
                 }
-            } else if height == self.s.height() {
-                if commit.block.parent() != self.s.tip() {
+            } else if height == self.state.height() {
+                if commit.block.parent() != self.state.tip() {
                     return self.on_unknown_parent(from);
                 }
                 if !self.is_valid(&commit.block) {
                     return;
                 }
-                learnt += u64::from(self.adopt(Arc::clone(commit)));
+                learnt += u64::from(self.adopt_commit(Arc::clone(commit)));
             }
         }
         if learnt == DECISIONS_MAX || learnt > 0 && self.is_behind() {
-            let (height, round) = (self.s.height(), self.s.round);
+            let (height, round) = (self.state.height(), self.state.round);
             self.out.send(Address::Node(from), Message::Status { height, round });
         }
     }
@@ -124,7 +126,7 @@ impl Step<'_> {
     /// message is for a different block, its sender is either behind or on a fork, and is sent the
     /// decided block with its proof.
     pub(super) fn on_past_height(&mut self, from: u16, by: u16, height: u64, msg: &Message) {
-        let Some(decided) = self.s.decided(height) else { return };
+        let Some(decided) = self.state.decided(height) else { return };
         let (known, id) = (Arc::clone(&decided.votes), decided.commit.block.id());
         let agrees = match msg {
             Message::Vote(signed) => {
@@ -143,5 +145,5 @@ impl Step<'_> {
 
 /// Returns the votes signed by `node`.
 pub(super) fn votes_of(votes: &[Signed<Vote>], node: u16) -> impl Iterator<Item = &Signed<Vote>> {
-    votes.iter().filter(move |vote| vote.by() == Address::Node(node))
+    votes.iter().filter(move |vote| vote.signer() == Address::Node(node))
 }

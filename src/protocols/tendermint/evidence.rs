@@ -65,11 +65,12 @@ impl Step<'_> {
     /// Checks a vote for the current height against its signer's earlier votes, and accuses the
     /// signer if they conflict.
     pub(super) fn check_vote(&mut self, by: u16, signed: &Signed<Vote>) {
-        if self.s.accused.contains(&by) {
+        if self.state.accused.contains(&by) {
             return;
         }
         let vote = signed.value();
-        let proof = self.s.rounds.votes_of(by).find_map(|known| convicting(known.value(), vote));
+        let proof =
+            self.state.rounds.votes_of(by).find_map(|known| convicting(known.value(), vote));
         if let Some(proof) = proof {
             self.accuse(by, vote.height, proof);
         }
@@ -78,7 +79,7 @@ impl Step<'_> {
     /// Checks whether one precommit from a commit proof conflicts with its signer's earlier votes
     /// at the current height. Does nothing if the signer is not a validator.
     pub(super) fn check_commit_vote(&mut self, signed: &Signed<Vote>) {
-        if let Some(by) = signer(signed, self.t.nodes) {
+        if let Some(by) = signer(signed, self.config.nodes) {
             self.check_vote(by, signed);
         }
     }
@@ -104,30 +105,30 @@ impl Step<'_> {
     /// only its vote for the decided block. The paper needs no such step, because it assumes that
     /// gossip delivers every vote to every validator.
     pub(super) fn relay_conflicting_vote(&mut self, commit: &Commit) {
-        let proposer = self.t.proposer(commit.block.height(), commit.round);
-        let (me, decided) = (self.s.me, commit.block.id());
-        let received = self.s.rounds.get(commit.round);
+        let proposer = self.config.proposer(commit.block.height(), commit.round);
+        let (me, decided) = (self.state.me, commit.block.id());
+        let received = self.state.rounds.get(commit.round);
         let of_proposer = received.into_iter().flat_map(|round| {
             let cast = [round.prevotes.get(&proposer), round.precommits.get(&proposer)];
             cast.into_iter().flatten().flatten()
         });
         let is_other = |vote: &&Signed<Vote>| vote.value().block.is_some_and(|id| id != decided);
         let Some(other) = of_proposer.copied().find(|vote| is_other(&vote)) else { return };
-        for node in (1..=self.t.nodes).filter(|node| ![me, proposer].contains(node)) {
+        for node in (1..=self.config.nodes).filter(|node| ![me, proposer].contains(node)) {
             self.out.send(Address::Node(node), Message::Vote(other));
         }
     }
 
     /// Returns whether `commit` conflicts with the local decision at its height.
-    pub(super) fn contradicts(&self, commit: &Commit) -> bool {
-        let decided = self.s.decided(commit.block.height());
+    pub(super) fn conflicts_with_decision(&self, commit: &Commit) -> bool {
+        let decided = self.state.decided(commit.block.height());
         decided.is_some_and(|decided| decided.commit.block.id() != commit.block.id())
     }
 
     /// Handles a peer whose block has an unknown parent, which means that the chain has forked.
     /// Sends the peer this validator's latest decided blocks, so that the fork can be located.
     pub(super) fn on_unknown_parent(&mut self, from: u16) {
-        let height = self.s.height();
+        let height = self.state.height();
         if height > 1 {
             self.send_catch_up(from, height.saturating_sub(DECISIONS_MAX).max(1));
         }
@@ -146,17 +147,17 @@ impl Step<'_> {
         should_reply: bool,
     ) {
         let height = commit.block.height();
-        let before = height.checked_sub(2).and_then(|k| self.s.chain.get(k as usize));
+        let before = height.checked_sub(2).and_then(|k| self.state.chain.get(k as usize));
         let parent = before.map_or(BlockId::GENESIS, |decided| decided.commit.block.id());
         if commit.block.parent() != parent {
             return self.send_catch_up(from, height.saturating_sub(DECISIONS_MAX).max(1));
         }
-        let Some(decided) = self.s.decided(height).cloned() else { return };
+        let Some(decided) = self.state.decided(height).cloned() else { return };
         self.cross_check_votes(&commit.votes, &decided.votes);
         self.cross_check_votes(&commit.votes, &decided.commit.votes);
         let testimony = Message::Testimony { commit: decided.commit, votes: decided.votes };
-        if self.s.fork.is_none_or(|known| height < known) {
-            self.s.fork = Some(height);
+        if self.state.fork.is_none_or(|known| height < known) {
+            self.state.fork = Some(height);
             self.out.note(ProtocolEvent::Other("the chain forks", [height, u64::from(from)]));
             self.broadcast(&testimony);
         } else if should_reply {
@@ -167,12 +168,12 @@ impl Step<'_> {
     /// Checks the votes that a peer saw at a fork height (its `Testimony` message) for evidence of
     /// misbehavior.
     pub(super) fn on_testimony(&mut self, from: u16, commit: &Arc<Commit>, votes: &[Signed<Vote>]) {
-        let most = 2 * super::votes::ROUNDS_MAX * usize::from(self.t.nodes);
-        if votes.len() > most || !commit.is_proven(self.t.nodes, self.quorum()) {
+        let most = 2 * super::votes::ROUNDS_MAX * usize::from(self.config.nodes);
+        if votes.len() > most || !commit.is_proven(self.config.nodes, self.quorum()) {
             return;
         }
-        let Some(decided) = self.s.decided(commit.block.height()).cloned() else { return };
-        if self.contradicts(commit) {
+        let Some(decided) = self.state.decided(commit.block.height()).cloned() else { return };
+        if self.conflicts_with_decision(commit) {
             self.on_conflicting_commit(from, commit, false);
         }
         for theirs in [votes, &commit.votes] {
@@ -185,8 +186,8 @@ impl Step<'_> {
     /// Checks two sets of votes against each other for evidence of misbehavior.
     fn cross_check_votes(&mut self, ours: &[Signed<Vote>], theirs: &[Signed<Vote>]) {
         for vote in ours {
-            if let Some(by) = signer(vote, self.t.nodes)
-                && !self.s.accused.contains(&by)
+            if let Some(by) = signer(vote, self.config.nodes)
+                && !self.state.accused.contains(&by)
             {
                 self.accuse_if_conflicting(by, vote, theirs);
             }

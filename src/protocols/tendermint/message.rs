@@ -70,9 +70,9 @@ impl Commit {
             reason: None,
         };
         // A valid commit lists its signers in strictly ascending order, which rules out duplicates.
-        let ordered = self.votes.is_sorted_by(|a, b| a.by() < b.by());
+        let ordered = self.votes.is_sorted_by(|a, b| a.signer() < b.signer());
         let good = |vote: &Signed<Vote>| {
-            let known = vote.by().node().is_some_and(|node| (1..=nodes).contains(&node));
+            let known = vote.signer().node().is_some_and(|node| (1..=nodes).contains(&node));
             known && *vote.value() == wanted
         };
         ordered && self.votes.len() >= usize::from(quorum) && self.votes.iter().all(good)
@@ -161,7 +161,7 @@ impl Message {
 
 /// Returns the signer's node number, or `None` if the signer is not a validator.
 pub fn signer<T>(signed: &Signed<T>, nodes: u16) -> Option<u16> {
-    match signed.by() {
+    match signed.signer() {
         Address::Node(node) if (1..=nodes).contains(&node) => Some(node),
         _ => None,
     }

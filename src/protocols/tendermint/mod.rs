@@ -123,8 +123,8 @@ impl TendermintSpec {
     /// # Errors
     /// Fails if `timeout` or `delta` is out of range.
     pub fn check(&self) -> Result<(), InvalidSetting> {
-        super::timer("timeout", self.timeout)?;
-        super::timer("delta", self.delta)
+        super::check_timer("timeout", self.timeout)?;
+        super::check_timer("delta", self.delta)
     }
 }
 
@@ -200,7 +200,7 @@ impl Tendermint {
 
     /// Returns the proposer of a round, chosen round-robin (`proposer(h, r)`).
     pub fn proposer(&self, height: u64, round: u64) -> u16 {
-        leader_rotation::tendermint(height, round, self.nodes)
+        leader_rotation::tendermint_proposer(height, round, self.nodes)
     }
 
     /// Returns the timeout for a round.
@@ -232,12 +232,12 @@ impl Protocol for Tendermint {
                 state.promise = disk.promise.clone();
             }
         }
-        Step { t: self, s: &mut state, out }.recover();
+        Step { config: self, state: &mut state, out }.recover();
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Tendermint>, out: &mut Outbox<Tendermint>) {
-        Step { t: self, s: state, out }.handle(event);
+        Step { config: self, state: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -280,7 +280,7 @@ impl Protocol for Tendermint {
     }
 
     fn flip(what: Flip<'_, Tendermint>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }
 

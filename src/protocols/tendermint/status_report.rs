@@ -30,11 +30,11 @@ impl Tendermint {
         let mut lines = vec![
             ("height", s.height().to_string()),
             ("round", format!("{}, proposer {proposer}", s.round)),
-            ("step", self.step_of(s)),
+            ("step", self.describe_step(s)),
             ("locked on", on(s.locked())),
             ("valid", on(valid)),
-            ("prevotes", self.tally(s, VoteKind::Prevote)),
-            ("precommits", self.tally(s, VoteKind::Precommit)),
+            ("prevotes", self.format_vote_counts(s, VoteKind::Prevote)),
+            ("precommits", self.format_vote_counts(s, VoteKind::Precommit)),
             ("mempool", format!("{} pending", s.pool.len())),
         ];
         if !s.accused.is_empty() {
@@ -44,11 +44,11 @@ impl Tendermint {
         if let Some(height) = s.fork {
             lines.push(("fork", format!("at height {height}")));
         }
-        let log = log(s, rows);
+        let log = log_rows(s, rows);
         Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 
-    fn step_of(&self, s: &State) -> String {
+    fn describe_step(&self, s: &State) -> String {
         if !s.begun {
             return "waiting for a request".to_owned();
         }
@@ -61,7 +61,7 @@ impl Tendermint {
 
     /// Formats the current round's vote counts. For example, `nil 1, #17 2 of 3` means one nil vote
     /// and two votes for block #17, with a quorum of 3.
-    fn tally(&self, s: &State, kind: VoteKind) -> String {
+    fn format_vote_counts(&self, s: &State, kind: VoteKind) -> String {
         let needed = quorum(self.nodes);
         let Some(received) = s.rounds.get(s.round) else { return format!("0 of {needed}") };
         let mut tally: BTreeMap<Option<BlockId>, u16> = BTreeMap::new();
@@ -79,7 +79,7 @@ impl Tendermint {
 }
 
 /// Formats up to `rows` of the most recently decided requests as log rows, oldest first.
-fn log(s: &State, rows: usize) -> Vec<LogRow> {
+fn log_rows(s: &State, rows: usize) -> Vec<LogRow> {
     let mut log = Vec::new();
     let mut slot = s.slots;
     for decided in s.chain.iter().rev() {

@@ -255,7 +255,7 @@ fn relays_proposer_vote_that_conflicts_with_decision() {
     assert_eq!(node.state.height(), 2);
     let shown = node.effects.iter().filter_map(|effect| match effect {
         Effect::Send { to, msg: Message::Vote(signed) } => {
-            Some((*to, signed.by(), *signed.value()))
+            Some((*to, signed.signer(), *signed.value()))
         }
         _ => None,
     });
@@ -336,7 +336,7 @@ fn forged_votes_are_self_signed_and_corrupted_votes_fail_verification() {
         let byzantine = ByzantineSigner::new(ME, lie_kind, Vec::new());
         let lie = byzantine::forge(&state, &honest, &byzantine).expect("it has words for a vote");
         let Message::Vote(signed) = &lie else { panic!("{lie:?}") };
-        assert_eq!(signed.by(), ME);
+        assert_eq!(signed.signer(), ME);
         assert_ne!(lie, honest);
     }
     let other = Message::Vote(sign(Address::Node(1), vote(VoteKind::Prevote, 0, None, None)));

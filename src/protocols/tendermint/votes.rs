@@ -25,7 +25,7 @@ pub const ROUNDS_MAX: usize = 128;
 pub const VOTES_MAX: usize = 4;
 
 /// Votes of one kind, keyed by signer.
-pub type Ballots = BTreeMap<u16, SmallVec<[Signed<Vote>; 1]>>;
+pub type VotesBySigner = BTreeMap<u16, SmallVec<[Signed<Vote>; 1]>>;
 
 /// The content of a vote. The first item is the block voted for, or `None` for nil. The second,
 /// used only by prevotes, is the earlier round whose prevote quorum justifies the vote.
@@ -36,15 +36,15 @@ pub type Choice = (Option<BlockId>, Option<u64>);
 pub struct Round {
     /// Proposals in order of arrival. An honest proposer makes only one.
     pub proposals: Vec<Signed<Proposal>>,
-    pub prevotes: Ballots,
-    pub precommits: Ballots,
+    pub prevotes: VotesBySigner,
+    pub precommits: VotesBySigner,
     /// The block with a quorum of prevotes, as computed by `Rounds::settle`.
     pub polka: Option<BlockId>,
 }
 
 impl Round {
     /// Returns this round's prevotes or precommits, keyed by signer.
-    pub fn ballots(&self, kind: VoteKind) -> &Ballots {
+    pub fn ballots(&self, kind: VoteKind) -> &VotesBySigner {
         match kind {
             VoteKind::Prevote => &self.prevotes,
             VoteKind::Precommit => &self.precommits,
@@ -83,7 +83,7 @@ impl Round {
 
     /// Returns the block, if any, that has a quorum of prevotes or precommits, as selected by
     /// `kind`. Votes that the filter `counts` rejects are ignored.
-    fn chosen(
+    fn quorum_block(
         &self,
         kind: VoteKind,
         quorum: u16,
@@ -110,7 +110,7 @@ impl Round {
 
     /// Returns the block that a quorum precommitted, with one vote per signer.
     pub fn committed(&self, quorum: u16) -> Option<(BlockId, Arc<[Signed<Vote>]>)> {
-        let block = self.chosen(VoteKind::Precommit, quorum, |_| true)?;
+        let block = self.quorum_block(VoteKind::Precommit, quorum, |_| true)?;
         let of = |cast: &SmallVec<[Signed<Vote>; 1]>| {
             cast.iter().find(|vote| vote.value().block == Some(block)).copied()
         };
@@ -168,7 +168,7 @@ impl Rounds {
                         polka.map(|(_, block)| *block) == vote.block
                     }
                 };
-                received.polka = received.chosen(VoteKind::Prevote, quorum, known);
+                received.polka = received.quorum_block(VoteKind::Prevote, quorum, known);
             }
             polkas.extend(received.polka.map(|block| (*round, block)));
         }

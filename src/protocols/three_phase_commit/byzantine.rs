@@ -41,7 +41,7 @@ const fn opposite_phase(phase: Phase) -> Phase {
 }
 
 /// Flips a bit in a stored value or a message. Returns whether anything changed.
-pub(super) fn flip(what: &mut Flip<'_, ThreePhaseCommit>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: &mut Flip<'_, ThreePhaseCommit>, bit: u64) -> bool {
     match what {
         Flip::State(State { records, .. }) | Flip::Stable(Stable { records, .. }) => {
             records.flip(bit)

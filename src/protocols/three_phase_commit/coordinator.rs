@@ -14,11 +14,11 @@ impl Step<'_> {
     /// participant.
     pub(super) fn on_client_request(&mut self, call: CallId, op: Op) {
         let Op::Write { key, value } = op else {
-            let to = self.p.participants().nth(turn(call, self.p.participant_count()));
+            let to = self.config.participants().nth(turn(call, self.config.participant_count()));
             return self.out.answer(call, Outcome::Redirect(to.map(Address::Node)));
         };
-        let known = self.s.told.of(CallId { attempt: 0, ..call });
-        if known != KnownOutcome::Nothing && (self.p.spec.idempotency || call.attempt <= 1) {
+        let known = self.state.told.of(CallId { attempt: 0, ..call });
+        if known != KnownOutcome::Nothing && (self.config.spec.idempotency || call.attempt <= 1) {
             self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
             return match known {
                 KnownOutcome::Committed => self.out.answer(call, Outcome::Written),
@@ -30,9 +30,9 @@ impl Step<'_> {
         // before this coordinator restarted (`recovering`) count too, because the participants may
         // have committed them in its absence.
         let attempts = CallId { attempt: 0, ..call }..=CallId { attempt: u16::MAX, ..call };
-        let open = self.s.drives.range(attempts.clone()).next().is_some()
-            || self.s.recovering.range(attempts).next().is_some();
-        if open || self.s.drives.len() >= ACTIVE_MAX || !is_served(call) {
+        let open = self.state.drives.range(attempts.clone()).next().is_some()
+            || self.state.recovering.range(attempts).next().is_some();
+        if open || self.state.drives.len() >= ACTIVE_MAX || !is_served(call) {
             return;
         }
         self.begin(call, Write { key, value });
@@ -42,22 +42,22 @@ impl Step<'_> {
     /// two-phase commit, participants can decide without the coordinator. The log entry tells a
     /// restarted coordinator which outcomes it must ask them for.
     fn begin(&mut self, t: CallId, write: Write) {
-        self.s.drives.insert(t, CoordinatorState::Voting(BTreeSet::new()));
+        self.state.drives.insert(t, CoordinatorState::Voting(BTreeSet::new()));
         self.out.note(ProtocolEvent::TransactionBegan {
             transaction: t,
-            participants: self.p.participant_count(),
+            participants: self.config.participant_count(),
         });
         self.out.save(Delta::Begin(t));
-        for node in self.p.participants() {
+        for node in self.config.participants() {
             self.send(node, Message::Prepare(t, write));
         }
-        self.out.arm(Timer::Votes(t), self.p.spec.vote_timeout.0.clone());
+        self.out.arm(Timer::Votes(t), self.config.spec.vote_timeout.0.clone());
     }
 
     /// Counts a vote. A single NO aborts, and a unanimous YES starts the pre-commit phase.
     pub(super) fn on_vote(&mut self, node: u16, t: CallId, yes: bool) {
-        let count = usize::from(self.p.participant_count());
-        let Some(CoordinatorState::Voting(voters)) = self.s.drives.get_mut(&t) else {
+        let count = usize::from(self.config.participant_count());
+        let Some(CoordinatorState::Voting(voters)) = self.state.drives.get_mut(&t) else {
             return self.on_decision_request(node, t);
         };
         if !yes {
@@ -67,29 +67,31 @@ impl Step<'_> {
         if voters.len() < count {
             return;
         }
-        self.s.drives.insert(t, CoordinatorState::PreCommitting(BTreeSet::new()));
+        self.state.drives.insert(t, CoordinatorState::PreCommitting(BTreeSet::new()));
         self.out.disarm(Timer::Votes(t));
-        for node in self.p.participants() {
+        for node in self.config.participants() {
             self.send(node, Message::PreCommit(t, 0));
         }
-        self.out.arm(Timer::PreAcks(t), self.p.spec.reply_timeout.0.clone());
+        self.out.arm(Timer::PreAcks(t), self.config.spec.reply_timeout.0.clone());
     }
 
     /// Aborts on a vote timeout. No `PreCommit` has been sent, so no participant can have
     /// committed.
     pub(super) fn on_vote_timeout(&mut self, t: CallId) {
-        let Some(CoordinatorState::Voting(voters)) = self.s.drives.get(&t).cloned() else { return };
+        let Some(CoordinatorState::Voting(voters)) = self.state.drives.get(&t).cloned() else {
+            return;
+        };
         self.suspect_all_but(&voters);
         self.decide(t, false, None);
     }
 
     /// Commits once all participants have acknowledged `PreCommit`.
     pub(super) fn on_pre_ack(&mut self, node: u16, t: CallId) {
-        let Some(CoordinatorState::PreCommitting(known)) = self.s.drives.get_mut(&t) else {
+        let Some(CoordinatorState::PreCommitting(known)) = self.state.drives.get_mut(&t) else {
             return;
         };
         known.insert(node);
-        if known.len() == usize::from(self.p.participant_count()) {
+        if known.len() == usize::from(self.config.participant_count()) {
             self.decide(t, true, None);
         }
     }
@@ -97,7 +99,8 @@ impl Step<'_> {
     /// Commits on a pre-commit timeout. The protocol assumes that a silent participant has crashed
     /// and will ask for the outcome after it restarts.
     pub(super) fn on_pre_ack_timeout(&mut self, t: CallId) {
-        let Some(CoordinatorState::PreCommitting(known)) = self.s.drives.get(&t).cloned() else {
+        let Some(CoordinatorState::PreCommitting(known)) = self.state.drives.get(&t).cloned()
+        else {
             return;
         };
         self.suspect_all_but(&known);
@@ -105,8 +108,8 @@ impl Step<'_> {
     }
 
     fn suspect_all_but(&mut self, responded: &BTreeSet<u16>) {
-        for node in self.p.participants().filter(|node| !responded.contains(node)) {
-            if self.s.suspected.insert(Address::Node(node)) {
+        for node in self.config.participants().filter(|node| !responded.contains(node)) {
+            if self.state.suspected.insert(Address::Node(node)) {
                 self.out.note(ProtocolEvent::Suspects(Address::Node(node)));
             }
         }
@@ -118,17 +121,17 @@ impl Step<'_> {
         self.out.disarm(Timer::PreAcks(t));
         self.record_outcome(t, commit);
         let acked = refused_by.into_iter().collect();
-        self.s.telling.insert(t, acked);
+        self.state.telling.insert(t, acked);
         self.send_outcome(t);
     }
 
     /// Records an outcome, decided either here or by a backup coordinator.
     pub(super) fn record_outcome(&mut self, t: CallId, commit: bool) {
-        let drives = self.s.drives.remove(&t).is_some();
-        let was_recovering = self.s.recovering.remove(&t).is_some();
+        let drives = self.state.drives.remove(&t).is_some();
+        let was_recovering = self.state.recovering.remove(&t).is_some();
         self.out.disarm(Timer::Decision(t));
         if !drives && !was_recovering {
-            let known = self.s.records.outcomes.of(t);
+            let known = self.state.records.outcomes.of(t);
             if matches!(
                 (known, commit),
                 (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
@@ -140,10 +143,12 @@ impl Step<'_> {
         }
         self.out.disarm(Timer::Votes(t));
         self.out.disarm(Timer::PreAcks(t));
-        self.s.records.outcomes.remember(t, commit);
-        self.s.told.remember(CallId { attempt: 0, ..t }, commit);
+        self.state.records.outcomes.remember(t, commit);
+        self.state.told.remember(CallId { attempt: 0, ..t }, commit);
         let write_id = self.out.save(Delta::Decide(t, commit));
-        self.s.unsaid.once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit });
+        self.state
+            .unsaid
+            .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit });
         let outcome = if commit { Outcome::Written } else { Outcome::Refused };
         self.out.answer(t, outcome);
     }
@@ -151,27 +156,27 @@ impl Step<'_> {
     /// Sends the outcome to participants that have not acknowledged it. With `acks` off, it is sent
     /// only once.
     pub(super) fn send_outcome(&mut self, t: CallId) {
-        let commit = match self.s.records.outcomes.of(t) {
+        let commit = match self.state.records.outcomes.of(t) {
             KnownOutcome::Committed => true,
             KnownOutcome::Aborted => false,
             KnownOutcome::Forgotten | KnownOutcome::Nothing => return,
         };
-        let Some(acked) = self.s.telling.get(&t) else { return };
-        for node in self.p.participants().filter(|node| !acked.contains(node)) {
+        let Some(acked) = self.state.telling.get(&t) else { return };
+        for node in self.config.participants().filter(|node| !acked.contains(node)) {
             self.out.send(Address::Node(node), Message::Outcome(t, commit));
         }
-        if self.p.spec.acks {
-            self.out.arm(Timer::Acks(t), self.p.spec.reply_timeout.0.clone());
+        if self.config.spec.acks {
+            self.out.arm(Timer::Acks(t), self.config.spec.reply_timeout.0.clone());
         } else {
-            self.s.telling.remove(&t);
+            self.state.telling.remove(&t);
         }
     }
 
     pub(super) fn on_ack(&mut self, node: u16, t: CallId) {
-        let Some(acked) = self.s.telling.get_mut(&t) else { return };
+        let Some(acked) = self.state.telling.get_mut(&t) else { return };
         acked.insert(node);
-        if acked.len() == usize::from(self.p.participant_count()) {
-            self.s.telling.remove(&t);
+        if acked.len() == usize::from(self.config.participant_count()) {
+            self.state.telling.remove(&t);
             self.out.disarm(Timer::Acks(t));
         }
     }
@@ -179,13 +184,13 @@ impl Step<'_> {
     /// Handles a `StateRequest` from a backup coordinator. Replies with the outcome if there is
     /// one; otherwise stops coordinating and waits for the backup's decision.
     pub(super) fn on_takeover(&mut self, node: u16, t: CallId) {
-        if self.s.drives.remove(&t).is_some() {
+        if self.state.drives.remove(&t).is_some() {
             self.out.disarm(Timer::Votes(t));
             self.out.disarm(Timer::PreAcks(t));
-            self.s.recovering.insert(t, std::collections::BTreeMap::new());
-            self.out.arm(Timer::Decision(t), self.p.spec.decision_timeout.0.clone());
+            self.state.recovering.insert(t, std::collections::BTreeMap::new());
+            self.out.arm(Timer::Decision(t), self.config.spec.decision_timeout.0.clone());
         }
-        match self.s.records.outcomes.of(t) {
+        match self.state.records.outcomes.of(t) {
             KnownOutcome::Committed => self.send(node, Message::Outcome(t, true)),
             KnownOutcome::Aborted => self.send(node, Message::Outcome(t, false)),
             KnownOutcome::Forgotten | KnownOutcome::Nothing => {}

@@ -88,7 +88,7 @@ const fn phase_number(phase: Phase) -> u64 {
     matches!(phase, Phase::PreCommitted) as u64
 }
 
-const PLAIN: &[&str] = &["client", "call", "attempt"];
+const TRANSACTION_FIELDS: &[&str] = &["client", "call", "attempt"];
 const ROUND_FIELDS: &[&str] = &["client", "call", "turn"];
 const STATE_FIELDS: &[&str] = &["client", "call", "turn", "pre_committed"];
 
@@ -105,19 +105,19 @@ const fn kind(
 pub static PREPARE: MessageKind =
     kind("Prepare", '◇', MessageClass::Request, &["client", "call", "key", "value"]);
 /// Display metadata for a YES vote.
-pub static VOTE_YES: MessageKind = kind("VoteYes", '◆', MessageClass::Reply, PLAIN);
+pub static VOTE_YES: MessageKind = kind("VoteYes", '◆', MessageClass::Reply, TRANSACTION_FIELDS);
 /// Display metadata for a NO vote.
-pub static VOTE_NO: MessageKind = kind("VoteNo", '×', MessageClass::Reply, PLAIN);
+pub static VOTE_NO: MessageKind = kind("VoteNo", '×', MessageClass::Reply, TRANSACTION_FIELDS);
 /// Display metadata for `PreCommit`.
 pub static PRE_COMMIT: MessageKind = kind("PreCommit", '△', MessageClass::Control, ROUND_FIELDS);
 /// Display metadata for `PreAck`.
 pub static PRE_ACK: MessageKind = kind("PreAck", '▲', MessageClass::Reply, ROUND_FIELDS);
 /// Display metadata for a commit outcome.
-pub static COMMIT: MessageKind = kind("Commit", '■', MessageClass::Control, PLAIN);
+pub static COMMIT: MessageKind = kind("Commit", '■', MessageClass::Control, TRANSACTION_FIELDS);
 /// Display metadata for an abort outcome.
-pub static ABORT: MessageKind = kind("Abort", '▢', MessageClass::Control, PLAIN);
+pub static ABORT: MessageKind = kind("Abort", '▢', MessageClass::Control, TRANSACTION_FIELDS);
 /// Display metadata for `Ack`.
-pub static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, PLAIN);
+pub static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, TRANSACTION_FIELDS);
 /// Display metadata for `StateRequest`.
 pub static STATE_REQUEST: MessageKind =
     kind("StateRequest", '?', MessageClass::Request, ROUND_FIELDS);
@@ -128,7 +128,7 @@ pub static STATE_RECOVERING: MessageKind =
     kind("StateRecovering", '~', MessageClass::Reply, STATE_FIELDS);
 /// Display metadata for `DecisionRequest`.
 pub static DECISION_REQUEST: MessageKind =
-    kind("DecisionRequest", '?', MessageClass::Request, PLAIN);
+    kind("DecisionRequest", '?', MessageClass::Request, TRANSACTION_FIELDS);
 /// Display metadata for `StillInDoubt`.
 pub static STILL_IN_DOUBT: MessageKind =
     kind("StillInDoubt", '~', MessageClass::Reply, STATE_FIELDS);

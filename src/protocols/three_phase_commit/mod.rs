@@ -168,10 +168,10 @@ impl ThreePhaseCommitSpec {
     /// `decision_timeout` does not exceed the coordinator's timeouts.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("coordinator", self.coordinator, nodes)?;
-        super::timers("vote_timeout", &self.vote_timeout)?;
-        super::timers("reply_timeout", &self.reply_timeout)?;
-        super::timers("decision_timeout", &self.decision_timeout)?;
-        super::timer("turn", self.turn)?;
+        super::check_timer_range("vote_timeout", &self.vote_timeout)?;
+        super::check_timer_range("reply_timeout", &self.reply_timeout)?;
+        super::check_timer_range("decision_timeout", &self.decision_timeout)?;
+        super::check_timer("turn", self.turn)?;
         let longest = (*self.vote_timeout.0.end()).max(*self.reply_timeout.0.end());
         let decision = *self.decision_timeout.0.start();
         if decision > longest {
@@ -296,8 +296,8 @@ pub struct State {
 
 /// Context for handling one event.
 struct Step<'a> {
-    p: &'a ThreePhaseCommit,
-    s: &'a mut State,
+    config: &'a ThreePhaseCommit,
+    state: &'a mut State,
     out: &'a mut Outbox<ThreePhaseCommit>,
 }
 
@@ -324,13 +324,13 @@ impl ThreePhaseCommit {
 
 impl Step<'_> {
     fn deliver(&mut self, from: Address, msg: Message) {
-        let Some(node) = from.node().filter(|node| *node <= self.p.nodes) else { return };
-        let coordinates = self.p.is_coordinator(self.s.me);
-        if coordinates && self.s.suspected.remove(&from) {
+        let Some(node) = from.node().filter(|node| *node <= self.config.nodes) else { return };
+        let coordinates = self.config.is_coordinator(self.state.me);
+        if coordinates && self.state.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
         match msg {
-            Message::Prepare(t, write) if !coordinates && self.p.is_coordinator(node) => {
+            Message::Prepare(t, write) if !coordinates && self.config.is_coordinator(node) => {
                 self.on_prepare(t, write);
             }
             Message::Vote(t, yes) if coordinates => self.on_vote(node, t, yes),
@@ -352,14 +352,16 @@ impl Step<'_> {
         }
     }
 
-    fn request(&mut self, call: CallId, op: Op) {
-        if self.p.is_coordinator(self.s.me) {
+    fn on_request(&mut self, call: CallId, op: Op) {
+        if self.config.is_coordinator(self.state.me) {
             return self.on_client_request(call, op);
         }
         match op {
-            Op::Read { key } => self.s.locks.read(call, key, &self.s.records.store, self.out),
+            Op::Read { key } => {
+                self.state.locks.read(call, key, &self.state.records.store, self.out)
+            }
             Op::Write { .. } => {
-                self.out.answer(call, Outcome::Redirect(Some(self.p.spec.coordinator)));
+                self.out.answer(call, Outcome::Redirect(Some(self.config.spec.coordinator)));
             }
         }
     }
@@ -396,21 +398,21 @@ impl Protocol for ThreePhaseCommit {
         let coordinates = self.is_coordinator(me);
         let role = if coordinates { Role::Coordinator } else { Role::Participant };
         out.note(ProtocolEvent::Role { role, epoch: 0 });
-        Step { p: self, s: &mut state, out }.recover();
+        Step { config: self, state: &mut state, out }.recover();
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
-        let mut step = Step { p: self, s: state, out };
+        let mut step = Step { config: self, state: state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
             Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),
             Event::Timeout(Timer::PreAcks(t)) => step.on_pre_ack_timeout(t),
             Event::Timeout(Timer::Acks(t)) => step.send_outcome(t),
             Event::Timeout(Timer::Decision(t)) => step.on_decision_timeout(t),
-            Event::Timeout(Timer::States(t)) => step.terminate(t),
-            Event::Request { call, op } => step.request(call, op),
-            Event::Saved(write_id) => step.s.unsaid.say(write_id, step.out),
+            Event::Timeout(Timer::States(t)) => step.decide_as_backup(t),
+            Event::Request { call, op } => step.on_request(call, op),
+            Event::Saved(write_id) => step.state.unsaid.say(write_id, step.out),
         }
     }
 
@@ -469,7 +471,7 @@ impl Protocol for ThreePhaseCommit {
     }
 
     fn flip(mut what: Flip<'_, Self>, bit: u64) -> bool {
-        byzantine::flip(&mut what, bit)
+        byzantine::flip_bit(&mut what, bit)
     }
 }
 

@@ -10,11 +10,11 @@ use crate::sim::{CallId, ProtocolEvent, Span, WriteId};
 impl Step<'_> {
     /// Handles `Prepare`. The vote, YES or NO, is persisted before it is sent.
     pub(super) fn on_prepare(&mut self, t: CallId, write: Write) {
-        let coordinator = self.p.spec.coordinator;
-        if self.s.records.prepared.contains_key(&t) {
+        let coordinator = self.config.spec.coordinator;
+        if self.state.records.prepared.contains_key(&t) {
             return self.out.send(coordinator, Message::Vote(t, true));
         }
-        match self.s.records.outcomes.of(t) {
+        match self.state.records.outcomes.of(t) {
             KnownOutcome::Committed => return self.out.send(coordinator, Message::Ack(t)),
             KnownOutcome::Aborted | KnownOutcome::Forgotten => {
                 return self.out.send(coordinator, Message::Vote(t, false));
@@ -24,26 +24,28 @@ impl Step<'_> {
         if !is_served(t) {
             return;
         }
-        let full = self.s.records.prepared.len() >= PREPARED_MAX;
-        if full || self.s.locks.holder(write.key).is_some() {
-            let write_id = self.change(Change::Settle(t, false, false));
-            self.s
+        let full = self.state.records.prepared.len() >= PREPARED_MAX;
+        if full || self.state.locks.holder(write.key).is_some() {
+            let write_id = self.persist_change(Change::Settle(t, false, false));
+            self.state
                 .unsaid
                 .once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: false });
-            self.s
+            self.state
                 .unsaid
                 .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit: false });
             return self.out.send(coordinator, Message::Vote(t, false));
         }
-        self.s.locks.lock(write.key, t);
-        let write_id = self.change(Change::Prepare(t, write));
-        self.s.unsaid.once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: true });
+        self.state.locks.lock(write.key, t);
+        let write_id = self.persist_change(Change::Prepare(t, write));
+        self.state
+            .unsaid
+            .once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: true });
         self.out.send(coordinator, Message::Vote(t, true));
         self.arm_decision_timer(t);
     }
 
-    pub(super) fn change(&mut self, change: Change) -> WriteId {
-        self.s.records.take(&change);
+    pub(super) fn persist_change(&mut self, change: Change) -> WriteId {
+        self.state.records.take(&change);
         self.out.save(Delta::Records(change))
     }
 
@@ -51,34 +53,34 @@ impl Step<'_> {
     /// participant waits longer than the previous one, by the `turn` setting, so that they do not
     /// all take over at once.
     pub(super) fn arm_decision_timer(&mut self, t: CallId) {
-        let turns = u64::from(self.rank());
-        let longer = Span(self.p.spec.turn.0.saturating_mul(turns));
-        let base = &self.p.spec.decision_timeout.0;
+        let turns = u64::from(self.participant_index());
+        let longer = Span(self.config.spec.turn.0.saturating_mul(turns));
+        let base = &self.config.spec.decision_timeout.0;
         self.out.arm(Timer::Decision(t), *base.start() + longer..=*base.end() + longer);
     }
 
     /// Returns this node's zero-based index among the participants.
-    pub(super) fn rank(&self) -> u16 {
-        let me = self.s.me;
-        self.p.participants().take_while(|node| *node < me).count() as u16
+    pub(super) fn participant_index(&self) -> u16 {
+        let me = self.state.me;
+        self.config.participants().take_while(|node| *node < me).count() as u16
     }
 
     /// Handles `PreCommit`. Ignores it if this participant has joined a later round or is
     /// recovering.
     pub(super) fn on_pre_commit(&mut self, node: u16, t: CallId, ballot: Ballot) {
-        if ballot == 0 && !self.p.is_coordinator(node) {
+        if ballot == 0 && !self.config.is_coordinator(node) {
             return; // Only the coordinator drives in the first turn.
         }
-        let Some(prepared) = self.s.records.prepared.get(&t).copied() else {
+        let Some(prepared) = self.state.records.prepared.get(&t).copied() else {
             return self.on_decision_request(node, t);
         };
-        let obeyed = self.s.obeyed.get(&t).copied().unwrap_or(0);
-        if ballot < obeyed || self.s.recovering.contains_key(&t) {
+        let obeyed = self.state.obeyed.get(&t).copied().unwrap_or(0);
+        if ballot < obeyed || self.state.recovering.contains_key(&t) {
             return;
         }
         self.join_round(t, ballot);
         if prepared.phase == Phase::Voted {
-            self.change(Change::PreCommit(t));
+            self.persist_change(Change::PreCommit(t));
         }
         self.send(node, Message::PreAck(t, ballot));
         self.arm_decision_timer(t);
@@ -87,9 +89,9 @@ impl Step<'_> {
     /// Joins round `ballot` of transaction `t`, and from then on ignores coordinators of earlier
     /// rounds. If this participant was leading an earlier round as backup coordinator, it stops.
     pub(super) fn join_round(&mut self, t: CallId, ballot: Ballot) {
-        self.s.obeyed.insert(t, ballot);
-        if self.s.leads.get(&t).is_some_and(|lead| lead.ballot < ballot) {
-            self.s.leads.remove(&t);
+        self.state.obeyed.insert(t, ballot);
+        if self.state.leads.get(&t).is_some_and(|lead| lead.ballot < ballot) {
+            self.state.leads.remove(&t);
             self.out.disarm(Timer::States(t));
         }
     }
@@ -97,14 +99,14 @@ impl Step<'_> {
     /// Handles a message with a transaction's outcome: commits or aborts if the transaction is
     /// still in doubt, and otherwise records any conflict with the known outcome.
     pub(super) fn on_outcome(&mut self, node: u16, t: CallId, commit: bool) {
-        if self.s.records.prepared.contains_key(&t) {
-            let led = self.s.leads.remove(&t).is_some();
+        if self.state.records.prepared.contains_key(&t) {
+            let led = self.state.leads.remove(&t).is_some();
             self.apply_outcome(t, commit);
             if led {
-                self.broadcast(t, commit);
+                self.broadcast_outcome(t, commit);
             }
         } else {
-            let known = self.s.records.outcomes.of(t);
+            let known = self.state.records.outcomes.of(t);
             if matches!(
                 (known, commit),
                 (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
@@ -113,23 +115,25 @@ impl Step<'_> {
                     .note(ProtocolEvent::Other("outcomes differ", [t.key(), u64::from(commit)]));
             }
         }
-        if self.p.spec.acks && self.p.is_coordinator(node) {
+        if self.config.spec.acks && self.config.is_coordinator(node) {
             self.send(node, Message::Ack(t));
         }
     }
 
     pub(super) fn apply_outcome(&mut self, t: CallId, commit: bool) {
-        let once = self.p.spec.idempotency;
+        let once = self.config.spec.idempotency;
         let change = Change::Settle(t, commit, once);
-        let written = self.s.records.take(&change);
+        let written = self.state.records.take(&change);
         let write_id = self.out.save(Delta::Records(change));
-        self.s.unsaid.once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit });
-        self.s.obeyed.remove(&t);
-        self.s.recovering.remove(&t);
+        self.state
+            .unsaid
+            .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit });
+        self.state.obeyed.remove(&t);
+        self.state.recovering.remove(&t);
         self.out.disarm(Timer::Decision(t));
         self.out.disarm(Timer::States(t));
         if let Some(write) = written {
-            self.s.locks.unlock(write.key, &self.s.records.store, self.out);
+            self.state.locks.unlock(write.key, &self.state.records.store, self.out);
         }
     }
 }

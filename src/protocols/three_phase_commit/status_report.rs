@@ -36,12 +36,12 @@ impl ThreePhaseCommit {
             };
             ("coordinating", format!("{} in round {}: {what}", name(*t), lead.ballot))
         }));
-        lines.extend(recovering(s));
+        lines.extend(recovering_rows(s));
         Report {
             glance: status,
             rows: lines,
             log: s.records.log_rows(rows),
-            store: values(&s.records),
+            store: stored_values(&s.records),
         }
     }
 
@@ -65,16 +65,16 @@ impl ThreePhaseCommit {
                 format!("{}: {heard} of {} {what}", name(*t), self.participant_count()),
             )
         }));
-        lines.extend(recovering(s));
+        lines.extend(recovering_rows(s));
         lines.push(("outcomes", s.told.in_words()));
         lines
     }
 }
 
-fn recovering(s: &State) -> impl Iterator<Item = (&'static str, String)> + '_ {
+fn recovering_rows(s: &State) -> impl Iterator<Item = (&'static str, String)> + '_ {
     s.recovering.keys().take(TRANSACTIONS_LISTED_MAX).map(|t| ("recovering", name(*t)))
 }
 
-fn values(records: &Records) -> Vec<(u64, u64)> {
+fn stored_values(records: &Records) -> Vec<(u64, u64)> {
     records.store.values().collect()
 }

@@ -11,10 +11,10 @@ impl Step<'_> {
     /// Handles the timeout of the wait for transaction `t`'s outcome. A recovering node asks the
     /// others for the outcome. Any other participant in doubt takes over as backup coordinator.
     pub(super) fn on_decision_timeout(&mut self, t: CallId) {
-        if self.s.recovering.contains_key(&t) {
+        if self.state.recovering.contains_key(&t) {
             return self.request_decision(t);
         }
-        if self.s.records.prepared.contains_key(&t) {
+        if self.state.records.prepared.contains_key(&t) {
             self.start_termination(t);
         }
     }
@@ -22,21 +22,24 @@ impl Step<'_> {
     /// Takes over transaction `t` as backup coordinator: picks this participant's next round number
     /// and requests every node's state.
     fn start_termination(&mut self, t: CallId) {
-        let (count, rank) = (Ballot::from(self.p.participant_count()), Ballot::from(self.rank()));
-        let obeyed = self.s.obeyed.get(&t).copied().unwrap_or(0);
+        let (count, rank) =
+            (Ballot::from(self.config.participant_count()), Ballot::from(self.participant_index()));
+        let obeyed = self.state.obeyed.get(&t).copied().unwrap_or(0);
         let round = obeyed.saturating_sub(1).checked_div(count).unwrap_or(0);
         let mut ballot = round.saturating_mul(count).saturating_add(rank + 1);
         if ballot <= obeyed {
             ballot = ballot.saturating_add(count);
         }
         self.out.note(ProtocolEvent::Other("takes over", [t.key(), u64::from(ballot)]));
-        self.s.obeyed.insert(t, ballot);
-        self.s.leads.insert(t, BackupCoordinator { ballot, states: BTreeMap::new(), spread: None });
-        let me = self.s.me;
-        for node in (1..=self.p.nodes).filter(|node| *node != me) {
+        self.state.obeyed.insert(t, ballot);
+        self.state
+            .leads
+            .insert(t, BackupCoordinator { ballot, states: BTreeMap::new(), spread: None });
+        let me = self.state.me;
+        for node in (1..=self.config.nodes).filter(|node| *node != me) {
             self.send(node, Message::StateRequest(t, ballot));
         }
-        self.out.arm(Timer::States(t), self.p.spec.reply_timeout.0.clone());
+        self.out.arm(Timer::States(t), self.config.spec.reply_timeout.0.clone());
         self.arm_decision_timer(t);
         self.terminate_if_all_replied(t);
     }
@@ -44,14 +47,14 @@ impl Step<'_> {
     /// Reports this participant's state to a backup coordinator. A participant that has not voted
     /// aborts, which is safe because a commit needs its vote.
     pub(super) fn on_state_request(&mut self, node: u16, t: CallId, ballot: Ballot) {
-        let Some(prepared) = self.s.records.prepared.get(&t).copied() else {
+        let Some(prepared) = self.state.records.prepared.get(&t).copied() else {
             return self.on_decision_request(node, t);
         };
-        if self.s.recovering.contains_key(&t) {
+        if self.state.recovering.contains_key(&t) {
             let condition = Condition::Recovering(prepared.phase);
             return self.send(node, Message::StateReply(t, ballot, condition));
         }
-        if ballot < self.s.obeyed.get(&t).copied().unwrap_or(0) {
+        if ballot < self.state.obeyed.get(&t).copied().unwrap_or(0) {
             return;
         }
         self.join_round(t, ballot);
@@ -67,7 +70,7 @@ impl Step<'_> {
         ballot: Ballot,
         condition: Condition,
     ) {
-        let Some(lead) = self.s.leads.get_mut(&t) else { return };
+        let Some(lead) = self.state.leads.get_mut(&t) else { return };
         if lead.ballot == ballot && lead.spread.is_none() {
             lead.states.insert(node, condition);
             self.terminate_if_all_replied(t);
@@ -77,9 +80,9 @@ impl Step<'_> {
     /// Decides the transaction as backup coordinator, once all other participants have reported
     /// their state.
     fn terminate_if_all_replied(&mut self, t: CallId) {
-        let all = usize::from(self.p.participant_count()) - 1;
-        if self.s.leads.get(&t).is_some_and(|lead| lead.states.len() >= all) {
-            self.terminate(t);
+        let all = usize::from(self.config.participant_count()) - 1;
+        if self.state.leads.get(&t).is_some_and(|lead| lead.states.len() >= all) {
+            self.decide_as_backup(t);
         }
     }
 
@@ -88,71 +91,71 @@ impl Step<'_> {
     ///
     /// It is called again if the backup's own `PreCommit` times out. It then treats the silent
     /// participants as crashed and commits.
-    pub(super) fn terminate(&mut self, t: CallId) {
+    pub(super) fn decide_as_backup(&mut self, t: CallId) {
         let (Some(lead), Some(prepared)) =
-            (self.s.leads.get(&t), self.s.records.prepared.get(&t).copied())
+            (self.state.leads.get(&t), self.state.records.prepared.get(&t).copied())
         else {
             return;
         };
         if lead.spread.is_some() {
-            return self.conclude(t, true);
+            return self.finish_termination(t, true);
         }
         let pre_committed = Condition::Operational(Phase::PreCommitted);
         let any_pre_committed = prepared.phase == Phase::PreCommitted
             || lead.states.values().any(|state| *state == pre_committed);
         if !any_pre_committed {
-            return self.conclude(t, false);
+            return self.finish_termination(t, false);
         }
         let ballot = lead.ballot;
         let voted = Condition::Operational(Phase::Voted);
         let behind: Vec<u16> =
             lead.states.iter().filter(|(_, s)| **s == voted).map(|(node, _)| *node).collect();
         if prepared.phase == Phase::Voted {
-            self.change(Change::PreCommit(t));
+            self.persist_change(Change::PreCommit(t));
         }
         if behind.is_empty() {
-            return self.conclude(t, true);
+            return self.finish_termination(t, true);
         }
-        if let Some(lead) = self.s.leads.get_mut(&t) {
+        if let Some(lead) = self.state.leads.get_mut(&t) {
             // Wait only for the participants that were not yet pre-committed.
             lead.spread = Some(behind.iter().copied().collect::<BTreeSet<u16>>());
         }
         for node in behind {
             self.send(node, Message::PreCommit(t, ballot));
         }
-        self.out.arm(Timer::States(t), self.p.spec.reply_timeout.0.clone());
+        self.out.arm(Timer::States(t), self.config.spec.reply_timeout.0.clone());
         self.arm_decision_timer(t);
     }
 
     pub(super) fn on_termination_pre_ack(&mut self, node: u16, t: CallId, ballot: Ballot) {
-        let Some(lead) = self.s.leads.get_mut(&t).filter(|lead| lead.ballot == ballot) else {
+        let Some(lead) = self.state.leads.get_mut(&t).filter(|lead| lead.ballot == ballot) else {
             return;
         };
         let Some(awaited) = &mut lead.spread else { return };
         awaited.remove(&node);
         if awaited.is_empty() {
-            self.conclude(t, true);
+            self.finish_termination(t, true);
         }
     }
 
-    fn conclude(&mut self, t: CallId, commit: bool) {
-        self.s.leads.remove(&t);
+    fn finish_termination(&mut self, t: CallId, commit: bool) {
+        self.state.leads.remove(&t);
         self.apply_outcome(t, commit);
-        self.broadcast(t, commit);
+        self.broadcast_outcome(t, commit);
     }
 
-    pub(super) fn broadcast(&mut self, t: CallId, commit: bool) {
-        let me = self.s.me;
-        for node in (1..=self.p.nodes).filter(|node| *node != me) {
+    pub(super) fn broadcast_outcome(&mut self, t: CallId, commit: bool) {
+        let me = self.state.me;
+        for node in (1..=self.config.nodes).filter(|node| *node != me) {
             self.send(node, Message::Outcome(t, commit));
         }
     }
 
     /// After a restart, asks for the outcome of each transaction that the log shows as undecided.
     pub(super) fn recover(&mut self) {
-        let in_doubt: Vec<CallId> = self.s.recovering.keys().copied().collect();
+        let in_doubt: Vec<CallId> = self.state.recovering.keys().copied().collect();
         for t in in_doubt {
-            if self.s.records.prepared.contains_key(&t) {
+            if self.state.records.prepared.contains_key(&t) {
                 self.out.note(ProtocolEvent::TransactionVoted { transaction: t, yes: true });
             }
             self.request_decision(t);
@@ -160,36 +163,37 @@ impl Step<'_> {
     }
 
     fn request_decision(&mut self, t: CallId) {
-        if let Some(phases) = self.s.recovering.get_mut(&t) {
+        if let Some(phases) = self.state.recovering.get_mut(&t) {
             phases.clear();
         }
-        let me = self.s.me;
-        for node in (1..=self.p.nodes).filter(|node| *node != me) {
+        let me = self.state.me;
+        for node in (1..=self.config.nodes).filter(|node| *node != me) {
             self.send(node, Message::DecisionRequest(t));
         }
-        self.out.arm(Timer::Decision(t), self.p.spec.decision_timeout.0.clone());
+        self.out.arm(Timer::Decision(t), self.config.spec.decision_timeout.0.clone());
     }
 
     /// Responds to a node that asks for a transaction's outcome. A participant that has not voted
     /// aborts. A participant that is in doubt and has not crashed does not reply, because a backup
     /// coordinator will decide the outcome.
     pub(super) fn on_decision_request(&mut self, node: u16, t: CallId) {
-        match self.s.records.outcomes.of(t) {
+        match self.state.records.outcomes.of(t) {
             KnownOutcome::Committed => return self.send(node, Message::Outcome(t, true)),
             KnownOutcome::Aborted => return self.send(node, Message::Outcome(t, false)),
             KnownOutcome::Forgotten => return,
             KnownOutcome::Nothing => {}
         }
-        if self.s.recovering.contains_key(&t) {
-            let phase = self.s.records.prepared.get(&t).map(|prepared| prepared.phase);
+        if self.state.recovering.contains_key(&t) {
+            let phase = self.state.records.prepared.get(&t).map(|prepared| prepared.phase);
             return self.send(node, Message::StillInDoubt(t, phase.unwrap_or_default()));
         }
-        let open = self.s.records.prepared.contains_key(&t) || self.s.drives.contains_key(&t);
-        if open || self.p.is_coordinator(self.s.me) || !is_served(t) {
+        let open =
+            self.state.records.prepared.contains_key(&t) || self.state.drives.contains_key(&t);
+        if open || self.config.is_coordinator(self.state.me) || !is_served(t) {
             return;
         }
-        let write_id = self.change(Change::Settle(t, false, false));
-        self.s
+        let write_id = self.persist_change(Change::Settle(t, false, false));
+        self.state
             .unsaid
             .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit: false });
         self.send(node, Message::Outcome(t, false));
@@ -199,19 +203,19 @@ impl Step<'_> {
     /// no node knows the outcome. The transaction then commits if any participant's log shows it as
     /// pre-committed, and aborts otherwise.
     pub(super) fn on_still_in_doubt(&mut self, node: u16, t: CallId, phase: Phase) {
-        let Some(phases) = self.s.recovering.get_mut(&t) else { return };
+        let Some(phases) = self.state.recovering.get_mut(&t) else { return };
         phases.insert(node, phase);
-        if phases.len() + 1 < usize::from(self.p.nodes) {
+        if phases.len() + 1 < usize::from(self.config.nodes) {
             return;
         }
-        let Some(prepared) = self.s.records.prepared.get(&t) else { return };
+        let Some(prepared) = self.state.records.prepared.get(&t) else { return };
         // Commit if any participant logged that it was pre-committed. Ignore the coordinator's
         // reply, because the coordinator does not log a phase.
-        let coordinator = self.p.spec.coordinator;
+        let coordinator = self.config.spec.coordinator;
         let theirs = phases.iter().filter(|(node, _)| Address::Node(**node) != coordinator);
         let commit = prepared.phase == Phase::PreCommitted
             || theirs.into_iter().any(|(_, phase)| *phase == Phase::PreCommitted);
         self.apply_outcome(t, commit);
-        self.broadcast(t, commit);
+        self.broadcast_outcome(t, commit);
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner, coordinates: bool) 
 }
 
 /// Flips a bit in a stored value or a message. Returns whether anything changed.
-pub(super) fn flip(what: &mut Flip<'_, TwoPhaseCommit>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: &mut Flip<'_, TwoPhaseCommit>, bit: u64) -> bool {
     match what {
         Flip::State(State { records, .. }) | Flip::Stable(Stable { records, .. }) => {
             records.flip(bit)

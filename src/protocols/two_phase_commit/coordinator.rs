@@ -12,11 +12,11 @@ impl Step<'_> {
     /// participant.
     pub(super) fn on_client_request(&mut self, call: CallId, op: Op) {
         let Op::Write { key, value } = op else {
-            let to = self.p.participants().nth(turn(call, self.p.participant_count()));
+            let to = self.config.participants().nth(turn(call, self.config.participant_count()));
             return self.out.answer(call, Outcome::Redirect(to.map(Address::Node)));
         };
-        let once = self.p.spec.idempotency;
-        match self.s.told.of(CallId { attempt: 0, ..call }) {
+        let once = self.config.spec.idempotency;
+        match self.state.told.of(CallId { attempt: 0, ..call }) {
             KnownOutcome::Nothing => {}
             _ if !once && call.attempt > 1 => {}
             known => {
@@ -27,7 +27,7 @@ impl Step<'_> {
         // Ignore a retry while an earlier attempt of the request is in progress, since that
         // attempt's response also answers the retry. Also ignore requests beyond the limits on
         // undecided transactions and on clients.
-        if self.is_in_progress(call) || self.s.active.len() >= ACTIVE_MAX || !is_served(call) {
+        if self.is_in_progress(call) || self.state.active.len() >= ACTIVE_MAX || !is_served(call) {
             return;
         }
         self.begin(call, Write { key, value });
@@ -43,29 +43,29 @@ impl Step<'_> {
 
     fn is_in_progress(&self, call: CallId) -> bool {
         let attempts = CallId { attempt: 0, ..call }..=CallId { attempt: u16::MAX, ..call };
-        self.s.active.range(attempts).next().is_some()
+        self.state.active.range(attempts).next().is_some()
     }
 
     /// Starts phase one by sending `Prepare`. Nothing is logged, because a transaction lost in a
     /// crash is presumed aborted.
     fn begin(&mut self, t: CallId, write: Write) {
-        self.s.active.insert(t, Active { write, yes: BTreeSet::new() });
+        self.state.active.insert(t, Active { write, yes: BTreeSet::new() });
         self.out.note(ProtocolEvent::TransactionBegan {
             transaction: t,
-            participants: self.p.participant_count(),
+            participants: self.config.participant_count(),
         });
-        for node in self.p.participants() {
+        for node in self.config.participants() {
             self.send(node, Message::Prepare(t, write));
         }
-        self.out.arm(Timer::Votes(t), self.p.spec.vote_timeout.0.clone());
+        self.out.arm(Timer::Votes(t), self.config.spec.vote_timeout.0.clone());
     }
 
     /// Counts a vote. The last YES commits, and a single NO aborts.
     pub(super) fn on_vote(&mut self, node: u16, t: CallId, yes: bool) {
-        if self.s.suspected.remove(&Address::Node(node)) {
+        if self.state.suspected.remove(&Address::Node(node)) {
             self.out.note(ProtocolEvent::Trusts(Address::Node(node)));
         }
-        let Some(active) = self.s.active.get_mut(&t) else {
+        let Some(active) = self.state.active.get_mut(&t) else {
             // This vote is late: the transaction is already decided, or unknown. A participant that
             // voted YES is waiting for the outcome, so send it. An unknown one counts as aborted.
             if yes {
@@ -77,7 +77,7 @@ impl Step<'_> {
             return self.abort(t, Some(node));
         }
         active.yes.insert(node);
-        if active.yes.len() == usize::from(self.p.participant_count()) {
+        if active.yes.len() == usize::from(self.config.participant_count()) {
             self.commit(t);
         }
     }
@@ -85,10 +85,10 @@ impl Step<'_> {
     /// Aborts on a vote timeout. This is safe: a participant that has not voted is not prepared,
     /// and one whose YES was lost will ask for the outcome.
     pub(super) fn on_vote_timeout(&mut self, t: CallId) {
-        let Some(active) = self.s.active.get(&t) else { return };
-        let silent = self.p.participants().filter(|node| !active.yes.contains(node));
+        let Some(active) = self.state.active.get(&t) else { return };
+        let silent = self.config.participants().filter(|node| !active.yes.contains(node));
         for node in silent.collect::<Vec<_>>() {
-            if self.s.suspected.insert(Address::Node(node)) {
+            if self.state.suspected.insert(Address::Node(node)) {
                 self.out.note(ProtocolEvent::Suspects(Address::Node(node)));
             }
         }
@@ -98,12 +98,12 @@ impl Step<'_> {
     /// Decides to commit and starts phase two. The log write is the commit point, so no message is
     /// sent until it is durable.
     fn commit(&mut self, t: CallId) {
-        self.s.active.remove(&t);
+        self.state.active.remove(&t);
         self.out.disarm(Timer::Votes(t));
-        self.s.committed.insert(t, BTreeSet::new());
-        self.s.told.remember(CallId { attempt: 0, ..t }, true);
+        self.state.committed.insert(t, BTreeSet::new());
+        self.state.told.remember(CallId { attempt: 0, ..t }, true);
         let write_id = self.out.save(Delta::Commit(t));
-        self.s
+        self.state
             .unsaid
             .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit: true });
         self.send_commit(t);
@@ -111,13 +111,13 @@ impl Step<'_> {
     }
 
     fn send_commit(&mut self, t: CallId) {
-        let Some(acked) = self.s.committed.get(&t) else { return };
-        let missing = self.p.participants().filter(|node| !acked.contains(node));
+        let Some(acked) = self.state.committed.get(&t) else { return };
+        let missing = self.config.participants().filter(|node| !acked.contains(node));
         for node in missing.collect::<Vec<_>>() {
             self.send(node, Message::Outcome(t, true));
         }
-        if self.p.spec.acks {
-            self.out.arm(Timer::Acks(t), self.p.spec.ack_timeout.0.clone());
+        if self.config.spec.acks {
+            self.out.arm(Timer::Acks(t), self.config.spec.ack_timeout.0.clone());
         }
     }
 
@@ -127,25 +127,25 @@ impl Step<'_> {
     /// ask, and unknown transactions are presumed aborted. The response to the client does wait for
     /// the disk, so that a late retry cannot commit a request that was rejected.
     fn abort(&mut self, t: CallId, refused_by: Option<u16>) {
-        self.s.active.remove(&t);
+        self.state.active.remove(&t);
         self.out.disarm(Timer::Votes(t));
         self.out.note(ProtocolEvent::TransactionEnded { transaction: t, commit: false });
-        for node in self.p.participants() {
+        for node in self.config.participants() {
             if Some(node) != refused_by {
                 self.send(node, Message::Outcome(t, false));
             }
         }
-        self.s.told.remember(CallId { attempt: 0, ..t }, false);
+        self.state.told.remember(CallId { attempt: 0, ..t }, false);
         self.out.save(Delta::Refuse(t));
         self.out.answer(t, Outcome::Refused);
     }
 
     /// Handles an `Ack`. Once all participants have persisted the commit, its record is discarded.
     pub(super) fn on_ack(&mut self, node: u16, t: CallId) {
-        let Some(acked) = self.s.committed.get_mut(&t) else { return };
+        let Some(acked) = self.state.committed.get_mut(&t) else { return };
         acked.insert(node);
-        if acked.len() == usize::from(self.p.participant_count()) {
-            self.s.committed.remove(&t);
+        if acked.len() == usize::from(self.config.participant_count()) {
+            self.state.committed.remove(&t);
             self.out.disarm(Timer::Acks(t));
             self.out.save(Delta::Forget(t));
         }
@@ -157,20 +157,20 @@ impl Step<'_> {
 
     /// Replies with a transaction's outcome. An unknown transaction is presumed aborted.
     pub(super) fn on_decision_request(&mut self, node: u16, t: CallId) {
-        if self.s.active.contains_key(&t) {
+        if self.state.active.contains_key(&t) {
             return; // Undecided; the decision will be broadcast.
         }
-        let commit = self.s.committed.contains_key(&t);
+        let commit = self.state.committed.contains_key(&t);
         self.send(node, Message::Outcome(t, commit));
     }
 
     /// After a restart, resends the logged commits. Undecided transactions left no log record and
     /// are presumed aborted.
     pub(super) fn recover_coordinator(&mut self) {
-        if !self.p.spec.acks {
+        if !self.config.spec.acks {
             return; // Participants that are still in doubt will ask.
         }
-        let decided: Vec<CallId> = self.s.committed.keys().copied().collect();
+        let decided: Vec<CallId> = self.state.committed.keys().copied().collect();
         for t in decided {
             self.send_commit(t);
         }

@@ -49,7 +49,7 @@ const fn transaction_fields(transaction: CallId) -> [u64; 4] {
 }
 
 /// Names of the fields that identify a transaction.
-const TRANSACTION: &[&str] = &["client", "call", "attempt"];
+const TRANSACTION_FIELDS: &[&str] = &["client", "call", "attempt"];
 
 /// Display metadata for `Prepare`.
 pub static PREPARE: MessageKind = MessageKind {
@@ -59,32 +59,54 @@ pub static PREPARE: MessageKind = MessageKind {
     fields: &["client", "call", "key", "value"],
 };
 /// Display metadata for a YES vote.
-pub static VOTE_YES: MessageKind =
-    MessageKind { name: "VoteYes", glyph: '◆', nature: MessageClass::Reply, fields: TRANSACTION };
+pub static VOTE_YES: MessageKind = MessageKind {
+    name: "VoteYes",
+    glyph: '◆',
+    nature: MessageClass::Reply,
+    fields: TRANSACTION_FIELDS,
+};
 /// Display metadata for a NO vote.
-pub static VOTE_NO: MessageKind =
-    MessageKind { name: "VoteNo", glyph: '×', nature: MessageClass::Reply, fields: TRANSACTION };
+pub static VOTE_NO: MessageKind = MessageKind {
+    name: "VoteNo",
+    glyph: '×',
+    nature: MessageClass::Reply,
+    fields: TRANSACTION_FIELDS,
+};
 /// Display metadata for a commit outcome.
-pub static COMMIT: MessageKind =
-    MessageKind {
-        name: "Commit", glyph: '■', nature: MessageClass::Control, fields: TRANSACTION
-    };
+pub static COMMIT: MessageKind = MessageKind {
+    name: "Commit",
+    glyph: '■',
+    nature: MessageClass::Control,
+    fields: TRANSACTION_FIELDS,
+};
 /// Display metadata for an abort outcome.
-pub static ABORT: MessageKind =
-    MessageKind { name: "Abort", glyph: '▢', nature: MessageClass::Control, fields: TRANSACTION };
+pub static ABORT: MessageKind = MessageKind {
+    name: "Abort",
+    glyph: '▢',
+    nature: MessageClass::Control,
+    fields: TRANSACTION_FIELDS,
+};
 /// Display metadata for `Ack`.
-pub static ACK: MessageKind =
-    MessageKind { name: "Ack", glyph: '□', nature: MessageClass::Reply, fields: TRANSACTION };
+pub static ACK: MessageKind = MessageKind {
+    name: "Ack",
+    glyph: '□',
+    nature: MessageClass::Reply,
+    fields: TRANSACTION_FIELDS,
+};
 /// Display metadata for `DecisionRequest`.
 pub static DECISION_REQUEST: MessageKind = MessageKind {
     name: "DecisionRequest",
     glyph: '?',
     nature: MessageClass::Request,
-    fields: TRANSACTION,
+    fields: TRANSACTION_FIELDS,
 };
 /// Display metadata for `Uncertain`.
-pub static UNCERTAIN: MessageKind =
-    MessageKind { name: "Uncertain", glyph: '~', nature: MessageClass::Reply, fields: TRANSACTION };
+pub static UNCERTAIN: MessageKind = MessageKind {
+    name: "Uncertain",
+    glyph: '~',
+    nature: MessageClass::Reply,
+    fields: TRANSACTION_FIELDS,
+};
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.

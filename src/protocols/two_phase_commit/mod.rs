@@ -211,11 +211,11 @@ impl TwoPhaseCommitSpec {
         if let Some(address) = self.heuristic_by {
             require_cluster_node("heuristic_by", address, nodes)?;
         }
-        super::timers("vote_timeout", &self.vote_timeout)?;
-        super::timers("decision_timeout", &self.decision_timeout)?;
-        super::timers("ack_timeout", &self.ack_timeout)?;
-        super::within("heuristic_asks", u64::from(self.heuristic_asks), 1..=1_000)?;
-        super::within("refuses", u64::from(self.refuses), 0..=1_000_000)
+        super::check_timer_range("vote_timeout", &self.vote_timeout)?;
+        super::check_timer_range("decision_timeout", &self.decision_timeout)?;
+        super::check_timer_range("ack_timeout", &self.ack_timeout)?;
+        super::check_range("heuristic_asks", u64::from(self.heuristic_asks), 1..=1_000)?;
+        super::check_range("refuses", u64::from(self.refuses), 0..=1_000_000)
     }
 }
 
@@ -305,8 +305,8 @@ pub struct State {
 
 /// Context for handling one event.
 struct Step<'a> {
-    p: &'a TwoPhaseCommit,
-    s: &'a mut State,
+    config: &'a TwoPhaseCommit,
+    state: &'a mut State,
     out: &'a mut Outbox<TwoPhaseCommit>,
 }
 
@@ -333,31 +333,33 @@ impl TwoPhaseCommit {
 
 impl Step<'_> {
     fn deliver(&mut self, from: Address, msg: Message) {
-        let Some(node) = from.node().filter(|node| *node <= self.p.nodes) else { return };
-        let coordinates = self.p.is_coordinator(self.s.me);
+        let Some(node) = from.node().filter(|node| *node <= self.config.nodes) else { return };
+        let coordinates = self.config.is_coordinator(self.state.me);
         match msg {
-            Message::Prepare(t, write) if !coordinates && self.p.is_coordinator(node) => {
+            Message::Prepare(t, write) if !coordinates && self.config.is_coordinator(node) => {
                 self.on_prepare(t, write);
             }
             Message::Vote(t, yes) if coordinates => self.on_vote(node, t, yes),
             Message::Outcome(t, commit) if !coordinates => self.on_outcome(t, commit, node),
             Message::Ack(t) if coordinates => self.on_ack(node, t),
             Message::DecisionRequest(t) if coordinates => self.on_decision_request(node, t),
-            Message::DecisionRequest(t) if self.p.spec.cooperative => {
+            Message::DecisionRequest(t) if self.config.spec.cooperative => {
                 self.on_peer_decision_request(node, t);
             }
             _ => {}
         }
     }
 
-    fn request(&mut self, call: CallId, op: Op) {
-        if self.p.is_coordinator(self.s.me) {
+    fn on_request(&mut self, call: CallId, op: Op) {
+        if self.config.is_coordinator(self.state.me) {
             return self.on_client_request(call, op);
         }
         match op {
-            Op::Read { key } => self.s.locks.read(call, key, &self.s.records.store, self.out),
+            Op::Read { key } => {
+                self.state.locks.read(call, key, &self.state.records.store, self.out)
+            }
             Op::Write { .. } => {
-                self.out.answer(call, Outcome::Redirect(Some(self.p.spec.coordinator)));
+                self.out.answer(call, Outcome::Redirect(Some(self.config.spec.coordinator)));
             }
         }
     }
@@ -391,7 +393,7 @@ impl Protocol for TwoPhaseCommit {
         let coordinates = self.is_coordinator(me);
         let role = if coordinates { Role::Coordinator } else { Role::Participant };
         out.note(ProtocolEvent::Role { role, epoch: 0 });
-        let mut step = Step { p: self, s: &mut state, out };
+        let mut step = Step { config: self, state: &mut state, out };
         if coordinates {
             step.recover_coordinator();
         } else {
@@ -401,14 +403,14 @@ impl Protocol for TwoPhaseCommit {
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
-        let mut step = Step { p: self, s: state, out };
+        let mut step = Step { config: self, state: state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
             Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),
             Event::Timeout(Timer::Acks(t)) => step.on_ack_timeout(t),
             Event::Timeout(Timer::Decision(t)) => step.on_decision_timeout(t),
-            Event::Request { call, op } => step.request(call, op),
-            Event::Saved(write_id) => step.s.unsaid.say(write_id, step.out),
+            Event::Request { call, op } => step.on_request(call, op),
+            Event::Saved(write_id) => step.state.unsaid.say(write_id, step.out),
         }
     }
 
@@ -469,7 +471,7 @@ impl Protocol for TwoPhaseCommit {
     }
 
     fn flip(mut what: Flip<'_, Self>, bit: u64) -> bool {
-        byzantine::flip(&mut what, bit)
+        byzantine::flip_bit(&mut what, bit)
     }
 }
 

@@ -9,11 +9,11 @@ impl Step<'_> {
     /// Handles `Prepare`. The vote is persisted before it is sent: YES is binding, and a
     /// participant that voted NO must not vote YES on a duplicate `Prepare`.
     pub(super) fn on_prepare(&mut self, t: CallId, write: Write) {
-        let coordinator = self.p.spec.coordinator;
-        if self.s.records.prepared.contains_key(&t) {
+        let coordinator = self.config.spec.coordinator;
+        if self.state.records.prepared.contains_key(&t) {
             return self.out.send(coordinator, Message::Vote(t, true));
         }
-        match self.s.records.outcomes.of(t) {
+        match self.state.records.outcomes.of(t) {
             KnownOutcome::Committed => return self.out.send(coordinator, Message::Ack(t)),
             KnownOutcome::Aborted | KnownOutcome::Forgotten => {
                 return self.out.send(coordinator, Message::Vote(t, false));
@@ -23,51 +23,56 @@ impl Step<'_> {
         if !is_served(t) {
             return;
         }
-        if self.s.locks.holder(write.key).is_some() || self.is_full() || self.refuses(t) {
+        if self.state.locks.holder(write.key).is_some()
+            || self.is_at_prepared_limit()
+            || self.is_forced_to_vote_no(t)
+        {
             return self.vote_no(t);
         }
-        self.s.locks.lock(write.key, t);
-        let write_id = self.change(Change::Prepare(t, write));
-        self.s.unsaid.once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: true });
+        self.state.locks.lock(write.key, t);
+        let write_id = self.persist_change(Change::Prepare(t, write));
+        self.state
+            .unsaid
+            .once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: true });
         self.out.send(coordinator, Message::Vote(t, true));
-        self.out.arm(Timer::Decision(t), self.p.spec.decision_timeout.0.clone());
+        self.out.arm(Timer::Decision(t), self.config.spec.decision_timeout.0.clone());
     }
 
-    fn is_full(&self) -> bool {
-        self.s.records.prepared.len() >= PREPARED_MAX
+    fn is_at_prepared_limit(&self) -> bool {
+        self.state.records.prepared.len() >= PREPARED_MAX
     }
 
     /// Returns whether the `refuses` setting, used by tests and lessons, forces a NO vote.
-    fn refuses(&self, t: CallId) -> bool {
-        let every = self.p.spec.refuses;
-        every > 0 && t.serial % every == u32::from(self.s.me) % every
+    fn is_forced_to_vote_no(&self, t: CallId) -> bool {
+        let every = self.config.spec.refuses;
+        every > 0 && t.serial % every == u32::from(self.state.me) % every
     }
 
     fn vote_no(&mut self, t: CallId) {
-        let write_id = self.change(Change::Settle(t, false, false));
-        self.s
+        let write_id = self.persist_change(Change::Settle(t, false, false));
+        self.state
             .unsaid
             .once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: false });
-        self.s
+        self.state
             .unsaid
             .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit: false });
-        self.out.send(self.p.spec.coordinator, Message::Vote(t, false));
+        self.out.send(self.config.spec.coordinator, Message::Vote(t, false));
     }
 
-    fn change(&mut self, change: Change) -> crate::sim::WriteId {
-        self.s.records.take(&change);
+    fn persist_change(&mut self, change: Change) -> crate::sim::WriteId {
+        self.state.records.take(&change);
         self.out.save(Delta::Records(change))
     }
 
     /// Handles an outcome from the coordinator or from a peer.
     pub(super) fn on_outcome(&mut self, t: CallId, commit: bool, from: u16) {
-        if !self.p.is_coordinator(from) && !self.p.spec.cooperative {
+        if !self.config.is_coordinator(from) && !self.config.spec.cooperative {
             return;
         }
-        if self.s.records.prepared.contains_key(&t) {
+        if self.state.records.prepared.contains_key(&t) {
             self.apply_outcome(t, commit);
         } else {
-            let known = self.s.records.outcomes.of(t);
+            let known = self.state.records.outcomes.of(t);
             if matches!(
                 (known, commit),
                 (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
@@ -82,34 +87,36 @@ impl Step<'_> {
         }
         // Acknowledge the coordinator's commit even if it is a duplicate, since the first
         // acknowledgement may have been lost.
-        if commit && self.p.spec.acks && self.p.is_coordinator(from) {
-            self.out.send(self.p.spec.coordinator, Message::Ack(t));
+        if commit && self.config.spec.acks && self.config.is_coordinator(from) {
+            self.out.send(self.config.spec.coordinator, Message::Ack(t));
         }
     }
 
     fn apply_outcome(&mut self, t: CallId, commit: bool) {
-        let once = self.p.spec.idempotency;
+        let once = self.config.spec.idempotency;
         let change = Change::Settle(t, commit, once);
-        let written = self.s.records.take(&change);
+        let written = self.state.records.take(&change);
         let write_id = self.out.save(Delta::Records(change));
-        self.s.unsaid.once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit });
-        self.s.asked.remove(&t);
+        self.state
+            .unsaid
+            .once(write_id, ProtocolEvent::TransactionEnded { transaction: t, commit });
+        self.state.asked.remove(&t);
         self.out.disarm(Timer::Decision(t));
         if let Some(write) = written {
-            self.s.locks.unlock(write.key, &self.s.records.store, self.out);
+            self.state.locks.unlock(write.key, &self.state.records.store, self.out);
         }
     }
 
     /// Handles a decision timeout by asking the coordinator and, with cooperative termination, the
     /// peers. Commits instead if a heuristic decision is due.
     pub(super) fn on_decision_timeout(&mut self, t: CallId) {
-        if !self.s.records.prepared.contains_key(&t) {
+        if !self.state.records.prepared.contains_key(&t) {
             return;
         }
-        let asked = self.s.asked.entry(t).or_insert(0);
+        let asked = self.state.asked.entry(t).or_insert(0);
         *asked = asked.saturating_add(1);
-        let spec = &self.p.spec;
-        let mine = spec.heuristic_by.is_none_or(|node| node == Address::Node(self.s.me));
+        let spec = &self.config.spec;
+        let mine = spec.heuristic_by.is_none_or(|node| node == Address::Node(self.state.me));
         if spec.heuristic && mine && *asked > spec.heuristic_asks {
             self.out.note(ProtocolEvent::Other("commits heuristically", [t.key(), 0]));
             return self.apply_outcome(t, true);
@@ -118,31 +125,31 @@ impl Step<'_> {
     }
 
     fn request_decision(&mut self, t: CallId) {
-        self.out.send(self.p.spec.coordinator, Message::DecisionRequest(t));
-        if self.p.spec.cooperative {
-            let me = self.s.me;
-            for node in self.p.participants().filter(|node| *node != me) {
+        self.out.send(self.config.spec.coordinator, Message::DecisionRequest(t));
+        if self.config.spec.cooperative {
+            let me = self.state.me;
+            for node in self.config.participants().filter(|node| *node != me) {
                 self.send(node, Message::DecisionRequest(t));
             }
         }
-        self.out.arm(Timer::Decision(t), self.p.spec.decision_timeout.0.clone());
+        self.out.arm(Timer::Decision(t), self.config.spec.decision_timeout.0.clone());
     }
 
     /// Responds to a peer's decision request. A participant that has not voted aborts, which is
     /// safe because a commit needs its vote. The abort is persisted before the reply is sent.
     pub(super) fn on_peer_decision_request(&mut self, node: u16, t: CallId) {
-        let answer = match self.s.records.outcomes.of(t) {
+        let answer = match self.state.records.outcomes.of(t) {
             KnownOutcome::Committed => Message::Outcome(t, true),
             KnownOutcome::Aborted => Message::Outcome(t, false),
             KnownOutcome::Forgotten => Message::Uncertain(t),
-            KnownOutcome::Nothing if self.s.records.prepared.contains_key(&t) => {
+            KnownOutcome::Nothing if self.state.records.prepared.contains_key(&t) => {
                 Message::Uncertain(t)
             }
             KnownOutcome::Nothing if !is_served(t) => return,
             KnownOutcome::Nothing => {
-                let write_id = self.change(Change::Settle(t, false, false));
+                let write_id = self.persist_change(Change::Settle(t, false, false));
                 let ended = ProtocolEvent::TransactionEnded { transaction: t, commit: false };
-                self.s.unsaid.once(write_id, ended);
+                self.state.unsaid.once(write_id, ended);
                 Message::Outcome(t, false)
             }
         };
@@ -151,7 +158,7 @@ impl Step<'_> {
 
     /// After a restart, immediately asks for the outcome of each prepared transaction in the log.
     pub(super) fn recover_participant(&mut self) {
-        let in_doubt: Vec<CallId> = self.s.records.prepared.keys().copied().collect();
+        let in_doubt: Vec<CallId> = self.state.records.prepared.keys().copied().collect();
         for t in in_doubt {
             self.out.note(ProtocolEvent::TransactionVoted { transaction: t, yes: true });
             self.request_decision(t);

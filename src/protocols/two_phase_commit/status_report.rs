@@ -39,7 +39,7 @@ impl TwoPhaseCommit {
             };
         }
         let mut lines = vec![
-            ("waiting for", self.waits_for(s)),
+            ("waiting for", self.describe_wait(s)),
             ("undecided", s.active.len().to_string()),
             ("awaiting acks", s.committed.len().to_string()),
         ];
@@ -51,7 +51,7 @@ impl TwoPhaseCommit {
         Report { glance: status, rows: lines, ..Report::default() }
     }
 
-    fn waits_for(&self, s: &State) -> String {
+    fn describe_wait(&self, s: &State) -> String {
         match (s.active.len(), s.committed.len()) {
             (0, 0) => "requests".to_owned(),
             (0, _) => format!("acks; resends every {}", self.spec.ack_timeout),

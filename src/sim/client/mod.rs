@@ -87,7 +87,7 @@ impl CallId {
     pub const fn key(self) -> u64 {
         let client = match self.client {
             Address::Client(k) | Address::Node(k) => k,
-            Address::Monitor(k) => CallId::MONITORS + k,
+            Address::Monitor(k) => CallId::MONITOR_OFFSET + k,
         };
         (client as u64) << 32 | self.serial as u64
     }
@@ -110,7 +110,7 @@ impl CallId {
 
     /// Offset that `CallId::key` adds to monitor numbers, so that they do not collide with client
     /// numbers.
-    const MONITORS: u16 = Address::LARGEST;
+    const MONITOR_OFFSET: u16 = Address::LARGEST;
 
     /// Decodes a value returned by `CallId::key` into the request's sender and serial number.
     /// Returns `None` for 0, which identifies no request.
@@ -118,12 +118,14 @@ impl CallId {
         let (caller, serial) = ((key >> 32) as u16, key as u32);
         match caller {
             _ if key == 0 => None,
-            CallId::FIRST_MONITOR.. => Some((Address::Monitor(caller - CallId::MONITORS), serial)),
+            CallId::FIRST_MONITOR.. => {
+                Some((Address::Monitor(caller - CallId::MONITOR_OFFSET), serial))
+            }
             _ => Some((Address::Client(caller), serial)),
         }
     }
 
-    const FIRST_MONITOR: u16 = CallId::MONITORS + 1;
+    const FIRST_MONITOR: u16 = CallId::MONITOR_OFFSET + 1;
 }
 
 /// Orders by client, serial and attempt. Equivalent to the derived order, but uses a single
@@ -133,7 +135,7 @@ impl Ord for CallId {
     fn cmp(&self, other: &CallId) -> Ordering {
         let rank = |call: &CallId| {
             let own = u64::from(call.serial) << 16 | u64::from(call.attempt);
-            u128::from(call.client.rank()) << 64 | u128::from(own)
+            u128::from(call.client.sort_key()) << 64 | u128::from(own)
         };
         rank(self).cmp(&rank(other))
     }

@@ -42,20 +42,27 @@ pub struct ClientOutbox {
     now: Instant,
     rng: KeyedRng,
     identity: Identity,
-    drawn: u64,
+    random_draws: u64,
     effects: Vec<ClientEffect>,
-    traced: Vec<CallEvent>,
+    call_events: Vec<CallEvent>,
 }
 
 impl ClientOutbox {
     /// Creates an empty outbox for handling the event identified by `identity`.
     pub fn new(now: Instant, rng: KeyedRng, identity: Identity) -> ClientOutbox {
-        ClientOutbox { now, rng: rng, identity, drawn: 0, effects: Vec::new(), traced: Vec::new() }
+        ClientOutbox {
+            now,
+            rng: rng,
+            identity,
+            random_draws: 0,
+            effects: Vec::new(),
+            call_events: Vec::new(),
+        }
     }
 
     /// Resets the outbox for handling the next event, keeping its allocation.
-    pub(crate) fn reuse(&mut self, now: Instant, identity: Identity) {
-        (self.now, self.identity, self.drawn) = (now, identity, 0);
+    pub(crate) fn reset(&mut self, now: Instant, identity: Identity) {
+        (self.now, self.identity, self.random_draws) = (now, identity, 0);
         self.effects.clear();
     }
 
@@ -66,8 +73,8 @@ impl ClientOutbox {
 
     /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
-        self.drawn += 1;
-        self.rng.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
+        self.random_draws += 1;
+        self.rng.number(self.identity.child(u64::MAX - self.random_draws), Purpose::Own, range)
     }
 
     /// Sends a request.
@@ -97,11 +104,11 @@ impl ClientOutbox {
     /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
     /// informational: it changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
-        self.traced.push(event);
+        self.call_events.push(event);
     }
 
-    pub(crate) fn take_traced(&mut self) -> Vec<CallEvent> {
-        std::mem::take(&mut self.traced)
+    pub(crate) fn take_call_events(&mut self) -> Vec<CallEvent> {
+        std::mem::take(&mut self.call_events)
     }
 
     /// Moves the effect buffer out of the outbox, so that the simulator can apply the effects.

@@ -10,7 +10,7 @@ use imbl::Vector;
 
 /// Number of items in each shared chunk. When items move from the list's unshared tail into chunks,
 /// at least this many stay behind, so the newest items can be accessed without a tree lookup.
-const CHUNK: usize = 32;
+const CHUNK_LEN: usize = 32;
 
 /// A list that is cheap to clone. Equality depends only on the items, not on how they are chunked.
 #[derive(Clone)]
@@ -43,9 +43,9 @@ impl<T: Clone> ChunkedList<T> {
     pub fn get(&self, index: usize) -> Option<&T> {
         match index.checked_sub(self.shared_len) {
             Some(index) => self.tail.get(index),
-            None => {
-                Some(&self.shared[(index + self.popped) / CHUNK][(index + self.popped) % CHUNK])
-            }
+            None => Some(
+                &self.shared[(index + self.popped) / CHUNK_LEN][(index + self.popped) % CHUNK_LEN],
+            ),
         }
     }
 
@@ -54,7 +54,7 @@ impl<T: Clone> ChunkedList<T> {
             return self.tail.get_mut(index);
         }
         let index = index + self.popped;
-        Some(&mut Arc::make_mut(&mut self.shared[index / CHUNK])[index % CHUNK])
+        Some(&mut Arc::make_mut(&mut self.shared[index / CHUNK_LEN])[index % CHUNK_LEN])
     }
 
     #[inline]
@@ -64,7 +64,7 @@ impl<T: Clone> ChunkedList<T> {
 
     #[inline]
     pub fn push(&mut self, item: T) {
-        if self.tail.len() >= 2 * CHUNK {
+        if self.tail.len() >= 2 * CHUNK_LEN {
             self.share();
         }
         self.tail.push(item);
@@ -77,15 +77,15 @@ impl<T: Clone> ChunkedList<T> {
         }
         self.unshare_from(index);
         self.tail.insert(index - self.shared_len, item);
-        if self.tail.len() > 2 * CHUNK {
+        if self.tail.len() > 2 * CHUNK_LEN {
             self.share();
         }
     }
 
     pub fn truncate(&mut self, len: usize) {
         if len < self.shared_len {
-            self.shared.truncate((len + self.popped) / CHUNK + 1);
-            self.shared_len = self.shared.len() * CHUNK - self.popped;
+            self.shared.truncate((len + self.popped) / CHUNK_LEN + 1);
+            self.shared_len = self.shared.len() * CHUNK_LEN - self.popped;
             self.tail.clear();
             self.unshare_from(len);
         }
@@ -98,7 +98,7 @@ impl<T: Clone> ChunkedList<T> {
             self.tail.remove(0);
             return Some(first);
         }
-        (self.popped, self.shared_len) = ((self.popped + 1) % CHUNK, self.shared_len - 1);
+        (self.popped, self.shared_len) = ((self.popped + 1) % CHUNK_LEN, self.shared_len - 1);
         if self.popped == 0 {
             self.shared.pop_front();
         }
@@ -108,7 +108,11 @@ impl<T: Clone> ChunkedList<T> {
     /// Binary-searches a list sorted by key. Returns the index of `key`, or the index at which it
     /// would be inserted. Fastest for keys near the end.
     #[inline]
-    pub fn search<K: Ord + Copy>(&self, key: K, of: impl Fn(&T) -> K) -> Result<usize, usize> {
+    pub fn binary_search<K: Ord + Copy>(
+        &self,
+        key: K,
+        of: impl Fn(&T) -> K,
+    ) -> Result<usize, usize> {
         let (mut low, mut high) = (0, self.len());
         if self.last().is_none_or(|last| of(last) < key) {
             return Err(high);
@@ -136,8 +140,8 @@ impl<T: Clone> ChunkedList<T> {
 
     /// Moves the older items of the unshared tail into chunks that clones can share.
     fn share(&mut self) {
-        let count = (self.tail.len() / CHUNK - 1) * CHUNK;
-        for chunk in self.tail[..count].chunks(CHUNK) {
+        let count = (self.tail.len() / CHUNK_LEN - 1) * CHUNK_LEN;
+        for chunk in self.tail[..count].chunks(CHUNK_LEN) {
             self.shared.push_back(chunk.into());
         }
         self.tail.drain(..count);
@@ -150,9 +154,9 @@ impl<T: Clone> ChunkedList<T> {
         if index >= self.shared_len {
             return;
         }
-        let owned = self.shared.split_off((index + self.popped) / CHUNK);
+        let owned = self.shared.split_off((index + self.popped) / CHUNK_LEN);
         let gone = if self.shared.is_empty() { std::mem::take(&mut self.popped) } else { 0 };
-        let mut end = Vec::with_capacity(owned.len() * CHUNK + self.tail.len() + 1);
+        let mut end = Vec::with_capacity(owned.len() * CHUNK_LEN + self.tail.len() + 1);
         owned.iter().for_each(|chunk| end.extend_from_slice(chunk));
         end.drain(..gone);
         self.shared_len -= end.len();
@@ -268,7 +272,7 @@ mod tests {
         (0..5).for_each(|_| _ = chunks.pop_front());
         let plain: Vec<u32> = chunks.iter().copied().collect();
         for key in 0..403 {
-            assert_eq!(chunks.search(key, |item| *item), plain.binary_search(&key), "{key}");
+            assert_eq!(chunks.binary_search(key, |item| *item), plain.binary_search(&key), "{key}");
         }
     }
 }

@@ -27,7 +27,7 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
 
     /// Returns the value for `key`, inserting the result of `make` if it is absent.
     #[inline]
-    pub fn get_or(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
+    pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         let entry =
             self.0.entry(hash(key), |(stored, _)| *stored == key, |(stored, _)| hash(*stored));
         &mut entry.or_insert_with(|| (key, make())).into_mut().1

@@ -23,7 +23,7 @@ impl<T> Slab<T> {
     }
 
     /// Returns the largest number of items that were ever stored at once.
-    pub(crate) fn peak(&self) -> usize {
+    pub(crate) fn peak_len(&self) -> usize {
         self.entries.len()
     }
 

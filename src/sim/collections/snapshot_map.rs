@@ -14,7 +14,7 @@ const RECENT_MAX: usize = 1_792;
 /// entries.
 #[derive(Clone, Debug)]
 pub struct SnapshotMap<K: Ord, V> {
-    /// Entries that were recently inserted or accessed through `get_or`. Lookups check this table
+    /// Entries that were recently inserted or accessed through `get_or_insert_with`. Lookups check this table
     /// before the `shared` map.
     recent: Table<K, V>,
     shared: OrdMap<K, V>,
@@ -32,11 +32,11 @@ impl<K: Copy + Ord + Hash, V: Clone> SnapshotMap<K, V> {
     }
 
     /// Returns the value for `key`, inserting the result of `make` if it is absent.
-    pub fn get_or(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
+    pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         if self.recent.len() >= RECENT_MAX {
             self.shared.extend(self.recent.drain());
         }
-        self.recent.get_or(key, || self.shared.get(&key).cloned().unwrap_or_else(make))
+        self.recent.get_or_insert_with(key, || self.shared.get(&key).cloned().unwrap_or_else(make))
     }
 }
 
@@ -48,9 +48,9 @@ mod tests {
     fn updating_shared_entries_does_not_affect_clones() {
         let mut memo = SnapshotMap::default();
         let keys = 0..3 * RECENT_MAX;
-        keys.clone().for_each(|key| _ = memo.get_or(key, || key));
+        keys.clone().for_each(|key| _ = memo.get_or_insert_with(key, || key));
         let copy = memo.clone();
-        keys.clone().for_each(|key| *memo.get_or(key, || 0) += 1);
+        keys.clone().for_each(|key| *memo.get_or_insert_with(key, || 0) += 1);
         for key in keys.clone() {
             assert_eq!((memo.get(key), copy.get(key)), (Some(&(key + 1)), Some(&key)));
         }

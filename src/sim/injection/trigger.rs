@@ -8,7 +8,7 @@ pub use crate::compat::types::sim_injection_trigger::*;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::Pending;
+use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::model::node_state::ProcessState;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::trace::EventId;
@@ -159,7 +159,7 @@ impl Kernel {
         for awaited in self.awaiting_trigger.extract_if(.., |awaited| awaited.remaining.times == 0)
         {
             let AwaitingTrigger { fault, injected, plan, .. } = awaited;
-            let pending = Pending::Begin { fault, injected, plan: Box::new(plan) };
+            let pending = PendingEvent::StartFault { fault, injected, plan: Box::new(plan) };
             self.queue.push(self.now, pending);
         }
     }
@@ -168,7 +168,7 @@ impl Kernel {
     /// if there is no leader or no node matches.
     pub(crate) fn resolve_choice(&self, choice: Choice) -> Option<Vec<Address>> {
         let leader = self.leader()?;
-        let up = (1..=self.size as u16).map(Address::Node);
+        let up = (1..=self.node_count as u16).map(Address::Node);
         let up = up.filter(|node| {
             self.nodes[node.index()].process_state != ProcessState::Down && *node != leader
         });
@@ -178,7 +178,7 @@ impl Kernel {
             }
             Choice::Followers(count) => up.take(usize::from(count)).collect(),
             Choice::Voters(count) => {
-                let voted = |node: &Address| match self.nodes[node.index()].voted {
+                let voted = |node: &Address| match self.nodes[node.index()].last_vote {
                     Some(Vote::For(candidate)) => candidate == leader,
                     Some(Vote::Yes) => true,
                     None => false,

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use super::Kernel;
 use super::host::{HostEffect, TimerKey};
-use super::schedule::pending_event::{Envelope, Payload, Pending};
+use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, ClientEffect, ClientTimer, HealthMessage, Outcome};
 use crate::sim::model::node_state::ArmedTimer;
@@ -38,9 +38,9 @@ impl Kernel {
                     effects[place..].iter().for_each(|effect| self.discard_effect(effect));
                     break;
                 }
-                HostEffect::Save => self.save(me, child(), cause, sink),
-                HostEffect::Arm { timer, least, most } => {
-                    self.arm(me, timer, &(least..=most), child(), (cause, trigger));
+                HostEffect::Save => self.write_to_disk(me, child(), cause, sink),
+                HostEffect::Arm { timer, min_delay, max_delay } => {
+                    self.arm_timer(me, timer, &(min_delay..=max_delay), child(), (cause, trigger));
                 }
                 HostEffect::Disarm(timer) => {
                     self.program.disarm(me.index(), timer);
@@ -79,10 +79,11 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let leads = matches!(note, ProtocolEvent::Role { role, .. } if role.leads());
-        let leads = leads && me.index() < self.size;
-        let (tainted, misread) = (self.nodes[me.index()].tainted, self.influencing_fault);
+        let leads = leads && me.index() < self.node_count;
+        let (tainted, misread) =
+            (self.nodes[me.index()].state_corrupted_by, self.influencing_fault);
         self.check_node_triggers(me, note);
-        self.nodes[me.index()].voted = note.vote().or(self.nodes[me.index()].voted);
+        self.nodes[me.index()].last_vote = note.vote().or(self.nodes[me.index()].last_vote);
         let degraded_by = self.degradation_causes(me, note, sink);
         // If a fault has overridden this node's protocol settings, list that fault as a possible
         // cause whenever the node changes its role.
@@ -97,7 +98,7 @@ impl Kernel {
             causes
         };
         let id = self.emit(sink, Some(me), because, EventKind::Noted(note.clone()));
-        if self.services {
+        if self.is_service_graph {
             self.track_degradation(me, note, id);
             if *note == ProtocolEvent::Repairs {
                 self.queue_repairs();
@@ -107,43 +108,59 @@ impl Kernel {
             for waiting in std::mem::take(&mut self.awaiting_leader) {
                 let (fault, injected, primitive) =
                     (waiting.fault, waiting.injected, waiting.primitive);
-                self.queue.push(self.now, Pending::ApplyPrimitive { fault, injected, primitive });
+                self.queue
+                    .push(self.now, PendingEvent::ApplyPrimitive { fault, injected, primitive });
             }
         }
     }
 
-    fn save(&mut self, me: Address, identity: Identity, cause: EventId, sink: &mut TraceSink) {
+    fn write_to_disk(
+        &mut self,
+        me: Address,
+        identity: Identity,
+        cause: EventId,
+        sink: &mut TraceSink,
+    ) {
         let wait = self.disk.sync.draw(self.rng, identity, Purpose::Sync);
         let node = &mut self.nodes[me.index()];
         let wait = node.faults.write_latency(wait);
         let write_id = self.program.write(me.index());
-        node.written = write_id;
+        node.last_write = write_id;
         node.sync_due = node.sync_due.max(self.now + wait);
         let (at, incarnation) = (node.sync_due, node.incarnation);
         let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
         let saved = self.emit(sink, Some(me), because, EventKind::Saved { ticket: write_id.0 });
-        self.queue
-            .push(at, Pending::Synced { node: me, ticket: write_id, incarnation, identity, saved });
+        self.queue.push(
+            at,
+            PendingEvent::Synced { node: me, ticket: write_id, incarnation, identity, saved },
+        );
         self.set_watchdog(me, write_id);
     }
 
-    fn arm(
+    fn arm_timer(
         &mut self,
         me: Address,
         timer: TimerKey,
         wait: &RangeInclusive<Span>,
         identity: Identity,
-        (cause, trigger): (EventId, Option<Address>),
+        (cause, triggering_sender): (EventId, Option<Address>),
     ) {
         let wait = self.scale_timer(me, self.rng.span(identity, Purpose::Timer, wait));
-        let (wait, delayed) = self.extend_work_timer(me, timer, wait);
+        let (wait, delayed_by) = self.extend_work_timer(me, timer, wait);
         let node = &mut self.nodes[me.index()];
         let due = self.now + node.clock.stretch(wait);
-        let by = CausalParent::Of(cause);
-        let armed =
-            ArmedTimer { due, identity, since: self.now, by, trigger, delayed, queued: due };
+        let armed_by = CausalParent::Of(cause);
+        let armed = ArmedTimer {
+            due,
+            identity,
+            armed_at: self.now,
+            armed_by,
+            triggering_sender,
+            delayed_by,
+            scheduled_for: due,
+        };
         if self.program.arm(me.index(), timer, &armed) {
-            self.queue.push(due, Pending::Timer { node: me, timer });
+            self.queue.push(due, PendingEvent::Timer { node: me, timer });
         }
     }
 
@@ -175,29 +192,29 @@ impl Kernel {
                     self.transmit(envelope, &because, sink);
                 }
                 ClientEffect::Arm(timer, ref wait) => {
-                    self.arm_client(me, timer, wait, child, (cause, called));
+                    self.arm_client_timer(me, timer, wait, child, (cause, called));
                 }
                 ClientEffect::Disarm(timer) => {
                     let index = self.member_index(me);
-                    self.callers[index].timers.remove(timer.number());
+                    self.client_hosts[index].timers.remove(timer.number());
                 }
                 ClientEffect::Note(note) => {
                     self.check_client_triggers(&note);
                     self.emit(sink, Some(me), because, EventKind::Client(note));
                     self.update_digest(child.0);
-                    if self.services {
+                    if self.is_service_graph {
                         self.hash_outcome(&note, child);
                     }
                 }
             }
         }
         self.client_outbox.restore_buffer(effects);
-        for event in self.client_outbox.take_traced() {
+        for event in self.client_outbox.take_call_events() {
             self.trace_call(me, event, cause, sink);
         }
     }
 
-    fn arm_client(
+    fn arm_client_timer(
         &mut self,
         me: Address,
         timer: ClientTimer,
@@ -209,14 +226,14 @@ impl Kernel {
         let armed = ArmedTimer {
             due,
             identity,
-            since: self.now,
-            by: CausalParent::Of(cause),
-            trigger: called,
-            delayed: None,
-            queued: due,
+            armed_at: self.now,
+            armed_by: CausalParent::Of(cause),
+            triggering_sender: called,
+            delayed_by: None,
+            scheduled_for: due,
         };
         let index = self.member_index(me);
-        *self.callers[index].timers.get_or(timer.number(), || armed) = armed;
-        self.queue.push(due, Pending::ClientTimer { client: me, timer });
+        *self.client_hosts[index].timers.get_or_insert_with(timer.number(), || armed) = armed;
+        self.queue.push(due, PendingEvent::ClientTimer { client: me, timer });
     }
 }

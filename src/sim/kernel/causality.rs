@@ -29,7 +29,7 @@ pub(super) fn keeps_messages(sink: &TraceSink) -> bool {
 impl EventKind {
     /// Returns whether the invariant checks need this event. Other events are recorded only in a
     /// full trace.
-    const fn is_milestone(&self) -> bool {
+    const fn is_needed_by_oracles(&self) -> bool {
         !matches!(
             self,
             EventKind::Sent { .. }
@@ -47,7 +47,7 @@ impl TraceSink {
     fn retains(&self, what: &EventKind) -> bool {
         match self.keep {
             TraceLevel::Everything => true,
-            TraceLevel::Milestones => what.is_milestone(),
+            TraceLevel::Milestones => what.is_needed_by_oracles(),
             TraceLevel::Nothing => false,
         }
     }
@@ -86,8 +86,9 @@ impl Kernel {
     /// Consumes the next record ID without storing a record, so that IDs are the same at every
     /// trace level.
     pub(super) fn skip_record(&mut self) -> EventId {
-        let id = EventId(self.records);
-        self.records = self.records.checked_add(1).expect("a run ends before 2^32 records");
+        let id = EventId(self.record_count);
+        self.record_count =
+            self.record_count.checked_add(1).expect("a run ends before 2^32 records");
         id
     }
 
@@ -131,7 +132,7 @@ impl Kernel {
         let losses = if who.is_node() {
             &mut self.nodes[index].missed_messages
         } else {
-            &mut self.callers[index].missed_messages
+            &mut self.client_hosts[index].missed_messages
         };
         if losses.len() >= LOSSES_MAX {
             losses.pop_front();
@@ -152,20 +153,21 @@ impl Kernel {
             return causes;
         }
         let node = &self.nodes[me.index()];
-        causes.push(armed.by);
-        causes.extend(armed.delayed.map(CausalParent::Of));
+        causes.push(armed.armed_by);
+        causes.extend(armed.delayed_by.map(CausalParent::Of));
         // List clock drift as a cause, but not clock jumps, which do not change when a timer fires.
         let drifting = node.faults.drifts.iter().filter(|active| active.ppm != 0);
         causes.extend(drifting.map(|active| CausalParent::Of(active.applied)));
-        causes.extend(self.slow_timers(me));
-        if awaits && self.services {
+        causes.extend(self.timer_fault_causes(me));
+        if awaits && self.is_service_graph {
             self.service_timeout_causes(me, (timer, armed), &mut causes);
         } else if awaits {
-            let losses = node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.since);
-            let missed = losses.filter(|loss| armed.trigger.is_none_or(|who| who == loss.peer));
+            let losses = node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.armed_at);
+            let missed =
+                losses.filter(|loss| armed.triggering_sender.is_none_or(|who| who == loss.peer));
             causes
                 .extend(missed.take(MISSING_CAUSES_MAX).map(|loss| CausalParent::LackOf(loss.id)));
-            self.blame_stopped(me, armed.trigger, &mut causes);
+            self.blame_impaired(me, armed.triggering_sender, &mut causes);
         }
         causes
     }
@@ -184,40 +186,41 @@ impl Kernel {
         if !keeps_messages(sink) {
             return causes;
         }
-        causes.push(armed.by);
+        causes.push(armed.armed_by);
         if extra {
-            let surges = &self.callers[self.member_index(me)].surges;
+            let surges = &self.client_hosts[self.member_index(me)].surges;
             causes.extend(surges.iter().map(|active| CausalParent::Of(active.applied)));
         }
         if awaits {
-            let own = self.callers[self.member_index(me)].missed_messages.iter().rev();
+            let own = self.client_hosts[self.member_index(me)].missed_messages.iter().rev();
             // A monitor's health probe goes to a single node, so only messages lost to or from that
             // node can explain its timeout.
-            let probed = armed.trigger.filter(|_| matches!(me, Address::Monitor(_)));
+            let probed = armed.triggering_sender.filter(|_| matches!(me, Address::Monitor(_)));
             let own = own.filter(|loss| probed.is_none_or(|node| node == loss.peer));
-            let own = own.filter(|loss| loss.at >= armed.since).take(MISSING_CAUSES_MAX);
+            let own = own.filter(|loss| loss.at >= armed.armed_at).take(MISSING_CAUSES_MAX);
             causes.extend(own.map(|loss| CausalParent::LackOf(loss.id)));
-            let called = armed.trigger.filter(|who| who.is_node());
+            let called = armed.triggering_sender.filter(|who| who.is_node());
             if let Some(node) = called.map(|who| &self.nodes[who.index()]) {
-                let its = node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.since);
+                let its =
+                    node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.armed_at);
                 causes
                     .extend(its.take(MISSING_CAUSES_MAX).map(|loss| CausalParent::LackOf(loss.id)));
             }
-            let ahead = called.and_then(|who| self.waits_behind(who));
+            let ahead = called.and_then(|who| self.blocking_message(who));
             causes.extend(ahead.map(CausalParent::LackOf));
-            self.blame_stopped(me, probed, &mut causes);
+            self.blame_impaired(me, probed, &mut causes);
         }
         causes
     }
 
     /// Adds to `causes` the events that crashed, paused or slowed the peer `only`, or any peer if
     /// `only` is `None`.
-    fn blame_stopped(&self, me: Address, only: Option<Address>, causes: &mut Causes) {
-        let peers = self.stopped.iter().filter(|k| {
+    fn blame_impaired(&self, me: Address, only: Option<Address>, causes: &mut Causes) {
+        let peers = self.impaired_nodes.iter().filter(|k| {
             let peer = Address::Node(**k + 1);
             peer != me && only.is_none_or(|who| who == peer)
         });
-        let stopped = peers.filter_map(|k| self.nodes[usize::from(*k)].stopped);
+        let stopped = peers.filter_map(|k| self.nodes[usize::from(*k)].impaired_since);
         causes.extend(stopped.take(MISSING_CAUSES_MAX).map(|(_, id)| CausalParent::LackOf(id)));
     }
 }

@@ -23,7 +23,7 @@ use faults::misconfiguration::ChangedNode;
 use host::client_host::ClientHost;
 use host::{HostEffect, HostEvent, Program, StepContext};
 use schedule::event_queue::Queue;
-use schedule::pending_event::Pending;
+use schedule::pending_event::PendingEvent;
 
 use super::address::Address;
 use super::client::{ClientEvent, ClientOutbox};
@@ -43,14 +43,14 @@ use super::trace::{Causes, EventId, EventKind, TraceSink};
 /// The type-erased form of a `Setup`, from which a kernel is built.
 pub(super) struct KernelSetup {
     pub program: Box<dyn Program>,
-    pub services: bool,
-    pub size: usize,
-    pub callers: Vec<ClientHost>,
-    pub clients: u16,
+    pub is_service_graph: bool,
+    pub node_count: usize,
+    pub client_hosts: Vec<ClientHost>,
+    pub client_count: u16,
     pub topology: Topology,
     pub network: Network,
     pub disk: DiskSpec,
-    pub service: Service,
+    pub queueing: Service,
     pub seed: u64,
 }
 
@@ -64,7 +64,7 @@ pub(super) struct AwaitingLeader {
 
 /// A fault that has been injected and not yet healed.
 #[derive(Clone, Debug)]
-pub(super) struct Injected {
+pub(super) struct InjectedFault {
     pub record: EventId,
     /// How long the fault lasts, counted from when its first primitive is applied. Becomes `None`
     /// once the healing has been scheduled.
@@ -74,7 +74,7 @@ pub(super) struct Injected {
     pub follow_ups: Vec<(Span, FaultPrimitive)>,
     /// If the fault is a staged rollout, how long to watch the changed nodes for signs of failure
     /// after each change.
-    pub guard: Option<Span>,
+    pub bake_time: Option<Span>,
     /// The nodes that the fault has changed so far. Tracked only for a staged rollout.
     pub changed: Vec<ChangedNode>,
 }
@@ -84,41 +84,41 @@ pub(super) struct Injected {
 pub(super) struct Kernel {
     pub program: Box<dyn Program>,
     /// Whether the nodes are instances in a service graph, rather than replicas of one protocol.
-    pub services: bool,
+    pub is_service_graph: bool,
     pub rng: KeyedRng,
     pub topology: Topology,
     pub network: Network,
     pub disk: DiskSpec,
-    pub service: Service,
+    pub queueing: Service,
     /// Whether staged rollouts check node health and roll back automatically.
     pub checks_rollouts: bool,
     pub now: Instant,
-    pub events: u64,
-    pub records: u32,
+    pub event_count: u64,
+    pub record_count: u32,
     /// A running hash of all events and their times, used to check that runs are deterministic.
     pub digest: u64,
     /// A running hash of the outcomes of failed or degraded requests to services. Zero if there
     /// were none.
-    pub outcomes: u64,
-    pub queue: Queue<Pending>,
+    pub outcome_digest: u64,
+    pub queue: Queue<PendingEvent>,
     /// The nodes, followed by the second instances of equivocating nodes.
     pub nodes: Vec<Node>,
     /// Number of nodes in the cluster, not counting the second instances of equivocating nodes.
-    pub size: usize,
+    pub node_count: usize,
     pub second_instances: Vec<SecondInstance>,
-    pub guards: Safeguards,
+    pub safeguards: Safeguards,
     /// The clients, followed by the monitors.
-    pub callers: Vec<ClientHost>,
-    pub clients: u16,
+    pub client_hosts: Vec<ClientHost>,
+    pub client_count: u16,
     pub link_faults: Overlays,
     /// Faults that have been injected and not yet healed.
-    pub faults: BTreeMap<FaultId, Injected>,
+    pub faults: BTreeMap<FaultId, InjectedFault>,
     pub awaiting_leader: Vec<AwaitingLeader>,
     /// Injected faults that start only when a trigger event, such as an election, occurs.
     pub awaiting_trigger: Vec<AwaitingTrigger>,
     /// Indexes of the nodes that are stopped or degraded, cached to avoid a scan when finding the
     /// causes of a timeout.
-    pub stopped: Vec<u16>,
+    pub impaired_nodes: Vec<u16>,
     /// Reusable buffer for the effects that a node produces while it handles one event.
     pub effects: Vec<HostEffect>,
     /// The trace record of the clock fault or software bug that influenced the event being handled,
@@ -133,51 +133,51 @@ impl Kernel {
         let rng = KeyedRng::new(parts.seed);
         let mut kernel = Kernel {
             program: parts.program,
-            services: parts.services,
+            is_service_graph: parts.is_service_graph,
             rng: rng,
-            nodes: vec![Node::new(parts.disk.mood); parts.size],
+            nodes: vec![Node::new(parts.disk.mood); parts.node_count],
             topology: parts.topology,
             network: parts.network,
             disk: parts.disk,
-            service: parts.service,
+            queueing: parts.queueing,
             checks_rollouts: true,
             now: Instant::ZERO,
-            events: 0,
-            records: 0,
+            event_count: 0,
+            record_count: 0,
             digest: mix(parts.seed),
-            outcomes: 0,
+            outcome_digest: 0,
             queue: Queue::new(),
-            size: parts.size,
+            node_count: parts.node_count,
             second_instances: Vec::new(),
-            guards: Safeguards::default(),
-            callers: parts.callers,
-            clients: parts.clients,
+            safeguards: Safeguards::default(),
+            client_hosts: parts.client_hosts,
+            client_count: parts.client_count,
             link_faults: Overlays::default(),
             faults: BTreeMap::new(),
             awaiting_leader: Vec::new(),
             awaiting_trigger: Vec::new(),
-            stopped: Vec::new(),
+            impaired_nodes: Vec::new(),
             effects: Vec::new(),
             influencing_fault: None,
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
-        for k in 1..=kernel.size as u16 {
+        for k in 1..=kernel.node_count as u16 {
             kernel.start_node(Address::Node(k), Causes::new(), sink);
         }
-        for k in 1..=kernel.clients {
+        for k in 1..=kernel.client_count {
             kernel.start_client(Address::Client(k), sink);
         }
-        for k in 1..=kernel.callers.len() as u16 - kernel.clients {
+        for k in 1..=kernel.client_hosts.len() as u16 - kernel.client_count {
             kernel.start_client(Address::Monitor(k), sink);
         }
         kernel
     }
 
-    /// Returns the index of `who` in `nodes`, or in `callers` for a client or monitor.
+    /// Returns the index of `who` in `nodes`, or in `client_hosts` for a client or monitor.
     pub(super) fn member_index(&self, who: Address) -> usize {
         match who {
             Address::Node(_) | Address::Client(_) => who.index(),
-            Address::Monitor(_) => usize::from(self.clients) + who.index(),
+            Address::Monitor(_) => usize::from(self.client_count) + who.index(),
         }
     }
 
@@ -185,7 +185,7 @@ impl Kernel {
     fn step_context(&self, me: Address, identity: Identity) -> StepContext {
         let own = &self.nodes[me.index()].clock;
         let (clock, monotonic) = (own.read(self.now), own.monotonic(self.now));
-        let has_bug = self.services && self.bug(me).is_some();
+        let has_bug = self.is_service_graph && self.bug(me).is_some();
         StepContext {
             instance: me.index(),
             address: self.public_address(me),
@@ -210,8 +210,8 @@ impl Kernel {
         let (kind, index) =
             (u64::from(matches!(me, Address::Monitor(_))) + 1, self.member_index(me));
         let identity = Identity(mix(kind << 32 | me.index() as u64));
-        self.client_outbox.reuse(self.now, identity);
-        self.callers[index].client.boot(&mut self.client_outbox);
+        self.client_outbox.reset(self.now, identity);
+        self.client_hosts[index].client.boot(&mut self.client_outbox);
         self.apply_client_effects(me, id, identity, sink);
     }
 
@@ -249,9 +249,9 @@ impl Kernel {
         cause: (EventId, Identity),
         sink: &mut TraceSink,
     ) {
-        self.client_outbox.reuse(self.now, cause.1);
+        self.client_outbox.reset(self.now, cause.1);
         let index = self.member_index(me);
-        self.callers[index].client.step(event, &mut self.client_outbox);
+        self.client_hosts[index].client.step(event, &mut self.client_outbox);
         self.apply_client_effects(me, cause.0, cause.1, sink);
     }
 
@@ -273,10 +273,10 @@ impl Sim for Kernel {
     fn advance(&mut self, sink: &mut TraceSink) -> bool {
         let Some((at, pending)) = self.queue.pop() else { return false };
         debug_assert!(at >= self.now, "virtual time never runs backwards");
-        let (before, events) = (self.now, self.events);
+        let (before, events) = (self.now, self.event_count);
         self.now = at;
         self.process_pending(pending, sink);
-        if self.events == events {
+        if self.event_count == events {
             // The queue entry had no effect (for example, its timer was canceled), so move virtual
             // time back to where it was.
             self.now = before;
@@ -296,15 +296,15 @@ impl Sim for Kernel {
     }
 
     fn events(&self) -> u64 {
-        self.events
+        self.event_count
     }
 
     fn pending_peak(&self) -> usize {
-        self.queue.peak()
+        self.queue.peak_len()
     }
 
     fn next_record(&self) -> EventId {
-        EventId(self.records)
+        EventId(self.record_count)
     }
 
     fn scene(&self) -> WorldSnapshot {
@@ -336,7 +336,7 @@ impl Sim for Kernel {
     }
 
     fn digest(&self) -> u64 {
-        self.digest ^ self.outcomes
+        self.digest ^ self.outcome_digest
     }
 
     fn event_digest(&self) -> u64 {

@@ -5,7 +5,7 @@ use smallvec::SmallVec;
 
 use super::Kernel;
 use super::host::MessageHandle;
-use super::schedule::pending_event::{Envelope, Payload, Pending};
+use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::injection::fault_primitive::Direction;
@@ -18,13 +18,13 @@ use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, Tr
 const REORDER_LATENCIES: u64 = 3;
 /// The network drops new messages once the event queue is this long, so that a runaway message loop
 /// cannot exhaust memory. Large clusters get a higher limit.
-const IN_FLIGHT: usize = 1 << 18;
+const IN_FLIGHT_MAX: usize = 1 << 18;
 
 /// Returns the event queue length at which the network starts to drop new messages. The limit is
 /// high enough for every node to have a request and a response in flight to every other node.
 const fn in_flight_max(nodes: usize) -> usize {
     let pairs = 2 * nodes * nodes;
-    if pairs > IN_FLIGHT { pairs } else { IN_FLIGHT }
+    if pairs > IN_FLIGHT_MAX { pairs } else { IN_FLIGHT_MAX }
 }
 
 impl Kernel {
@@ -41,7 +41,10 @@ impl Kernel {
     ) {
         let node = &self.nodes[me.index()];
         let is_honest = node.faults.byzantine_faults.is_empty() && node.faults.flips.is_empty();
-        if to.is_node() && is_honest && node.synced == node.written && self.can_use_fast_path(sink)
+        if to.is_node()
+            && is_honest
+            && node.last_synced == node.last_write
+            && self.can_use_fast_path(sink)
         {
             // Fast path for the common case: no fault alters the message and no write is pending.
             let mut envelope = Envelope::new(me, to, Payload::Peer(handle), identity);
@@ -78,7 +81,7 @@ impl Kernel {
             return self.send(envelope, (cause, None), sink);
         }
         let altered_by = self.forge_message(me, to, handle);
-        self.replay(me, to, handle, identity, cause, sink);
+        self.replay_message(me, to, handle, identity, cause, sink);
         let corrupted_by = self.corrupt_message(me, handle, identity);
         let primitive = altered_by.or(corrupted_by.map(|(primitive, _)| primitive));
         let broken = corrupted_by
@@ -95,26 +98,26 @@ impl Kernel {
     pub(crate) fn send(
         &mut self,
         envelope: Envelope,
-        because: (EventId, Option<EventId>),
+        causes: (EventId, Option<EventId>),
         sink: &mut TraceSink,
     ) {
         let instance = envelope.from.index();
         let node = &self.nodes[instance];
         let mut released_by = None;
-        if node.synced < node.written && !self.program.replies_before_fsync(instance) {
-            released_by = node.faults.early.first().map(|active| active.applied);
-            let late = node.faults.writes.last().map(|active| active.applied);
+        if node.last_synced < node.last_write && !self.program.replies_before_fsync(instance) {
+            released_by = node.faults.early_sends.first().map(|active| active.applied);
+            let late = node.faults.write_faults.last().map(|active| active.applied);
             if released_by.is_none() && !(late.is_some() && self.is_liveness_probe(&envelope)) {
-                let after = node.written;
-                let because = (because.0, because.1.or(late));
-                return self.nodes[instance].held.push_back(HeldMessage {
-                    after,
-                    because,
+                let awaited_write = node.last_write;
+                let causes = (causes.0, causes.1.or(late));
+                return self.nodes[instance].held_messages.push_back(HeldMessage {
+                    awaited_write,
+                    causes,
                     envelope: envelope,
                 });
             }
         }
-        self.route_and_transmit(envelope, because, released_by, sink);
+        self.route_and_transmit(envelope, causes, released_by, sink);
     }
 
     /// Routes and transmits a message. `released_by` is the event that allowed the message to
@@ -137,14 +140,15 @@ impl Kernel {
         };
         envelope.to = route.to;
         let from = &self.nodes[envelope.from.index()];
-        let (altered_by, corrupted_by) = (altered_by.or(route.equivocation), from.tainted);
-        let slow = from.stopped.filter(|_| self.services).map(|(_, id)| id);
+        let (altered_by, corrupted_by) =
+            (altered_by.or(route.equivocation), from.state_corrupted_by);
+        let slow = from.impaired_since.filter(|_| self.is_service_graph).map(|(_, id)| id);
         let others = [released_by, altered_by, corrupted_by.or(self.influencing_fault), slow];
         // List a service's ongoing degradations, such as a full queue, as causes of every message
         // that it sends.
         let mut degradations = SmallVec::<[EventId; 2]>::new();
-        if self.services {
-            degradations.extend(from.degradations.records());
+        if self.is_service_graph {
+            degradations.extend(from.degradations.start_events());
         }
         let because = || {
             let others =
@@ -164,9 +168,12 @@ impl Kernel {
     ) {
         loop {
             let node = &mut self.nodes[me.index()];
-            let ready = node.synced;
-            let Some(held) = node.held.pop_front_if(|held| held.after <= ready) else { return };
-            self.route_and_transmit(held.envelope, held.because, Some(synced), sink);
+            let ready = node.last_synced;
+            let Some(held) = node.held_messages.pop_front_if(|held| held.awaited_write <= ready)
+            else {
+                return;
+            };
+            self.route_and_transmit(held.envelope, held.causes, Some(synced), sink);
         }
     }
 
@@ -207,7 +214,7 @@ impl Kernel {
     fn schedule_delivery(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
         let (from, to) = (envelope.from, self.public_address(envelope.to));
         envelope.sent_at = self.now;
-        let travel = if self.queue.len() < in_flight_max(self.size) {
+        let travel = if self.queue.len() < in_flight_max(self.node_count) {
             self.decide_delivery(from, to, envelope.identity)
         } else {
             DeliveryOutcome::Lost(DropReason::Congested, None)
@@ -219,19 +226,19 @@ impl Kernel {
                 // is delivered.
                 self.drop_message(&envelope.clone(), why, primitive, sink);
             }
-            DeliveryOutcome::Arrives { at, again, delayed } => {
-                envelope.delayed = delayed;
-                if let Some(again) = again {
+            DeliveryOutcome::Arrives { at, duplicate_at, delayed_by } => {
+                envelope.delayed_by = delayed_by;
+                if let Some(duplicate_at) = duplicate_at {
                     let (payload, identity) =
                         (self.copy_payload(envelope.payload), envelope.identity.twin());
                     let copy = Envelope { payload, identity, ..envelope };
-                    self.queue.push(again, Pending::Deliver(copy));
+                    self.queue.push(duplicate_at, PendingEvent::Deliver(copy));
                 }
-                self.queue.push(at, Pending::Deliver(envelope));
+                self.queue.push(at, PendingEvent::Deliver(envelope));
                 // If a fault delayed a message to or from a monitor, record the delay as a possible
                 // cause of that monitor's probe timeouts, as is done for a loss.
                 for (who, peer) in [(from, to), (to, from)] {
-                    if let (Address::Monitor(_), Some(applied)) = (who, delayed) {
+                    if let (Address::Monitor(_), Some(applied)) = (who, delayed_by) {
                         self.record_missed_message(who, applied, peer);
                     }
                 }
@@ -246,8 +253,9 @@ impl Kernel {
         let rng = self.rng;
         if from.is_node() {
             let holds = &self.nodes[from.index()].faults;
-            let dropped_by =
-                holds.omits(Direction::Send, identity, rng).or_else(|| holds.withholds_from(to));
+            let dropped_by = holds
+                .omission_fault(Direction::Send, identity, rng)
+                .or_else(|| holds.withholding_fault(to));
             if let Some((fault, applied)) = dropped_by {
                 return DeliveryOutcome::Lost(DropReason::Fault(fault), Some(applied));
             }
@@ -287,12 +295,12 @@ impl Kernel {
             let extra = base.draw(rng, identity.child(1), Purpose::Latency);
             self.now + wait + extra
         });
-        DeliveryOutcome::Arrives { at: self.now + wait, again, delayed }
+        DeliveryOutcome::Arrives { at: self.now + wait, duplicate_at: again, delayed_by: delayed }
     }
 }
 
 /// The result of sending a message over a link.
 enum DeliveryOutcome {
     Lost(DropReason, Option<EventId>),
-    Arrives { at: Instant, again: Option<Instant>, delayed: Option<EventId> },
+    Arrives { at: Instant, duplicate_at: Option<Instant>, delayed_by: Option<EventId> },
 }

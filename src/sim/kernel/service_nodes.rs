@@ -10,7 +10,7 @@
 
 use super::Kernel;
 use super::host::TimerKey;
-use super::schedule::pending_event::{Envelope, Pending};
+use super::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::MessageClass;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
@@ -33,7 +33,7 @@ const DEGRADATIONS_MAX: usize = 8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Degradation {
     /// A queue or connection pool is exhausted.
-    Full,
+    Saturated,
     /// An impairment that the service reports itself.
     Impaired(&'static str),
     /// The instance is starting.
@@ -48,9 +48,9 @@ impl Degradation {
     const fn from_event(note: &ProtocolEvent) -> Option<(Degradation, bool)> {
         Some(match note {
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
-                (Degradation::Full, true)
+                (Degradation::Saturated, true)
             }
-            ProtocolEvent::Relieved => (Degradation::Full, false),
+            ProtocolEvent::Relieved => (Degradation::Saturated, false),
             ProtocolEvent::Impaired { by } => (Degradation::Impaired(by), true),
             ProtocolEvent::Mended { by } => (Degradation::Impaired(by), false),
             ProtocolEvent::Instance(InstanceEvent::Starting) => (Degradation::Starting, true),
@@ -85,7 +85,7 @@ impl Degradations {
     }
 
     /// Iterates over the trace events at which the service's current degradations began.
-    pub fn records(&self) -> impl Iterator<Item = EventId> {
+    pub fn start_events(&self) -> impl Iterator<Item = EventId> {
         self.0.iter().map(|(_, _, id)| *id)
     }
 }
@@ -101,7 +101,7 @@ impl Kernel {
     ) -> (Span, Option<EventId>) {
         let holds = &self.nodes[me.index()].faults;
         match holds.slowdowns.last() {
-            Some(slow) if self.services && self.program.is_work_timer(timer) => {
+            Some(slow) if self.is_service_graph && self.program.is_work_timer(timer) => {
                 (holds.processing_time(wait), Some(slow.applied))
             }
             _ => (wait, None),
@@ -118,9 +118,10 @@ impl Kernel {
         sink: &TraceSink,
     ) -> Causes {
         let mut causes = Causes::new();
-        let begins = self.services && matches!(Degradation::from_event(note), Some((_, true)));
+        let begins =
+            self.is_service_graph && matches!(Degradation::from_event(note), Some((_, true)));
         if begins && super::causality::keeps_messages(sink) {
-            let own = self.nodes[me.index()].stopped;
+            let own = self.nodes[me.index()].impaired_since;
             causes.extend(own.map(|(_, id)| CausalParent::Of(id)));
             self.blame_dependencies(me, me, &mut causes);
         }
@@ -147,7 +148,7 @@ impl Kernel {
             ClientReport::Returned { outcome: Outcome::Read(value), .. } => value.unwrap_or(2),
             _ => return,
         };
-        self.outcomes = mix(self.outcomes ^ identity.child(outcome).0);
+        self.outcome_digest = mix(self.outcome_digest ^ identity.child(outcome).0);
     }
 
     /// Tracks the start or end of a degradation, so that callers' timeouts can be attributed to it.
@@ -160,10 +161,10 @@ impl Kernel {
         if begins && (has_room || degradation == Degradation::Impaired(DISCONNECTED)) {
             node.degradations.0.push((degradation, self.now, id));
         }
-        if node.stopped == before {
-            node.stopped = node.degradations.oldest();
+        if node.impaired_since == before {
+            node.impaired_since = node.degradations.oldest();
         }
-        self.refresh_stopped();
+        self.refresh_impaired();
     }
 
     /// If the sender or receiver of a message has taken its network links down, returns the trace
@@ -178,10 +179,10 @@ impl Kernel {
     /// Handles a repair by the operators: schedules all active faults to heal right after the
     /// current event, except software bugs, which a repair does not fix.
     pub(super) fn queue_repairs(&mut self) {
-        let nodes = (1..=self.size as u16).map(Address::Node);
+        let nodes = (1..=self.node_count as u16).map(Address::Node);
         let bugs: Vec<_> = nodes.filter_map(|node| self.bug(node)).map(|bug| bug.fault).collect();
         for fault in self.faults.keys().filter(|fault| !bugs.contains(fault)) {
-            self.queue.push(self.now, Pending::Heal { fault: *fault });
+            self.queue.push(self.now, PendingEvent::Heal { fault: *fault });
         }
     }
 
@@ -194,13 +195,13 @@ impl Kernel {
     ) {
         let target = self.program.awaited(me.index(), timer).unwrap_or(me);
         let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
-        let nodes = self.nodes.iter().take(self.size).zip(1..);
+        let nodes = self.nodes.iter().take(self.node_count).zip(1..);
         // For this service, the awaited service and its dependencies, find the latest message that
         // each lost since the timer was armed.
         let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || is_on_path(Address::Node(*k)));
         let newest = lacks.filter_map(|(node, _)| {
             let mut newest =
-                node.missed_messages.iter().rev().take_while(|loss| loss.at >= armed.since);
+                node.missed_messages.iter().rev().take_while(|loss| loss.at >= armed.armed_at);
             newest.find(|loss| is_on_path(loss.peer)).map(|loss| loss.id)
         });
         let mut newest: Vec<EventId> = newest.collect();
@@ -212,11 +213,11 @@ impl Kernel {
 
     /// Adds to `causes` the events that stopped, slowed or saturated `target` and its dependencies.
     fn blame_dependencies(&self, me: Address, target: Address, causes: &mut Causes) {
-        let on_the_way = self.stopped.iter().filter(|k| {
+        let on_the_way = self.impaired_nodes.iter().filter(|k| {
             let peer = Address::Node(**k + 1);
             peer != me && (peer == target || self.program.depends_on(target, peer))
         });
-        let stopped = on_the_way.filter_map(|k| self.nodes[usize::from(*k)].stopped);
+        let stopped = on_the_way.filter_map(|k| self.nodes[usize::from(*k)].impaired_since);
         causes.extend(stopped.take(MISSING_CAUSES_MAX).map(|(_, id)| CausalParent::LackOf(id)));
     }
 }

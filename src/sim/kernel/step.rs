@@ -3,7 +3,7 @@
 
 use super::Kernel;
 use super::host::{HostEvent, TimerKey};
-use super::schedule::pending_event::{Envelope, Payload, Pending};
+use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::{ClientEvent, ClientTimer, HealthMessage};
 use crate::sim::injection::fault_primitive::{Direction, FaultId};
@@ -16,28 +16,34 @@ use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, Tr
 
 impl Kernel {
     pub(crate) fn count_event(&mut self, identity: Identity) {
-        self.events += 1;
+        self.event_count += 1;
         self.update_digest(self.now.0 ^ identity.0);
     }
 
     #[inline]
-    pub(super) fn process_pending(&mut self, pending: Pending, sink: &mut TraceSink) {
+    pub(super) fn process_pending(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
         match pending {
-            Pending::Deliver(envelope) if !envelope.to.is_node() || self.is_free(envelope.to) => {
+            PendingEvent::Deliver(envelope)
+                if !envelope.to.is_node() || self.is_free(envelope.to) =>
+            {
                 self.deliver(envelope, sink);
             }
-            Pending::ClientTimer { client, timer } => self.fire_client(client, timer, sink),
-            Pending::Timer { node, timer } if !self.is_timer_due(node, timer) => {}
-            Pending::WorkDone { node, worker, incarnation } => {
+            PendingEvent::ClientTimer { client, timer } => {
+                self.fire_client_timer(client, timer, sink)
+            }
+            PendingEvent::Timer { node, timer } if !self.is_timer_due(node, timer) => {}
+            PendingEvent::WorkDone { node, worker, incarnation } => {
                 self.finish_work(node, worker, incarnation, sink);
             }
-            Pending::Timer { node, timer } if self.is_free(node) => self.fire(node, timer, sink),
+            PendingEvent::Timer { node, timer } if self.is_free(node) => {
+                self.fire_timer(node, timer, sink)
+            }
             other => self.dispatch_or_defer(other, sink),
         }
     }
 
     /// Dispatches an event, unless its node is down, paused or busy.
-    fn dispatch_or_defer(&mut self, pending: Pending, sink: &mut TraceSink) {
+    fn dispatch_or_defer(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
         match pending.node().filter(|node| !self.is_free(*node)) {
             None => self.process_now(pending, sink),
             Some(node) => {
@@ -52,14 +58,19 @@ impl Kernel {
     /// needs no processing time.
     fn is_free(&self, node: Address) -> bool {
         let node = &self.nodes[node.index()];
-        let slow = !self.services && !node.faults.slowdowns.is_empty();
-        let works = !self.service.takes_time() && !slow && node.is_idle();
+        let slow = !self.is_service_graph && !node.faults.slowdowns.is_empty();
+        let works = !self.queueing.takes_time() && !slow && node.is_idle();
         works && node.process_state == ProcessState::Up && !node.is_retired
     }
 
     /// Drops or queues an event for a node that is down, paused or busy. Returns the event if it
     /// can be processed immediately.
-    fn admit(&mut self, me: Address, pending: Pending, sink: &mut TraceSink) -> Option<Pending> {
+    fn admit(
+        &mut self,
+        me: Address,
+        pending: PendingEvent,
+        sink: &mut TraceSink,
+    ) -> Option<PendingEvent> {
         let node = &self.nodes[me.index()];
         if node.is_retired {
             self.discard(&pending);
@@ -67,10 +78,10 @@ impl Kernel {
         }
         match node.process_state {
             ProcessState::Up => return self.enqueue_or_pass(me, pending, sink),
-            ProcessState::Paused => self.park(me, pending, sink),
+            ProcessState::Paused => self.push_to_inbox(me, pending, sink),
             ProcessState::Down => {
-                if let Pending::Deliver(envelope) = &pending {
-                    let stop = node.stopped.map(|(_, id)| id);
+                if let PendingEvent::Deliver(envelope) = &pending {
+                    let stop = node.impaired_since.map(|(_, id)| id);
                     self.drop_at_down_node(envelope, stop, sink);
                 } else {
                     self.discard(&pending);
@@ -81,11 +92,11 @@ impl Kernel {
     }
 
     /// Appends an event to a paused node's inbox, or drops it if the inbox is full.
-    fn park(&mut self, me: Address, mut pending: Pending, sink: &mut TraceSink) {
+    fn push_to_inbox(&mut self, me: Address, mut pending: PendingEvent, sink: &mut TraceSink) {
         let node = &mut self.nodes[me.index()];
-        let stop = node.stopped.map(|(_, id)| id);
+        let stop = node.impaired_since.map(|(_, id)| id);
         if node.inbox.len() >= INBOX_MAX {
-            if let Pending::Deliver(envelope) = &pending {
+            if let PendingEvent::Deliver(envelope) = &pending {
                 self.drop_at_receiver(envelope, DropReason::Overflow, stop, sink);
             } else {
                 self.discard(&pending);
@@ -93,10 +104,10 @@ impl Kernel {
             return;
         }
         match &mut pending {
-            Pending::Deliver(envelope) => envelope.delayed = stop,
-            Pending::Timer { timer, .. } => {
+            PendingEvent::Deliver(envelope) => envelope.delayed_by = stop,
+            PendingEvent::Timer { timer, .. } => {
                 let armed = self.program.armed(me.index(), *timer);
-                armed.expect("a timer that runs out is armed").queued = ArmedTimer::PARKED;
+                armed.expect("a timer that runs out is armed").scheduled_for = ArmedTimer::PARKED;
             }
             _ => {}
         }
@@ -121,13 +132,13 @@ impl Kernel {
             self.drop_at_receiver(&envelope, DropReason::Fault(fault), Some(applied), sink);
             return;
         }
-        if self.services
+        if self.is_service_graph
             && let Some(since) = self.link_down(&envelope)
         {
             self.drop_at_receiver(&envelope, DropReason::LinkDown, Some(since), sink);
             return;
         }
-        if let Some(primitive) = envelope.corrupted_by.filter(|_| self.guards.checksum) {
+        if let Some(primitive) = envelope.corrupted_by.filter(|_| self.safeguards.checksum) {
             self.reject_corrupted(envelope.to, envelope.from, primitive, sink);
             self.drop_at_receiver(&envelope, DropReason::Checksum, Some(primitive), sink);
             return;
@@ -136,12 +147,13 @@ impl Kernel {
             let Some(call) = self.apply_gray_faults(envelope, sink) else { return };
             envelope = call;
         }
-        let error = (self.services && envelope.to.is_node()).then(|| self.error_fault(&envelope));
-        let Envelope { from, to, payload, sent, identity, delayed, .. } = envelope;
+        let error =
+            (self.is_service_graph && envelope.to.is_node()).then(|| self.error_fault(&envelope));
+        let Envelope { from, to, payload, sent, identity, delayed_by, .. } = envelope;
         self.count_event(identity);
         let because = || {
             let mut causes = Causes::from_slice(&[CausalParent::Of(sent)]);
-            causes.extend(delayed.map(CausalParent::Of));
+            causes.extend(delayed_by.map(CausalParent::Of));
             causes
         };
         let id = if super::causality::keeps_messages(sink) {
@@ -153,13 +165,13 @@ impl Kernel {
         if to.is_node() {
             let tally = &mut self.nodes[to.index()].counters;
             tally.received += 1;
-            tally.calls += u64::from(matches!(payload, Payload::Request(..)));
+            tally.requests += u64::from(matches!(payload, Payload::Request(..)));
             if self.crash_if_poisoned(to, sink) {
                 return self.discard_payload(payload);
             }
         }
         if let Some(fault) = error.flatten()
-            && let Some(response) = self.rejection(&envelope, Rejection::Error)
+            && let Some(response) = self.rejection_response(&envelope, Rejection::Error)
         {
             self.respond(&envelope, response, &[id, fault], sink);
             return self.discard_payload(payload);
@@ -177,7 +189,7 @@ impl Kernel {
     ) {
         match load {
             Payload::Peer(handle) => {
-                self.pass_bulkhead(to, from, id, sink);
+                self.report_bulkhead_pass(to, from, id, sink);
                 let host_event = HostEvent::Deliver { from, handle };
                 self.step_node(to, &host_event, (id, identity), Some(from), sink);
             }
@@ -204,13 +216,13 @@ impl Kernel {
     fn omitted_on_receipt(&self, envelope: &Envelope) -> Option<(FaultId, EventId)> {
         let to = envelope.to;
         let holds = to.is_node().then(|| &self.nodes[to.index()].faults)?;
-        holds.omits(Direction::Receive, envelope.identity, self.rng)
+        holds.omission_fault(Direction::Receive, envelope.identity, self.rng)
     }
 
     /// Returns whether a request needs gray-failure handling: its target drops or delays some
     /// requests, or has already delayed this one.
     fn may_be_gray(&self, call: &Envelope) -> bool {
-        let may_be_request = matches!(call.payload, Payload::Request(..)) || self.services;
+        let may_be_request = matches!(call.payload, Payload::Request(..)) || self.is_service_graph;
         may_be_request
             && call.to.is_node()
             && (call.delayed_in_incarnation.is_some()
@@ -244,14 +256,14 @@ impl Kernel {
                 return None;
             }
             wait = wait + active.delay;
-            call.delayed = Some(active.applied);
+            call.delayed_by = Some(active.applied);
         }
         if wait == Span::ZERO {
             return Some(call);
         }
         call.delayed_in_incarnation = Some(node.incarnation);
-        let applied = call.delayed.expect("a delayed request records its fault");
-        self.queue.push(self.now + wait, Pending::Deliver(call));
+        let applied = call.delayed_by.expect("a delayed request records its fault");
+        self.queue.push(self.now + wait, PendingEvent::Deliver(call));
         self.record_missed_message(from, applied, to);
         None
     }
@@ -260,19 +272,19 @@ impl Kernel {
     /// If the timer has been postponed, queues the entry again for the new time.
     fn is_timer_due(&mut self, me: Address, timer: TimerKey) -> bool {
         let armed = self.program.armed(me.index(), timer);
-        let Some(armed) = armed.filter(|armed| armed.queued == self.now) else {
+        let Some(armed) = armed.filter(|armed| armed.scheduled_for == self.now) else {
             self.program.release_timer_key(timer);
             return false;
         };
         if armed.due > self.now {
-            armed.queued = armed.due;
-            self.queue.push(armed.due, Pending::Timer { node: me, timer });
+            armed.scheduled_for = armed.due;
+            self.queue.push(armed.due, PendingEvent::Timer { node: me, timer });
             return false;
         }
         true
     }
 
-    pub(crate) fn fire(&mut self, me: Address, timer: TimerKey, sink: &mut TraceSink) {
+    pub(crate) fn fire_timer(&mut self, me: Address, timer: TimerKey, sink: &mut TraceSink) {
         let fired = self.program.disarm(me.index(), timer);
         let (armed, kind) = fired.expect("a timer that runs out is armed");
         let identity = armed.identity;
@@ -282,9 +294,14 @@ impl Kernel {
         self.step_node(me, &HostEvent::Timeout(timer), (id, identity), None, sink);
     }
 
-    pub(crate) fn fire_client(&mut self, me: Address, timer: ClientTimer, sink: &mut TraceSink) {
+    pub(crate) fn fire_client_timer(
+        &mut self,
+        me: Address,
+        timer: ClientTimer,
+        sink: &mut TraceSink,
+    ) {
         let index = self.member_index(me);
-        let timers = &mut self.callers[index].timers;
+        let timers = &mut self.client_hosts[index].timers;
         // Canceling or rescheduling a client's timer leaves its old entry in the event queue.
         // Ignore this entry unless the timer is still armed and due now.
         if timers.get(timer.number()).is_none_or(|armed| armed.due != self.now) {
@@ -309,9 +326,9 @@ impl Kernel {
         let cached = cache.map(|(after, _)| self.now + after);
         let disk = self.program.disk_mut(me.index());
         let Some(synced) = disk.confirm(self.now, write_id, cached) else { return };
-        self.nodes[me.index()].synced = synced;
+        self.nodes[me.index()].last_synced = synced;
         self.count_event(identity);
-        let late = self.nodes[me.index()].faults.writes.last().map(|active| active.applied);
+        let late = self.nodes[me.index()].faults.write_faults.last().map(|active| active.applied);
         let because = || {
             let fault_events = cache.map(|(_, applied)| applied).into_iter().chain(late);
             std::iter::once(saved).chain(fault_events).map(CausalParent::Of).collect()

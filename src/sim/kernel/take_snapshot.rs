@@ -4,7 +4,7 @@ use super::Kernel;
 use super::faults::corruption::{CHECKSUM, SCRUB};
 use super::faults::disk_writes::WATCHDOG;
 use super::faults::misconfiguration::STAGED_ROLLOUT;
-use super::schedule::pending_event::{Payload, Pending};
+use super::schedule::pending_event::{Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
@@ -86,30 +86,32 @@ impl Kernel {
     }
 
     pub(super) fn build_snapshot(&self) -> WorldSnapshot {
-        let nodes = (1..=self.size as u16).map(Address::Node);
+        let nodes = (1..=self.node_count as u16).map(Address::Node);
         let mut flights: Vec<Flight> =
-            self.queue.iter().filter_map(|entry| self.flight(entry)).collect();
+            self.queue.iter().filter_map(|entry| self.in_flight_message(entry)).collect();
         flights.sort_by_key(|flight| (flight.due, flight.sent));
         let mut switches = self.program.switches();
-        switches.push((CHECKSUM, self.guards.checksum));
-        switches.push((SCRUB, self.guards.scrub));
-        for switch in self.callers.iter().flat_map(|caller| caller.client.switches()) {
+        switches.push((CHECKSUM, self.safeguards.checksum));
+        switches.push((SCRUB, self.safeguards.scrub));
+        for switch in self.client_hosts.iter().flat_map(|caller| caller.client.switches()) {
             if !switches.iter().any(|(known, _)| *known == switch.0) {
                 switches.push(switch);
             }
         }
-        switches.extend(self.service.switches());
-        if self.faults.values().any(|fault| fault.guard.is_some()) {
+        switches.extend(self.queueing.switches());
+        if self.faults.values().any(|fault| fault.bake_time.is_some()) {
             switches.push((STAGED_ROLLOUT, self.checks_rollouts));
         }
-        if self.guards.watchdog || self.nodes.iter().any(|node| !node.faults.writes.is_empty()) {
-            switches.push((WATCHDOG, self.guards.watchdog));
+        if self.safeguards.watchdog
+            || self.nodes.iter().any(|node| !node.faults.write_faults.is_empty())
+        {
+            switches.push((WATCHDOG, self.safeguards.watchdog));
         }
         let is_held = |node: &Node| {
             node.process_state == ProcessState::Paused || !node.faults.slowdowns.is_empty()
         };
-        if self.guards.timers_first || self.nodes.iter().any(is_held) {
-            switches.push((INBOX_FIRST, !self.guards.timers_first));
+        if self.safeguards.timers_first || self.nodes.iter().any(is_held) {
+            switches.push((INBOX_FIRST, !self.safeguards.timers_first));
         }
         let links = self.link_faults.list().into_iter().map(|(from, to, overlay)| LinkSnapshot {
             from,
@@ -120,9 +122,9 @@ impl Kernel {
         WorldSnapshot {
             now: self.now,
             nodes: nodes.map(|who| self.node_snapshot(who)).collect(),
-            places: self.topology.places(),
-            clients: self.clients,
-            monitors: self.callers.len() as u16 - self.clients,
+            places: self.topology.locations(),
+            clients: self.client_count,
+            monitors: self.client_hosts.len() as u16 - self.client_count,
             links: links.collect(),
             flights,
             switches,
@@ -131,7 +133,7 @@ impl Kernel {
 
     fn node_snapshot(&self, who: Address) -> NodeSnapshot {
         let node = &self.nodes[who.index()];
-        let mut faults = node.faults.faults();
+        let mut faults = node.faults.fault_ids();
         faults.sort_unstable();
         faults.dedup();
         NodeSnapshot {
@@ -149,7 +151,7 @@ impl Kernel {
     }
 
     pub(super) fn running_timers(&self, who: Address) -> Vec<RunningTimer> {
-        if !who.is_node() || who.index() >= self.size {
+        if !who.is_node() || who.index() >= self.node_count {
             return Vec::new();
         }
         let mut timers = self.program.timers(who.index());
@@ -158,7 +160,7 @@ impl Kernel {
     }
 
     pub(super) fn inspect_node(&self, who: Address, rows: usize) -> Option<Inspection> {
-        if !who.is_node() || who.index() >= self.size {
+        if !who.is_node() || who.index() >= self.node_count {
             return None;
         }
         let timers = self.running_timers(who).iter().map(|timer| (timer.name, timer.due)).collect();
@@ -169,8 +171,8 @@ impl Kernel {
     /// Returns the display form of a queued message, or `None` if the queued event is not a
     /// message. An equivocating node runs as two instances, which are both shown under the node's
     /// address.
-    fn flight(&self, (due, pending): (Instant, &Pending)) -> Option<Flight> {
-        let Pending::Deliver(envelope) = pending else { return None };
+    fn in_flight_message(&self, (due, pending): (Instant, &PendingEvent)) -> Option<Flight> {
+        let PendingEvent::Deliver(envelope) = pending else { return None };
         let (from, to) = (self.public_address(envelope.from), self.public_address(envelope.to));
         let detail = self.describe(envelope.payload);
         Some(Flight { from, to, detail, sent_at: envelope.sent_at, due, sent: envelope.sent })

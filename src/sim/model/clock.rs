@@ -6,7 +6,7 @@ use crate::sim::time::{Instant, Span};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Clock {
     /// True time at which the drift last changed.
-    since: Instant,
+    drift_changed_at: Instant,
     /// The clock's offset from true time when the drift last changed, in microseconds.
     offset_us: i64,
     /// The part of the offset caused by jumps, in microseconds.
@@ -23,7 +23,7 @@ impl Clock {
 
     /// Returns the offset from true time, in microseconds.
     pub fn offset_us(&self, now: Instant) -> i64 {
-        let elapsed = i128::from(now.since(self.since).0);
+        let elapsed = i128::from(now.since(self.drift_changed_at).0);
         let drifted = elapsed * i128::from(self.drift_ppm) / 1_000_000;
         self.offset_us + drifted as i64
     }
@@ -74,7 +74,7 @@ impl Clock {
     /// Makes the clock drift by `drift_ppm` parts per million from `now` on.
     pub fn drift(&mut self, now: Instant, drift_ppm: i32) {
         self.offset_us = self.offset_us(now);
-        self.since = now;
+        self.drift_changed_at = now;
         self.drift_ppm = drift_ppm.clamp(Clock::DRIFT_PPM_MIN, Clock::DRIFT_PPM_MAX);
     }
 }

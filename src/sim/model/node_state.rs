@@ -14,7 +14,7 @@ use crate::sim::injection::trigger::Vote;
 use crate::sim::kernel::faults::active_on_node::ActiveFaults;
 use crate::sim::kernel::faults::misconfiguration::TrafficCounters;
 use crate::sim::kernel::host::MessageHandle;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::kernel::service_nodes::Degradations;
 use crate::sim::protocol::WriteId;
 use crate::sim::rng::Identity;
@@ -82,30 +82,33 @@ pub(crate) struct ArmedTimer {
     /// The hash that identifies this timer. Random values for the timer are derived from it.
     pub identity: Identity,
     /// When the timer was armed.
-    pub since: Instant,
+    pub armed_at: Instant,
     /// The trace event that armed the timer.
-    pub by: CausalParent,
+    pub armed_by: CausalParent,
     /// For a node's timer, the sender of the message that the node was handling when it armed the
     /// timer, if any. For a client's timer, the node that the client contacted.
-    pub trigger: Option<Address>,
+    pub triggering_sender: Option<Address>,
     /// The trace event, such as a pause or a slowdown, that made the timer fire late, if any.
-    pub delayed: Option<EventId>,
+    pub delayed_by: Option<EventId>,
     /// The time for which the timer is scheduled in the simulator's event queue. It can be earlier
     /// than the expiry: a postponed timer keeps its old queue entry, and is scheduled again when
     /// that entry is reached.
-    pub queued: Instant,
+    pub scheduled_for: Instant,
 }
 
 impl ArmedTimer {
-    /// A sentinel for the `queued` field. It means that the timer has expired, but its node is
+    /// A sentinel for the `scheduled_for` field. It means that the timer has expired, but its node is
     /// paused or busy and has not handled it yet.
     pub const PARKED: Instant = Instant(u64::MAX);
 
     /// Reschedules the timer. Returns whether its existing queue entry is early enough to be
     /// reused.
-    pub fn move_to(&mut self, armed: &ArmedTimer) -> bool {
-        let keeps = self.queued <= armed.due && self.queued > armed.since;
-        *self = ArmedTimer { queued: if keeps { self.queued } else { armed.due }, ..*armed };
+    pub fn reschedule(&mut self, armed: &ArmedTimer) -> bool {
+        let keeps = self.scheduled_for <= armed.due && self.scheduled_for > armed.armed_at;
+        *self = ArmedTimer {
+            scheduled_for: if keeps { self.scheduled_for } else { armed.due },
+            ..*armed
+        };
         keeps
     }
 }
@@ -114,10 +117,10 @@ impl ArmedTimer {
 #[derive(Clone, Debug)]
 pub(crate) struct HeldMessage {
     /// The disk write that must be durable before the message is sent.
-    pub after: WriteId,
+    pub awaited_write: WriteId,
     /// Two causes of the message: the event that made the node send it, and the fault event that
     /// altered or delayed it, if any.
-    pub because: (EventId, Option<EventId>),
+    pub causes: (EventId, Option<EventId>),
     pub envelope: Envelope,
 }
 
@@ -145,15 +148,15 @@ pub(crate) struct Node {
     pub durability: CrashDurability,
     /// Sequence number of the node's latest disk write, whether or not the disk has acknowledged
     /// it.
-    pub written: WriteId,
-    pub synced: WriteId,
-    pub held: VecDeque<HeldMessage>,
+    pub last_write: WriteId,
+    pub last_synced: WriteId,
+    pub held_messages: VecDeque<HeldMessage>,
     /// When the latest write will be durable.
     pub sync_due: Instant,
     /// Write completions held back by a hung disk, in order.
-    pub stalled_writes: Vec<Pending>,
+    pub stalled_writes: Vec<PendingEvent>,
     /// Events that arrived while the node was paused, in order.
-    pub inbox: VecDeque<Pending>,
+    pub inbox: VecDeque<PendingEvent>,
     /// The node's two work queues, used when processing takes time: one for all events, and one for
     /// client requests alone if the bulkhead is enabled.
     pub workers: [Worker; 2],
@@ -167,20 +170,20 @@ pub(crate) struct Node {
     pub counters: TrafficCounters,
     /// When the node stopped or became slow, and the event responsible. The trace cites that event
     /// as a cause when a peer times out waiting for this node.
-    pub stopped: Option<(Instant, EventId)>,
+    pub impaired_since: Option<(Instant, EventId)>,
     /// Ongoing degradations, such as a full queue, that the node has reported if it is a service.
     pub degradations: Degradations,
     /// The trace event that recorded the loss of disk writes in the last crash. Cleared on restart.
     pub lost_writes: Option<EventId>,
     /// The node's most recent vote.
-    pub voted: Option<Vote>,
+    pub last_vote: Option<Vote>,
     /// Recently sent messages, kept while a replay fault is active.
     pub replay_history: VecDeque<(Address, MessageHandle)>,
     /// The fault that corrupted the disk, and the corruption event.
     pub corrupted_by: Option<(FaultId, EventId)>,
     /// The event that corrupted the node's state. It is a cause of everything that the node sends
     /// afterwards.
-    pub tainted: Option<EventId>,
+    pub state_corrupted_by: Option<EventId>,
     /// Whether this instance is no longer in use. An equivocating node runs as two instances, and
     /// the second is retired when the equivocation stops.
     pub is_retired: bool,
@@ -194,9 +197,9 @@ impl Node {
             process_state: ProcessState::Up,
             incarnation: 0,
             durability: durability,
-            written: WriteId(0),
-            synced: WriteId(0),
-            held: VecDeque::new(),
+            last_write: WriteId(0),
+            last_synced: WriteId(0),
+            held_messages: VecDeque::new(),
             sync_due: Instant::ZERO,
             stalled_writes: Vec::new(),
             inbox: VecDeque::new(),
@@ -205,13 +208,13 @@ impl Node {
             missed_messages: VecDeque::new(),
             faults: ActiveFaults::default(),
             counters: TrafficCounters::default(),
-            stopped: None,
+            impaired_since: None,
             degradations: Degradations::default(),
             lost_writes: None,
-            voted: None,
+            last_vote: None,
             replay_history: VecDeque::new(),
             corrupted_by: None,
-            tainted: None,
+            state_corrupted_by: None,
             is_retired: false,
         }
     }
@@ -222,14 +225,14 @@ impl Node {
         match primitive {
             FaultPrimitive::Disk { mood, .. } => {
                 self.durability =
-                    self.faults.worst_disk().map_or(*mood, |hold| hold.durability.max(*mood));
+                    self.faults.worst_durability().map_or(*mood, |hold| hold.durability.max(*mood));
             }
             FaultPrimitive::Clock { step_us, .. } => {
                 self.clock.step(*step_us);
                 self.update_drift(now);
             }
             FaultPrimitive::Service { .. } | FaultPrimitive::Write { .. } => {
-                self.stopped.get_or_insert((now, hold.1));
+                self.impaired_since.get_or_insert((now, hold.1));
             }
             _ => {}
         }

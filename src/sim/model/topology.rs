@@ -83,7 +83,7 @@ pub enum Distance {
 /// as every node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Topology {
-    places: Arc<[NodeLocation]>,
+    locations: Arc<[NodeLocation]>,
     flat: bool,
 }
 
@@ -91,17 +91,17 @@ impl Topology {
     /// Creates a topology from the nodes' locations, in node order.
     pub fn new(places: Vec<NodeLocation>) -> Topology {
         let flat = places.windows(2).all(|p| p[0].zone == p[1].zone && p[0].region == p[1].region);
-        Topology { places: places.into(), flat }
+        Topology { locations: places.into(), flat }
     }
 
     /// Returns the locations of all nodes, in node order.
-    pub fn places(&self) -> Arc<[NodeLocation]> {
-        self.places.clone()
+    pub fn locations(&self) -> Arc<[NodeLocation]> {
+        self.locations.clone()
     }
 
     /// Returns a node's location, or `None` for a client, a monitor or a node without one.
     pub fn place(&self, who: Address) -> Option<&NodeLocation> {
-        who.node().and_then(|_| self.places.get(who.index()))
+        who.node().and_then(|_| self.locations.get(who.index()))
     }
 
     /// Returns the nodes in `1..=nodes` that belong to the named domain.

@@ -12,7 +12,7 @@ use super::node_state::{ArmedTimer, INBOX_MAX, Node, ProcessState};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::rng::{Identity, mix};
 use crate::sim::time::Span;
@@ -69,7 +69,7 @@ pub(crate) const CAPACITY_LIMIT: &str = "capacity_limit";
 /// The service time per request under [`CAPACITY_LIMIT`]: 100 requests per second.
 pub(crate) const LIMITED_SERVICE_TIME: Span = Span::millis(10);
 /// The queue length under [`CAPACITY_LIMIT`].
-const LIMITED_QUEUE: usize = 64;
+const LIMITED_QUEUE_LEN: usize = 64;
 
 impl Service {
     /// Returns whether any service time is nonzero.
@@ -81,8 +81,11 @@ impl Service {
     /// `capacity_limit` always exists. The other settings exist only if a service time is nonzero.
     pub fn set(&mut self, switch: &str, on: bool) -> bool {
         if switch == CAPACITY_LIMIT {
-            (self.call, self.room) =
-                if on { (LIMITED_SERVICE_TIME, LIMITED_QUEUE) } else { (Span::ZERO, INBOX_MAX) };
+            (self.call, self.room) = if on {
+                (LIMITED_SERVICE_TIME, LIMITED_QUEUE_LEN)
+            } else {
+                (Span::ZERO, INBOX_MAX)
+            };
             return true;
         }
         let place = match switch {
@@ -115,15 +118,15 @@ const REQUEST_QUEUE: usize = 1;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Worker {
     /// The event being processed.
-    current: Option<Pending>,
+    current: Option<PendingEvent>,
     /// Waiting events, in arrival order.
-    waiting: VecDeque<Pending>,
+    waiting: VecDeque<PendingEvent>,
     /// Whether the event being processed was due to finish while the node was paused. If so, it is
     /// completed when the node resumes.
     finished_while_paused: bool,
     /// Whether the queue is overloaded. Set when it overflows, and cleared when it has drained to
     /// half its capacity.
-    full: bool,
+    is_overloaded: bool,
 }
 
 impl Worker {
@@ -137,17 +140,17 @@ impl Worker {
     }
 
     /// Iterates over the current and waiting events.
-    pub fn iter(&self) -> impl Iterator<Item = &Pending> {
+    pub fn iter(&self) -> impl Iterator<Item = &PendingEvent> {
         self.current.iter().chain(&self.waiting)
     }
 
-    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pending> {
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut PendingEvent> {
         self.current.iter_mut().chain(&mut self.waiting)
     }
 
     /// Dequeues the oldest event, or the oldest timer if `timers_first` is set and there is one.
-    fn next(&mut self, timers_first: bool) -> Option<Pending> {
-        let is_timer = |pending: &Pending| matches!(pending, Pending::Timer { .. });
+    fn dequeue(&mut self, timers_first: bool) -> Option<PendingEvent> {
+        let is_timer = |pending: &PendingEvent| matches!(pending, PendingEvent::Timer { .. });
         let timer = self.waiting.iter().position(is_timer).filter(|_| timers_first);
         self.waiting.remove(timer.unwrap_or(0))
     }
@@ -155,7 +158,7 @@ impl Worker {
     /// If this worker is processing a message, returns the ID of the trace event that sent it.
     pub fn current_message(&self) -> Option<EventId> {
         match &self.current {
-            Some(Pending::Deliver(envelope)) => Some(envelope.sent),
+            Some(PendingEvent::Deliver(envelope)) => Some(envelope.sent),
             _ => None,
         }
     }
@@ -169,14 +172,18 @@ impl Node {
 }
 
 impl Kernel {
-    fn queue_index(&self, pending: &Pending) -> usize {
-        if pending.is_call() && self.service.bulkhead { REQUEST_QUEUE } else { SHARED_QUEUE }
+    fn queue_index(&self, pending: &PendingEvent) -> usize {
+        if pending.is_client_request() && self.queueing.bulkhead {
+            REQUEST_QUEUE
+        } else {
+            SHARED_QUEUE
+        }
     }
 
-    fn cost(&self, me: Address, pending: &Pending) -> Span {
+    fn service_time(&self, me: Address, pending: &PendingEvent) -> Span {
         let own = match pending {
-            Pending::Deliver(_) if pending.is_call() => self.service.call,
-            Pending::Deliver(_) => self.service.message,
+            PendingEvent::Deliver(_) if pending.is_client_request() => self.queueing.call,
+            PendingEvent::Deliver(_) => self.queueing.message,
             _ => Span::ZERO,
         };
         self.nodes[me.index()].faults.processing_time(own)
@@ -186,16 +193,16 @@ impl Kernel {
     pub(crate) fn enqueue_or_pass(
         &mut self,
         me: Address,
-        mut pending: Pending,
+        mut pending: PendingEvent,
         sink: &mut TraceSink,
-    ) -> Option<Pending> {
-        if !matches!(pending, Pending::Deliver(_) | Pending::Timer { .. }) {
+    ) -> Option<PendingEvent> {
+        if !matches!(pending, PendingEvent::Deliver(_) | PendingEvent::Timer { .. }) {
             return Some(pending); // a disk is not slowed
         }
-        if let Pending::Deliver(Envelope { delayed_in_incarnation: Some(_), .. }) = pending {
+        if let PendingEvent::Deliver(Envelope { delayed_in_incarnation: Some(_), .. }) = pending {
             return Some(pending); // Already dequeued once, then delayed by a gray fault.
         }
-        let (worker, cost) = (self.queue_index(&pending), self.cost(me, &pending));
+        let (worker, cost) = (self.queue_index(&pending), self.service_time(me, &pending));
         let node = &mut self.nodes[me.index()];
         let slowed_by = node.faults.slowdowns.last().map(|service| service.applied);
         let queue = &mut node.workers[worker];
@@ -204,17 +211,17 @@ impl Kernel {
         }
         let late = slowed_by.or(queue.current_message());
         match &mut pending {
-            Pending::Deliver(envelope) => {
-                if queue.waiting.len() >= self.service.room {
+            PendingEvent::Deliver(envelope) => {
+                if queue.waiting.len() >= self.queueing.room {
                     self.handle_overflow(me, worker, envelope, sink);
                     return None;
                 }
-                envelope.delayed = late.or(envelope.delayed);
+                envelope.delayed_by = late.or(envelope.delayed_by);
             }
-            Pending::Timer { timer, .. } => {
+            PendingEvent::Timer { timer, .. } => {
                 let armed = self.program.armed(me.index(), *timer);
                 let armed = armed.expect("a timer that runs out is armed");
-                (armed.queued, armed.delayed) = (ArmedTimer::PARKED, late);
+                (armed.scheduled_for, armed.delayed_by) = (ArmedTimer::PARKED, late);
             }
             _ => {}
         }
@@ -226,11 +233,11 @@ impl Kernel {
         None
     }
 
-    fn begin_work(&mut self, me: Address, worker: usize, pending: Pending, cost: Span) {
+    fn begin_work(&mut self, me: Address, worker: usize, pending: PendingEvent, cost: Span) {
         let node = &mut self.nodes[me.index()];
         node.workers[worker].current = Some(pending);
         let incarnation = node.incarnation;
-        self.queue.push(self.now + cost, Pending::WorkDone { node: me, worker, incarnation });
+        self.queue.push(self.now + cost, PendingEvent::WorkDone { node: me, worker, incarnation });
     }
 
     /// Finishes the event that one of a node's workers is processing, and starts the next in its
@@ -262,10 +269,10 @@ impl Kernel {
 
     /// Discards a timer that was rescheduled or disarmed while it was queued. Returns whether it
     /// did.
-    fn discard_if_stale_timer(&mut self, me: Address, pending: &Pending) -> bool {
-        let Pending::Timer { timer, .. } = *pending else { return false };
+    fn discard_if_stale_timer(&mut self, me: Address, pending: &PendingEvent) -> bool {
+        let PendingEvent::Timer { timer, .. } = *pending else { return false };
         let armed = self.program.armed(me.index(), timer);
-        let is_stale = armed.is_none_or(|armed| armed.queued != ArmedTimer::PARKED);
+        let is_stale = armed.is_none_or(|armed| armed.scheduled_for != ArmedTimer::PARKED);
         if is_stale {
             self.program.release_timer_key(timer);
         }
@@ -273,18 +280,18 @@ impl Kernel {
     }
 
     fn start_next_queued(&mut self, me: Address, worker: usize, sink: &mut TraceSink) {
-        let timers_first = self.guards.timers_first;
-        while let Some(next) = self.nodes[me.index()].workers[worker].next(timers_first) {
+        let timers_first = self.safeguards.timers_first;
+        while let Some(next) = self.nodes[me.index()].workers[worker].dequeue(timers_first) {
             if self.discard_if_stale_timer(me, &next) {
                 continue;
             }
-            if let Pending::Deliver(envelope) = &next
+            if let PendingEvent::Deliver(envelope) = &next
                 && self.is_expired(envelope)
             {
                 self.drop_expired(me, envelope, sink);
                 continue;
             }
-            let cost = self.cost(me, &next);
+            let cost = self.service_time(me, &next);
             self.begin_work(me, worker, next, cost);
             break;
         }
@@ -294,15 +301,15 @@ impl Kernel {
     /// Reports the end of an overload once the queue is at most half full.
     fn clear_overload(&mut self, me: Address, worker: usize, sink: &mut TraceSink) {
         let queue = &mut self.nodes[me.index()].workers[worker];
-        if !queue.full || queue.waiting.len() * 2 > self.service.room {
+        if !queue.is_overloaded || queue.waiting.len() * 2 > self.queueing.room {
             return;
         }
-        queue.full = false;
+        queue.is_overloaded = false;
         let node = &mut self.nodes[me.index()];
         node.bulkhead_reported = false;
-        if node.process_state == ProcessState::Up && node.faults.is_prompt() {
-            node.stopped = None;
-            self.refresh_stopped();
+        if node.process_state == ProcessState::Up && node.faults.has_no_slowdown() {
+            node.impaired_since = None;
+            self.refresh_impaired();
         }
         self.emit(sink, Some(me), Causes::new, EventKind::Noted(ProtocolEvent::Relieved));
     }
@@ -311,12 +318,12 @@ impl Kernel {
     /// timeout.
     fn is_expired(&self, envelope: &Envelope) -> bool {
         matches!(envelope.payload, Payload::Request(..))
-            && self.service.deadlines
-            && self.now.since(envelope.sent_at) >= self.service.patience
+            && self.queueing.deadlines
+            && self.now.since(envelope.sent_at) >= self.queueing.patience
     }
 
     fn drop_expired(&mut self, me: Address, call: &Envelope, sink: &mut TraceSink) {
-        let dropped = self.drop_at_receiver(call, DropReason::Expired, call.delayed, sink);
+        let dropped = self.drop_at_receiver(call, DropReason::Expired, call.delayed_by, sink);
         self.record_containment(me, "deadlines", call.from, dropped, sink);
     }
 
@@ -344,10 +351,10 @@ impl Kernel {
         let Envelope { from, sent, payload: ref load, identity, .. } = *envelope;
         let call = if let Payload::Request(call, _) = load { Some(*call) } else { None };
         let works_on = self.nodes[me.index()].workers[worker].current_message();
-        if !self.nodes[me.index()].workers[worker].full {
-            self.overload(me, worker, (sent, works_on), sink);
+        if !self.nodes[me.index()].workers[worker].is_overloaded {
+            self.report_overload(me, worker, (sent, works_on), sink);
         }
-        let Some(call) = call.filter(|_| self.service.shedding) else {
+        let Some(call) = call.filter(|_| self.queueing.shedding) else {
             self.drop_at_receiver(envelope, DropReason::Overflow, works_on, sink);
             return;
         };
@@ -359,7 +366,7 @@ impl Kernel {
         self.transmit(Envelope::new(me, from, answer, identity.child(9)), &because, sink);
     }
 
-    fn overload(
+    fn report_overload(
         &mut self,
         me: Address,
         worker: usize,
@@ -376,14 +383,14 @@ impl Kernel {
         let id = self.emit(sink, Some(me), because, what);
         let now = self.now;
         let node = &mut self.nodes[me.index()];
-        node.workers[worker].full = true;
-        node.stopped.get_or_insert((now, id));
-        self.refresh_stopped();
+        node.workers[worker].is_overloaded = true;
+        node.impaired_since.get_or_insert((now, id));
+        self.refresh_impaired();
     }
 
     /// Reports that the bulkhead let a peer message through while the request queue was full.
     /// Reported once per overload.
-    pub(crate) fn pass_bulkhead(
+    pub(crate) fn report_bulkhead_pass(
         &mut self,
         me: Address,
         from: Address,
@@ -391,7 +398,8 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        if node.workers[REQUEST_QUEUE].full && !std::mem::replace(&mut node.bulkhead_reported, true)
+        if node.workers[REQUEST_QUEUE].is_overloaded
+            && !std::mem::replace(&mut node.bulkhead_reported, true)
         {
             self.record_containment(me, "bulkhead", from, id, sink);
         }
@@ -403,58 +411,62 @@ impl Kernel {
         let incarnation = node.incarnation;
         for (worker, queue) in node.workers.iter_mut().enumerate() {
             if std::mem::take(&mut queue.finished_while_paused) {
-                self.queue.push(self.now, Pending::WorkDone { node: me, worker, incarnation });
+                self.queue.push(self.now, PendingEvent::WorkDone { node: me, worker, incarnation });
             }
         }
     }
 
     /// Returns the send event of the message that a node is currently processing, if any. That
     /// message is what the node's queued requests are waiting behind.
-    pub(crate) fn waits_behind(&self, me: Address) -> Option<EventId> {
+    pub(crate) fn blocking_message(&self, me: Address) -> Option<EventId> {
         self.nodes[me.index()].workers.iter().rev().find_map(Worker::current_message)
     }
 
     /// Dispatches an event to its handler immediately, bypassing the node's work queue.
-    pub(crate) fn process_now(&mut self, pending: Pending, sink: &mut TraceSink) {
+    pub(crate) fn process_now(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
         match pending {
-            Pending::Deliver(envelope) => self.deliver(envelope, sink),
-            Pending::Timer { node, timer } => self.fire(node, timer, sink),
-            Pending::ClientTimer { client, timer } => self.fire_client(client, timer, sink),
-            Pending::Synced { node, ticket, incarnation, identity, saved } => {
+            PendingEvent::Deliver(envelope) => self.deliver(envelope, sink),
+            PendingEvent::Timer { node, timer } => self.fire_timer(node, timer, sink),
+            PendingEvent::ClientTimer { client, timer } => {
+                self.fire_client_timer(client, timer, sink)
+            }
+            PendingEvent::Synced { node, ticket, incarnation, identity, saved } => {
                 let writer = &mut self.nodes[node.index()];
                 if writer.incarnation != incarnation {
                     return;
                 }
-                if writer.faults.hangs() {
+                if writer.faults.is_disk_hung() {
                     return self.stall_write(node, pending, (ticket, saved), sink);
                 }
                 self.complete_sync(node, ticket, (saved, identity), sink);
             }
-            Pending::Watchdog { node, ticket, incarnation } => {
-                self.watch_disk(node, ticket, incarnation, sink);
+            PendingEvent::Watchdog { node, ticket, incarnation } => {
+                self.on_watchdog_timeout(node, ticket, incarnation, sink);
             }
-            Pending::Scrub { node } => {
+            PendingEvent::Scrub { node } => {
                 self.count_event(Identity(mix(node.index() as u64)));
                 self.scrub(node, sink);
             }
-            Pending::Begin { fault, injected, plan } => {
+            PendingEvent::StartFault { fault, injected, plan } => {
                 self.count_event(fault.into());
                 self.begin_fault((fault, injected), &plan, sink);
             }
-            Pending::ApplyPrimitive { fault, injected, primitive } => {
+            PendingEvent::ApplyPrimitive { fault, injected, primitive } => {
                 self.count_event(fault.into());
                 self.apply_primitive(fault, injected, &primitive, sink);
             }
-            Pending::Heal { fault } => {
+            PendingEvent::Heal { fault } => {
                 self.count_event(fault.into());
                 self.heal(fault, sink);
             }
-            Pending::Restart { node, fault, incarnation } => {
+            PendingEvent::Restart { node, fault, incarnation } => {
                 self.restart(node, fault, incarnation, sink);
             }
-            Pending::KillHung { node, since } => self.kill_hung(node, since, sink),
-            Pending::CheckRollout { fault, injected } => self.check_rollout(fault, injected, sink),
-            Pending::WorkDone { .. } => {}
+            PendingEvent::KillHung { node, since } => self.kill_hung(node, since, sink),
+            PendingEvent::CheckRollout { fault, injected } => {
+                self.check_rollout(fault, injected, sink)
+            }
+            PendingEvent::WorkDone { .. } => {}
         }
     }
 }

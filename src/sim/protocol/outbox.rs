@@ -30,19 +30,19 @@ pub struct Outbox<P: Protocol> {
     monotonic: Instant,
     rng: KeyedRng,
     identity: Identity,
-    drawn: u64,
+    random_draws: u64,
     next_write_id: WriteId,
     pub(crate) effects: Vec<HostEffect>,
     pub(crate) messages: Slab<P::Msg>,
-    pub(crate) keys: Slab<P::Timer>,
-    pub(crate) saves: VecDeque<P::Delta>,
+    pub(crate) timer_slab: Slab<P::Timer>,
+    pub(crate) pending_writes: VecDeque<P::Delta>,
     drained: Vec<Effect<P>>,
-    traced: Vec<CallEvent>,
+    call_events: Vec<CallEvent>,
     /// Whether the protocol has read the node's local clock while handling the current event.
     clock_was_read: AtomicBool,
     /// `None` if the node has no software bug; otherwise whether handling the current event
     /// activated the bug.
-    bug: Option<bool>,
+    bug_activated: Option<bool>,
 }
 
 impl<P: Protocol> Outbox<P> {
@@ -63,27 +63,27 @@ impl<P: Protocol> Outbox<P> {
             monotonic: now,
             rng: rng,
             identity,
-            drawn: 0,
+            random_draws: 0,
             next_write_id,
             effects: Vec::new(),
             messages: Slab::new(),
-            keys: Slab::new(),
-            saves: VecDeque::new(),
+            timer_slab: Slab::new(),
+            pending_writes: VecDeque::new(),
             drained: Vec::new(),
-            traced: Vec::new(),
+            call_events: Vec::new(),
             clock_was_read: AtomicBool::new(false),
-            bug: None,
+            bug_activated: None,
         }
     }
 
     /// Resets the outbox for handling the next event, keeping its buffers to avoid allocation.
     #[inline]
-    pub(crate) fn reuse(&mut self, at: &StepContext, last_ticket: WriteId) {
+    pub(crate) fn reset(&mut self, at: &StepContext, last_ticket: WriteId) {
         (self.me, self.request) = (at.address, None);
         (self.now, self.monotonic) = (at.clock, at.monotonic);
-        (self.identity, self.drawn) = (at.identity, 0);
+        (self.identity, self.random_draws) = (at.identity, 0);
         *self.clock_was_read.get_mut() = false;
-        self.bug = at.has_bug.then_some(false);
+        self.bug_activated = at.has_bug.then_some(false);
         self.next_write_id = WriteId(last_ticket.0 + 1);
     }
 
@@ -122,12 +122,12 @@ impl<P: Protocol> Outbox<P> {
     /// activated bug is listed as a cause of the current event's effects, so call this only if the
     /// bug would change the result.
     pub(crate) fn hits_bug(&mut self) -> bool {
-        self.bug = self.bug.map(|_| true);
-        self.bug.is_some()
+        self.bug_activated = self.bug_activated.map(|_| true);
+        self.bug_activated.is_some()
     }
 
     pub(crate) fn has_hit_bug(&self) -> bool {
-        self.bug == Some(true)
+        self.bug_activated == Some(true)
     }
 
     /// Returns the node's monotonic time, which is subject to drift but not to jumps. Only
@@ -138,8 +138,8 @@ impl<P: Protocol> Outbox<P> {
 
     /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
-        self.drawn += 1;
-        self.rng.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
+        self.random_draws += 1;
+        self.rng.number(self.identity.child(u64::MAX - self.random_draws), Purpose::Own, range)
     }
 
     /// Sends a message.
@@ -158,7 +158,7 @@ impl<P: Protocol> Outbox<P> {
     pub fn save(&mut self, delta: P::Delta) -> WriteId {
         let write_id = self.next_write_id;
         self.next_write_id = WriteId(write_id.0 + 1);
-        self.saves.push_back(delta);
+        self.pending_writes.push_back(delta);
         self.effects.push(HostEffect::Save);
         write_id
     }
@@ -166,12 +166,16 @@ impl<P: Protocol> Outbox<P> {
     /// Arms a timer, or reschedules it if it is already armed.
     #[inline]
     pub fn arm(&mut self, timer: P::Timer, wait: RangeInclusive<Span>) {
-        let timer = self.key(timer);
-        self.effects.push(HostEffect::Arm { timer, least: *wait.start(), most: *wait.end() });
+        let timer = self.store_timer(timer);
+        self.effects.push(HostEffect::Arm {
+            timer,
+            min_delay: *wait.start(),
+            max_delay: *wait.end(),
+        });
     }
 
     pub fn disarm(&mut self, timer: P::Timer) {
-        let timer = self.key(timer);
+        let timer = self.store_timer(timer);
         self.effects.push(HostEffect::Disarm(timer));
     }
 
@@ -184,7 +188,7 @@ impl<P: Protocol> Outbox<P> {
     /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
     /// informational: it changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
-        self.traced.push(event);
+        self.call_events.push(event);
     }
 
     /// Moves the collected effects to `effects`. Events that exist only for the trace are appended
@@ -193,26 +197,26 @@ impl<P: Protocol> Outbox<P> {
     #[inline]
     pub(crate) fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
         if P::SERVICES {
-            self.effects.extend(self.traced.drain(..).map(HostEffect::Trace));
+            self.effects.extend(self.call_events.drain(..).map(HostEffect::Trace));
         }
         std::mem::swap(effects, &mut self.effects);
     }
 
     /// Removes and returns the collected effects, in order.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<P>> {
-        self.traced.clear();
+        self.call_events.clear();
         for effect in self.effects.drain(..) {
-            let mut timer_of = |key: TimerKey| self.keys.remove(key.0);
+            let mut timer_of = |key: TimerKey| self.timer_slab.remove(key.0);
             self.drained.push(match effect {
                 HostEffect::Send { to, handle } => {
                     Effect::Send { to, msg: self.messages.remove(handle.0) }
                 }
                 HostEffect::Answer { call, outcome } => Effect::Answer { call, outcome },
                 HostEffect::Save => {
-                    Effect::Save(self.saves.pop_front().expect("each save is kept"))
+                    Effect::Save(self.pending_writes.pop_front().expect("each save is kept"))
                 }
-                HostEffect::Arm { timer, least, most } => {
-                    Effect::Arm(timer_of(timer), least..=most)
+                HostEffect::Arm { timer, min_delay, max_delay } => {
+                    Effect::Arm(timer_of(timer), min_delay..=max_delay)
                 }
                 HostEffect::Disarm(timer) => Effect::Disarm(timer_of(timer)),
                 HostEffect::Note(note) => Effect::Note(note),
@@ -223,15 +227,15 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Stores a timer and returns a new handle to it.
-    pub(crate) fn key(&mut self, timer: P::Timer) -> TimerKey {
-        TimerKey(self.keys.insert(timer))
+    pub(crate) fn store_timer(&mut self, timer: P::Timer) -> TimerKey {
+        TimerKey(self.timer_slab.insert(timer))
     }
 
     /// Clones the stored messages and timers, so that existing handles remain valid in the clone.
     /// Must not be called while an event is being handled.
     pub(crate) fn fork(&self) -> Self {
         let empty = Outbox::new(self.me, self.now, self.rng, self.identity, WriteId(0));
-        Outbox { messages: self.messages.clone(), keys: self.keys.clone(), ..empty }
+        Outbox { messages: self.messages.clone(), timer_slab: self.timer_slab.clone(), ..empty }
     }
 
     /// Replaces the random number generator for later events.

@@ -13,19 +13,19 @@ use crate::sim::address::Address;
 /// A value with its author's signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Signed<T> {
-    by: Address,
+    signer: Address,
     value: T,
 }
 
 impl<T> Signed<T> {
     /// Signs a value. Only outboxes and Byzantine signers may call this.
-    pub(super) const fn sign_as(by: Address, value: T) -> Signed<T> {
-        Signed { by, value }
+    pub(super) const fn sign_as(signer: Address, value: T) -> Signed<T> {
+        Signed { signer, value }
     }
 
     /// Returns the signer.
-    pub const fn by(&self) -> Address {
-        self.by
+    pub const fn signer(&self) -> Address {
+        self.signer
     }
 
     /// Returns the signed value.
@@ -103,7 +103,7 @@ mod tests {
     fn byzantine_node_signs_only_for_itself_and_colluders() {
         let n = Address::Node;
         let byzantine = ByzantineSigner::new(n(1), LieKind::Value, vec![n(2)]);
-        assert_eq!(byzantine.sign(n(1), 7).map(|signed| signed.by()), Some(n(1)));
+        assert_eq!(byzantine.sign(n(1), 7).map(|signed| signed.signer()), Some(n(1)));
         assert_eq!(byzantine.sign(n(2), 7).map(|signed| *signed.value()), Some(7));
         assert_eq!(byzantine.sign(n(3), 7), None);
     }

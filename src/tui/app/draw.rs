@@ -17,8 +17,8 @@ use crate::tui::screen::{OpenScreen, key_hints, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::drawing::{boxed, put, show, wipe};
-use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split, wrapped};
+use crate::tui::widgets::drawing::{clear_area, draw_centred_box, put, put_measured};
+use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top, wrapped};
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, home, incident, lesson, overview, views};
@@ -55,7 +55,7 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     match (&state.over, state.place, &state.lab) {
         (Some(Overlay::Board(board)), ..) => {
             boards::draw(&state.context(), board, page, buf, &mut drawn);
-            draw_message(state, bottom, buf);
+            draw_status_message(state, bottom, buf);
             draw_footer(state, bottom, buf);
         }
         (_, OpenScreen::Lab, Some(lab)) => match lab
@@ -69,7 +69,7 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
             None if incident::is_shown(lab)
                 && incident::draw(
                     lab,
-                    &key_hints::of(&state.context(), lab),
+                    &key_hints::run_controls(&state.context(), lab),
                     &state.theme,
                     area,
                     buf,
@@ -82,10 +82,14 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
                 } else {
                     0
                 };
-                let panes = split(area, area.height - status_rows - bar).0;
+                let panes = split_top(area, area.height - status_rows - bar).0;
                 draw_lab(state, lab, panes, buf, &mut drawn);
-                wipe(&state.theme, Rect { y: bottom.y - bar, height: rows + bar, ..area }, buf);
-                draw_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
+                clear_area(
+                    &state.theme,
+                    Rect { y: bottom.y - bar, height: rows + bar, ..area },
+                    buf,
+                );
+                draw_status_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
                 draw_footer(state, bottom, buf);
                 if has_bar {
                     draw_class_bar(state, area, buf);
@@ -94,7 +98,7 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         },
         _ => {
             home::draw(&state.home, &state.context(), page, buf, &mut drawn);
-            draw_message(state, bottom, buf);
+            draw_status_message(state, bottom, buf);
             draw_footer(state, bottom, buf);
         }
     }
@@ -134,7 +138,7 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
                 lab,
                 moment,
                 options,
-                &key_hints::of(&state.context(), lab),
+                &key_hints::run_controls(&state.context(), lab),
                 area,
                 buf,
                 hits,
@@ -153,9 +157,9 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
 /// free. Returns the part of `area` above the bar.
 fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
     let height = failure_class_keys::height(&state.keymap, area.width - 2);
-    let (above, below) = split(area, area.height.saturating_sub(height + 1));
-    let bar = split(below, height).0;
-    wipe(&state.theme, bar, buf);
+    let (above, below) = split_top(area, area.height.saturating_sub(height + 1));
+    let bar = split_top(below, height).0;
+    clear_area(&state.theme, bar, buf);
     let faults = state.lab.as_ref().map_or(&[][..], |lab| &lab.faults);
     // Use the same one-column margin as the overview screen, so that the bar of failure classes
     // does not shift when the user switches views.
@@ -171,7 +175,7 @@ fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
 
 /// Draws the toast or the run's latest status message. Leaves the last row to the footer if the
 /// area has more than one.
-fn draw_message(state: &State, area: Rect, buf: &mut Buffer) {
+fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     let rows = area.height.saturating_sub(1).max(1);
     let is_page = state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Board(_)));
@@ -181,7 +185,7 @@ fn draw_message(state: &State, area: Rect, buf: &mut Buffer) {
         _ => None,
     };
     if let Some((text, style)) = message {
-        wipe(&state.theme, area, buf);
+        clear_area(&state.theme, area, buf);
         let width = usize::from(area.width);
         let mut lines = wrapped(&theme.tell(text), width);
         let last = lines.split_off(lines.len().min(usize::from(rows) - 1)).join(" ");
@@ -207,16 +211,16 @@ fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
         }
         let right = |x: u16| Rect { x, width: area.x + area.width - x, ..area };
         x += if x > area.x { 2 } else { 0 };
-        x += show(buf, right(x), 0, &keys, theme.ink(StyleRole::Accent));
+        x += put_measured(buf, right(x), 0, &keys, theme.ink(StyleRole::Accent));
         x += 1;
-        x += show(buf, right(x), 0, label, theme.ink(StyleRole::Muted));
+        x += put_measured(buf, right(x), 0, label, theme.ink(StyleRole::Muted));
     }
 }
 
 /// Returns the available keys with their labels, merging adjacent keys that share a label.
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
     let mut footer: Vec<(Vec<String>, &'static str)> = Vec::new();
-    for (key, label) in hints(state) {
+    for (key, label) in footer_hints(state) {
         match footer.last_mut().filter(|(_, last)| *last == label) {
             Some((keys, _)) => keys.push(key),
             None => footer.push((vec![key], label)),
@@ -226,15 +230,15 @@ pub fn footer(state: &State) -> Vec<(String, &'static str)> {
 }
 
 /// Returns each available key with its label.
-pub(crate) fn hints(state: &State) -> Vec<(String, &'static str)> {
+pub(crate) fn footer_hints(state: &State) -> Vec<(String, &'static str)> {
     if let Some(Overlay::Board(board)) = &state.over {
         let keys = [("↑↓←→", "move"), ("Enter", board.enter()), ("Esc", "back")];
-        let keys = keys.into_iter().chain(board.keys());
+        let keys = keys.into_iter().chain(board.key_hints());
         return keys.map(|(key, label)| (key.to_owned(), label)).collect();
     }
     if state.place == OpenScreen::Home {
         let key = |(action, label)| (state.keymap.key(action), label);
-        return home::footer(&state.home, &state.context()).into_iter().map(key).collect();
+        return home::footer_actions(&state.home, &state.context()).into_iter().map(key).collect();
     }
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     if lesson.is_some_and(|lesson| lesson.leads() && lesson.waits()) {
@@ -244,14 +248,14 @@ pub(crate) fn hints(state: &State) -> Vec<(String, &'static str)> {
     }
     let works = |entry: &&Entry| entry.action.unavailable(state).is_none();
     let hints = ACTIONS.iter().filter(works).filter_map(|entry| {
-        let label = hint(state, entry)?;
+        let label = hint_label(state, entry)?;
         Some((state.keymap.key(entry.action), label))
     });
     hints.filter(|(key, _)| !key.is_empty()).collect()
 }
 
 /// Returns an action's footer label.
-fn hint(state: &State, entry: &Entry) -> Option<&'static str> {
+fn hint_label(state: &State, entry: &Entry) -> Option<&'static str> {
     let runs = state.lab.as_ref().is_some_and(|lab| lab.running);
     if entry.action == Action::Run && runs { Some("pause") } else { entry.hint }
 }
@@ -288,17 +292,19 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
         Prompt::Text { ask, input, wrong } => {
             let style = if wrong.is_some() { StyleRole::Error } else { StyleRole::Accent };
             let incident = state.lab.as_ref().and_then(|lab| lab.incident.as_ref());
-            let period =
-                incident.filter(|_| *ask == Ask::Time).map(|player| player.incident.period());
+            let period = incident
+                .filter(|_| *ask == Ask::Time)
+                .map(|player| player.incident.describe_period());
             let in_utc = period.map(|period| format!("Go to which time? From {period}."));
-            let answers = state.show.as_ref().filter(|_| *ask == Ask::Hands).map(|s| s.answers());
+            let answers =
+                state.show.as_ref().filter(|_| *ask == Ask::Hands).map(|s| s.answer_count());
             let question = in_utc.or(answers.map(audience_votes::prompt));
-            prose.text(
+            prose.add_paragraph(
                 0,
                 style,
                 wrong.as_deref().or(question.as_deref()).unwrap_or(ask.question()),
             );
-            prose.text(0, StyleRole::Accent, ">");
+            prose.add_paragraph(0, StyleRole::Accent, ">");
             draw_at_bottom(state, prose, area, buf);
             let line =
                 Rect { x: area.x + 2, y: area.bottom() - 1, width: area.width - 2, height: 1 };
@@ -320,15 +326,15 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             let does = if *action == Action::Quit { "quit" } else { "discard it and continue" };
             let of_talk = state.show.is_some() && *action == Action::Quit;
             let asks = if of_talk { "End the talk?" } else { "This run isn't saved yet." };
-            prose.text(0, StyleRole::Accent, asks);
+            prose.add_paragraph(0, StyleRole::Accent, asks);
             let how = format!("{} {does} · {} save the run · Esc cancel", keys[0], keys[1]);
-            prose.text(0, StyleRole::Text, &how);
+            prose.add_paragraph(0, StyleRole::Text, &how);
             draw_at_bottom(state, prose, area, buf);
         }
         Prompt::Branch { .. } | Prompt::Other { .. } => {
             let Some((title, items, selected)) = prompt.list() else { return };
             let height = (items.len() as u16).saturating_add(2).min(area.height);
-            let inner = boxed(&state.theme, area, 80, height, title, buf);
+            let inner = draw_centred_box(&state.theme, area, 80, height, title, buf);
             *drawn = Drawn::default();
             let room = usize::from(inner.height);
             let room = (room - usize::from(items.len() > room)).min(items.len());
@@ -340,7 +346,7 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
                 put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(style));
                 drawn.rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
             }
-            let hidden = hidden_rows(first, items.len() - first - room);
+            let hidden = scroll_hint(first, items.len() - first - room);
             put(buf, inner, room as u16, &hidden, theme.ink(StyleRole::Muted));
         }
     }
@@ -348,8 +354,8 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
 
 /// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
 fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer) {
-    let place = split(area, area.height.saturating_sub(prose.height())).1;
-    wipe(&state.theme, place, buf);
+    let place = split_top(area, area.height.saturating_sub(prose.height())).1;
+    clear_area(&state.theme, place, buf);
     prose.draw(place, buf);
 }
 

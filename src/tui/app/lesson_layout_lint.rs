@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::lint::visit_pages::walk;
+use crate::lessons::lint::visit_pages::visit_all_pages;
 use crate::lessons::{Tutor, read_lesson};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
@@ -15,7 +15,7 @@ use crate::tui::lesson::screen;
 use crate::tui::lesson::screen::Fit;
 use crate::tui::screen::startup_options::{Options, Start};
 
-const SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
+const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
 /// Checks that every page of a valid lesson fits on the screen. Returns (errors, warnings).
 /// Problems are errors from lesson format version 2 onwards, and warnings before that.
@@ -26,13 +26,14 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
         return (Vec::new(), Vec::new());
     };
     let mut problems: Vec<Problem> = Vec::new();
-    walk(&lesson, &mut |tutor, session| {
+    visit_all_pages(&lesson, &mut |tutor, session| {
         let mut lab = Lab::new(session.clone(), name.to_owned());
         lab.guide = Some(Box::new(LessonController::new(name.to_owned(), tutor.clone())));
         lab.reset_view();
-        state.enter(lab);
-        let path = [Field("beats"), Item(tutor.at())];
-        if let Some((message, expected)) = SIZES.iter().find_map(|size| check(&state, tutor, *size))
+        state.open_run(lab);
+        let path = [Field("beats"), Item(tutor.step_index())];
+        if let Some((message, expected)) =
+            SCREEN_SIZES.iter().find_map(|size| check_layout(&state, tutor, *size))
             && problems.iter().all(|known| known.path != path)
         {
             problems.push(Problem::at(&path, message, expected));
@@ -45,7 +46,7 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     }
 }
 
-fn check(
+fn check_layout(
     state: &State,
     tutor: &Tutor,
     (width, height): (u16, u16),

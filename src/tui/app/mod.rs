@@ -35,7 +35,7 @@ use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen::OpenScreen;
 
 /// Number of rows that Page Up and Page Down scroll.
-const PAGE: isize = 10;
+const PAGE_ROWS: isize = 10;
 /// Handles an input event. Returns whether the screen may need to be redrawn.
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
     match event.into() {
@@ -43,10 +43,10 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             // If the previous key requested a quit, `ends` opens the confirmation prompt. Call it
             // first, so that the current key answers that prompt.
             ends(state);
-            self::key(state, key);
+            self::handle_key(state, key);
             true
         }
-        Event::Mouse(does, at) => mouse_and_arrows::input(state, does, at),
+        Event::Mouse(does, at) => mouse_and_arrows::handle_mouse(state, does, at),
         Event::Resize(width, height) => {
             state.size = (width, height);
             true
@@ -68,11 +68,11 @@ fn paste(state: &mut State, text: &str) {
     }
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     for c in line.chars().filter(|c| !c.is_control()) {
-        key(state, Code::Char(c).into());
+        handle_key(state, Code::Char(c).into());
     }
 }
 
-fn key(state: &mut State, key: Key) {
+fn handle_key(state: &mut State, key: Key) {
     state.toast = None;
     let key = as_digit(state, key);
     let control = key.held.control;
@@ -83,10 +83,10 @@ fn key(state: &mut State, key: Key) {
         _ if screens::talk::key(state, key) => {}
         _ if state.over.is_none() && screens::lesson::key(state, key) => {}
         _ => match &state.over {
-            Some(Overlay::Palette(_)) => screens::palette::key(state, key),
-            Some(Overlay::Prompt(_)) => screens::prompt::key(state, key),
-            Some(Overlay::Glossary(_)) => screens::lesson::glossary_key(state, key),
-            Some(Overlay::Board(_)) => screens::boards::key(state, key),
+            Some(Overlay::Palette(_)) => screens::palette::handle_key(state, key),
+            Some(Overlay::Prompt(_)) => screens::prompt::handle_key(state, key),
+            Some(Overlay::Glossary(_)) => screens::lesson::handle_glossary_key(state, key),
+            Some(Overlay::Board(_)) => screens::boards::handle_key(state, key),
             Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) | None => {
                 match state.keymap.action(key) {
                     Some(action) => update(state, action),
@@ -117,7 +117,7 @@ pub fn update(state: &mut State, action: Action) {
     if let Some(Overlay::Help(scroll)) = state.over {
         return update_help(state, scroll, action);
     }
-    if state.over.is_none() && screens::incident::act(state, action) {
+    if state.over.is_none() && screens::incident::handle_action(state, action) {
         return;
     }
     let opened_by = match state.over {
@@ -128,7 +128,9 @@ pub fn update(state: &mut State, action: Action) {
     if opened_by == Some(Action::Why) && screens::explanation::select_step(state, action) {
         return;
     }
-    if matches!(opened_by, None | Some(Action::Why)) && screens::explanation::jump(state, action) {
+    if matches!(opened_by, None | Some(Action::Why))
+        && screens::explanation::jump_to_steepest_rise(state, action)
+    {
         return;
     }
     if opened_by.is_some() {
@@ -165,27 +167,27 @@ pub fn update(state: &mut State, action: Action) {
         Action::Theme | Action::Themed(_) | Action::Mouse | Action::Motion => {
             change_display_setting(state, action);
         }
-        Action::Share => share(state),
+        Action::Share => share_run(state),
         Action::Again if screens::prompt::confirm_if_unsaved(state, action) => {}
         Action::Again => screens::prompt::restart(state, None),
         Action::Remedy if screens::prompt::confirm_if_unsaved(state, action) => {}
-        Action::Remedy => screens::explanation::open_remedy(state),
+        Action::Remedy => screens::explanation::rerun_with_fix(state),
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
         Action::Back => back(state),
         Action::Open if is_home => screens::home::choose(state, state.home.selected),
         Action::Move(way) if is_home => move_home_selection(state, way, 1),
-        Action::Page(way) if is_home => move_home_selection(state, way, PAGE),
-        Action::Beginning if is_home => screens::home::step(state, isize::MIN),
-        Action::Frontier if is_home => screens::home::step(state, isize::MAX),
-        Action::Listed(place) => open_listed(state, place),
+        Action::Page(way) if is_home => move_home_selection(state, way, PAGE_ROWS),
+        Action::Beginning if is_home => screens::home::move_selection(state, isize::MIN),
+        Action::Frontier if is_home => screens::home::move_selection(state, isize::MAX),
+        Action::Listed(place) => open_home_entry(state, place),
         Action::Heal if healed_before => update_run_screen(state, Action::HealAll),
         _ => update_run_screen(state, action),
     }
 }
 
 /// Opens the home screen's lesson or scenario at index `place`.
-fn open_listed(state: &mut State, place: usize) {
+fn open_home_entry(state: &mut State, place: usize) {
     let listed = state.home.listed.iter().flatten().nth(place).cloned();
     if let Some(listed) = listed {
         screens::home::open(state, &listed);
@@ -195,7 +197,7 @@ fn open_listed(state: &mut State, place: usize) {
 /// Opens the lesson or scenario that shows a glossary term.
 fn open_term(state: &mut State, index: usize) {
     if let Some(term) = glossary::terms().nth(index) {
-        state.open_or_report(builtin_content::see(&term.see));
+        state.open_or_report(builtin_content::open_example(&term.see));
     }
 }
 
@@ -231,11 +233,11 @@ pub fn ends(state: &mut State) -> bool {
 }
 
 /// Saves the run to a file and shows its replay token. The token is shown even if saving fails.
-fn share(state: &mut State) {
+fn share_run(state: &mut State) {
     let Some(lab) = &mut state.lab else { return };
     let shared = match (state.options.share)(lab.session()) {
         Ok(shared) => {
-            lab.kept = lab.session().acts().len();
+            lab.kept = lab.session().commands().len();
             shared
         }
         Err(message) => {
@@ -249,9 +251,9 @@ fn share(state: &mut State) {
 
 fn move_home_selection(state: &mut State, direction: Arrow, by: isize) {
     match direction {
-        Arrow::Up => screens::home::step(state, -by),
-        Arrow::Down => screens::home::step(state, by),
-        Arrow::Left | Arrow::Right => screens::home::sideways(state, direction),
+        Arrow::Up => screens::home::move_selection(state, -by),
+        Arrow::Down => screens::home::move_selection(state, by),
+        Arrow::Left | Arrow::Right => screens::home::switch_column(state, direction),
     }
 }
 
@@ -261,8 +263,8 @@ fn update_help(state: &mut State, scroll: usize, action: Action) {
     let to = match action {
         Action::Move(Arrow::Up) => scroll.saturating_sub(1),
         Action::Move(Arrow::Down) => scroll + 1,
-        Action::Page(Arrow::Up) => scroll.saturating_add_signed(-PAGE),
-        Action::Page(Arrow::Down) => scroll.saturating_add_signed(PAGE),
+        Action::Page(Arrow::Up) => scroll.saturating_add_signed(-PAGE_ROWS),
+        Action::Page(Arrow::Down) => scroll.saturating_add_signed(PAGE_ROWS),
         Action::Beginning => 0,
         Action::Frontier => most,
         Action::Suspend | Action::Quit => {
@@ -324,17 +326,17 @@ fn back(state: &mut State) {
     }
 }
 
-fn on_timeline(state: &State) -> bool {
+fn is_timeline_focused(state: &State) -> bool {
     state.lab.as_ref().is_some_and(|lab| lab.focus == Pane::Timeline)
 }
 
 /// Performs an action on the open run. The caller has checked that the action is available.
 fn update_run_screen(state: &mut State, action: Action) {
     match action {
-        Action::Move(Arrow::Left) if on_timeline(state) => {
+        Action::Move(Arrow::Left) if is_timeline_focused(state) => {
             return update(state, Action::PreviousMilestone);
         }
-        Action::Move(Arrow::Right) if on_timeline(state) => {
+        Action::Move(Arrow::Right) if is_timeline_focused(state) => {
             return update(state, Action::NextMilestone);
         }
         Action::Move(way) => return mouse_and_arrows::move_selection(state, way),
@@ -350,7 +352,7 @@ fn update_run_screen(state: &mut State, action: Action) {
             return;
         }
         Action::Page(way) if state.lab.as_ref().is_some_and(|lab| lab.shows_rows()) => {
-            mouse_and_arrows::select_row(state, way == Arrow::Up, PAGE as usize);
+            mouse_and_arrows::select_row(state, way == Arrow::Up, PAGE_ROWS as usize);
             return;
         }
         Action::Class(digit) => return begin_fault(state, digit),
@@ -416,18 +418,18 @@ fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
             (lab.details, lab.zoomed, lab.scroll) = (!lab.details, false, 0);
             lab.focus = Pane::Grid;
         }
-        Action::Observe => lab.observe(),
-        Action::Picture => lab.toggle(Picture::SpaceTime(None)),
-        Action::ServiceLevels => lab.toggle(Picture::ServiceLevels),
+        Action::Observe => lab.cycle_viewpoint(),
+        Action::Picture => lab.toggle_diagram(Picture::SpaceTime(None)),
+        Action::ServiceLevels => lab.toggle_diagram(Picture::ServiceLevels),
         Action::NextPane => lab.focus = pane_after(lab.focus, 1),
         Action::PreviousPane => lab.focus = pane_after(lab.focus, Pane::ALL.len() - 1),
         Action::Zoom => {
             lab.zoomed = !lab.zoomed || !lab.details;
             lab.details = true;
         }
-        Action::Page(Arrow::Up) => lab.scroll_by(-PAGE),
-        Action::Page(_) => lab.scroll_by(PAGE),
-        Action::Open => open(lab),
+        Action::Page(Arrow::Up) => lab.scroll_by(-PAGE_ROWS),
+        Action::Page(_) => lab.scroll_by(PAGE_ROWS),
+        Action::Open => open_selection(lab),
         _ => {}
     }
     if matches!(action, Action::NextPane | Action::PreviousPane) {
@@ -444,7 +446,7 @@ fn pane_after(pane: Pane, by: usize) -> Pane {
 
 /// Opens whatever is selected: moves the run to a selected event, or shows a selected node or
 /// client in the inspector.
-pub(super) fn open(lab: &mut Lab) {
+pub(super) fn open_selection(lab: &mut Lab) {
     let parting = lab.other.as_ref().and_then(|other| other.twin.shared.parting);
     if let Some(parting) = parting {
         lab.seek(Seek::Time(parting.at));
@@ -476,7 +478,7 @@ pub(super) fn open(lab: &mut Lab) {
 /// Begins injecting a fault of the failure class bound to `digit`. Injects it at once if the class
 /// has only one variant, and otherwise opens a menu of variants.
 fn begin_fault(state: &mut State, digit: char) {
-    let mut variants = action::offered(digit, state.scenario()).map(|(_, variant)| variant);
+    let mut variants = action::menu_variants(digit, state.scenario()).map(|(_, variant)| variant);
     match (variants.next(), variants.next()) {
         (None, _) => {}
         (Some(only), None) => update(state, Action::Inject(digit, only.letter)),

@@ -17,33 +17,33 @@ use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 
 /// Number of rows scrolled per wheel notch.
-const WHEEL: isize = 3;
+const WHEEL_ROWS: isize = 3;
 
 /// Handles a mouse event. Returns whether the screen may need to be redrawn.
-pub(crate) fn input(state: &mut State, does: Mouse, at: Position) -> bool {
+pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool {
     match does {
-        Mouse::Press => press(state, at),
+        Mouse::Press => handle_click(state, at),
         Mouse::Drag => {
             if state.over.is_some() || pane_at(state, at) != Some(Pane::Timeline) {
                 return false;
             }
             seek_to(state, at);
         }
-        Mouse::ScrollUp => wheel(state, at, true),
-        Mouse::ScrollDown => wheel(state, at, false),
+        Mouse::ScrollUp => handle_wheel(state, at, true),
+        Mouse::ScrollDown => handle_wheel(state, at, false),
     }
     true
 }
 
-fn hit(state: &State, at: Position) -> Option<Hit> {
+fn hit_test(state: &State, at: Position) -> Option<Hit> {
     state.drawn.hits.iter().rev().find(|hit| hit.area.contains(at)).copied()
 }
 
 fn pane_at(state: &State, at: Position) -> Option<Pane> {
-    hit(state, at).map(|hit| hit.pane)
+    hit_test(state, at).map(|hit| hit.pane)
 }
 
-fn press(state: &mut State, at: Position) {
+fn handle_click(state: &mut State, at: Position) {
     state.toast = None;
     let row = state.drawn.rows.iter().find(|(area, _)| area.contains(at)).map(|(_, row)| *row);
     match (&state.over, row) {
@@ -55,12 +55,12 @@ fn press(state: &mut State, at: Position) {
             state.home.selected = row;
             screens::home::choose(state, row);
         }
-        (None, _) => press_lab(state, at),
+        (None, _) => click_run_screen(state, at),
     }
 }
 
-fn press_lab(state: &mut State, at: Position) {
-    let Some(hit) = hit(state, at) else { return };
+fn click_run_screen(state: &mut State, at: Position) {
+    let Some(hit) = hit_test(state, at) else { return };
     let Some(lab) = state.shown_lab() else { return };
     let again = lab.shown_target() == hit.target && hit.target != Selection::Nothing;
     // A click moves the keyboard focus only when the detail panes are shown. In the overview, the
@@ -79,7 +79,7 @@ fn press_lab(state: &mut State, at: Position) {
             _ => seek_to(state, at),
         }
     } else if again {
-        app::open(lab);
+        app::open_selection(lab);
         lab.refresh();
     }
 }
@@ -94,8 +94,8 @@ fn seek_to(state: &mut State, at: Position) {
     lab.refresh();
 }
 
-fn wheel(state: &mut State, at: Position, up: bool) {
-    let rows = if up { -WHEEL } else { WHEEL };
+fn handle_wheel(state: &mut State, at: Position, up: bool) {
+    let rows = if up { -WHEEL_ROWS } else { WHEEL_ROWS };
     let turn = |scroll: usize| scroll.saturating_add_signed(rows);
     let most = screens::help::scroll_max(state);
     match &mut state.over {
@@ -104,14 +104,14 @@ fn wheel(state: &mut State, at: Position, up: bool) {
             palette.selected = turn(palette.selected).min(palette.found.len().saturating_sub(1));
         }
         Some(Overlay::Board(_)) => {
-            screens::boards::step(state, if up { Arrow::Up } else { Arrow::Down });
+            screens::boards::move_selection(state, if up { Arrow::Up } else { Arrow::Down });
         }
         Some(Overlay::Prompt(_) | Overlay::Why | Overlay::Share(_) | Overlay::Glossary(_)) => {}
         None if state.place == OpenScreen::Home => {
-            screens::home::step(state, if up { -1 } else { 1 })
+            screens::home::move_selection(state, if up { -1 } else { 1 })
         }
         None => {
-            if screens::lesson::scroll(state, rows) || select_row(state, up, WHEEL as usize) {
+            if screens::lesson::scroll(state, rows) || select_row(state, up, WHEEL_ROWS as usize) {
                 return;
             }
             let pane = pane_at(state, at);
@@ -197,7 +197,7 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
         match (next, direction) {
             (Some(next), _) => lab.select(next),
             (None, Arrow::Up | Arrow::Down) if lab.focus == Pane::Events && lab.event.is_some() => {
-                lab.select_beside(direction == Arrow::Down);
+                lab.select_adjacent_record(direction == Arrow::Down);
             }
             (None, Arrow::Up) => lab.scroll_by(-1),
             (None, Arrow::Down) => lab.scroll_by(1),
@@ -215,8 +215,12 @@ fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
     let shown = state.drawn.hits.iter().filter(is_service).count();
     let lab = state.shown_lab().filter(|lab| !lab.details && !lab.shows_rows())?;
     let flow = Flow::of(lab.session()).filter(|flow| shown < flow.layout.parts.len())?;
-    let here =
-        flow.part(service_graph::focus(lab.session(), &lab.faults, lab.aim, lab.aimed())?)?;
+    let here = flow.part(service_graph::focused_instance(
+        lab.session(),
+        &lab.faults,
+        lab.aim,
+        lab.aimed(),
+    )?)?;
     let (parts, order) = (&flow.layout.parts, flow.layers().concat());
     let place = order.iter().position(|service| *service == here)?;
     let calls = |from: usize, to: usize| from != to && parts[from].needs.contains(&to);

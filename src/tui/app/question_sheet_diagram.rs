@@ -21,7 +21,9 @@ pub(crate) fn draw(talk: &Talk) -> Buffer {
     let mut buf = Buffer::empty(AREA);
     buf.set_style(AREA, state.theme.ink(StyleRole::Text));
     match state.lab.as_deref() {
-        Some(lab) if incident::is_shown(lab) => incident::draw_map(lab, &state.theme, &mut buf),
+        Some(lab) if incident::is_shown(lab) => {
+            incident::draw_system_diagram(lab, &state.theme, &mut buf)
+        }
         Some(lab) => with_run_view(&state.context(), lab, |moment, options| {
             let options = ViewOptions { asks: true, ..options.clone() };
             side_by_side::alone(

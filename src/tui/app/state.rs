@@ -42,14 +42,14 @@ pub enum Overlay {
     /// A full-screen page, such as the taxonomy or the tolerance table.
     Board(Board),
     /// The glossary, shown on top of a lesson.
-    Glossary(crate::tui::lesson::Lookup),
+    Glossary(crate::tui::lesson::GlossaryOverlay),
 }
 
 /// A temporary one-line message that confirms an action or explains why it failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Toast {
     pub text: String,
-    ticks: u32,
+    ticks_left: u32,
 }
 
 /// The complete state of the UI.
@@ -111,7 +111,7 @@ impl State {
         let mut keymap = Keymap::default();
         let own = options.keys.as_ref();
         let wrong = own.map_or(Vec::new(), |(file, text)| keymap.take(file, text));
-        let theme = theme(&options, &options.theme);
+        let theme = resolve_theme(&options, &options.theme);
         let mut state = State {
             place: OpenScreen::Home,
             lab: None,
@@ -165,16 +165,16 @@ impl State {
         match start {
             Start::Home => self.place = OpenScreen::Home,
             Start::Lab { scenario, seed, name } => {
-                self.enter(Lab::new(Session::new(*scenario, seed), name));
+                self.open_run(Lab::new(Session::new(*scenario, seed), name));
             }
             Start::Described { described, seed, name } => {
                 let mut lab = Lab::new(Session::new(described.scenario, seed), name);
                 lab.asked = described.what_if.into_iter().map(|what_if| what_if.change).collect();
-                self.enter(lab);
+                self.open_run(lab);
             }
-            Start::Replay { session, name } => self.enter_paused(*session, name),
+            Start::Replay { session, name } => self.open_run_paused(*session, name),
             Start::Reopened { session, name, parted } => {
-                self.enter_paused(*session, name);
+                self.open_run_paused(*session, name);
                 self.say(parted.to_string());
             }
             Start::Talk(show) => {
@@ -188,7 +188,7 @@ impl State {
             }
             Start::Incident { incident, run } => {
                 self.open(*run);
-                self.lab.iter_mut().for_each(|lab| lab.show_as(incident));
+                self.lab.iter_mut().for_each(|lab| lab.show_as_incident(incident));
             }
             Start::Review => {
                 self.place = OpenScreen::Home;
@@ -219,14 +219,14 @@ impl State {
         }
     }
 
-    fn enter_paused(&mut self, session: Session, name: String) {
+    fn open_run_paused(&mut self, session: Session, name: String) {
         let mut lab = Lab::new(session, name);
         lab.running = false;
-        self.enter(lab);
+        self.open_run(lab);
     }
 
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
-    pub(crate) fn enter(&mut self, mut lab: Lab) {
+    pub(crate) fn open_run(&mut self, mut lab: Lab) {
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
         let names = Names::of(lab.session().scenario());
         self.theme = self.theme.clone().with_names(names);
@@ -244,7 +244,7 @@ impl State {
             self.said.pop_front();
         }
         self.said.push_back(text.clone());
-        self.toast = Some(Toast { text, ticks: TOAST_TICKS });
+        self.toast = Some(Toast { text, ticks_left: TOAST_TICKS });
     }
 
     /// Counts down the toast's remaining time by one tick. The countdown is suspended while the
@@ -254,9 +254,9 @@ impl State {
             return;
         }
         if let Some(toast) = &mut self.toast {
-            toast.ticks = toast.ticks.saturating_sub(1);
+            toast.ticks_left = toast.ticks_left.saturating_sub(1);
         }
-        self.toast.take_if(|toast| toast.ticks == 0);
+        self.toast.take_if(|toast| toast.ticks_left == 0);
     }
 
     /// Returns the run that is on the screen.
@@ -266,11 +266,11 @@ impl State {
 
     /// Returns whether there is work to do without user input, so that the event loop must tick.
     pub fn is_busy(&self) -> bool {
-        matches!(&self.over, Some(Overlay::Board(board)) if board.is_busy()) || self.runs()
+        matches!(&self.over, Some(Overlay::Board(board)) if board.is_busy()) || self.is_playing()
     }
 
     /// Returns whether the visible run advances without user input.
-    fn runs(&self) -> bool {
+    fn is_playing(&self) -> bool {
         self.place == OpenScreen::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
     }
 
@@ -285,7 +285,7 @@ impl State {
     pub fn take_theme(&mut self, name: &str) {
         let lab = self.lab.as_ref();
         let names = lab.map_or_else(Names::default, |lab| Names::of(lab.session().scenario()));
-        match theme(&self.options, name) {
+        match resolve_theme(&self.options, name) {
             Some(theme) => self.theme = theme.with_names(names),
             None => self.say(format!("There is no theme `{name}`.")),
         }
@@ -294,10 +294,10 @@ impl State {
     /// Returns the read-only view of the application state that is passed to each screen.
     pub(crate) fn context(&self) -> Context<'_> {
         Context {
-            place: self.place,
+            open_screen: self.place,
             lab: self.lab.as_deref(),
             presenter: self.show.as_deref(),
-            listed: self.home.listed.as_deref().unwrap_or_default(),
+            home_entries: self.home.listed.as_deref().unwrap_or_default(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,
             keymap: &self.keymap,
@@ -307,7 +307,7 @@ impl State {
     }
 }
 
-fn theme(options: &Options, name: &str) -> Option<Theme> {
+fn resolve_theme(options: &Options, name: &str) -> Option<Theme> {
     let theme = Theme::named(name)?.with_ascii(options.ascii);
     let theme = if options.true_colour { theme } else { theme.with_few_colours() };
     Some(if options.no_colour { theme.without_colour() } else { theme })
@@ -316,6 +316,6 @@ fn theme(options: &Options, name: &str) -> Option<Theme> {
 impl Action {
     /// Returns why the action is unavailable, or `None` if it is available.
     pub fn unavailable(self, state: &State) -> Option<&'static str> {
-        self.unavailable_in(&state.context())
+        self.unavailable_reason(&state.context())
     }
 }

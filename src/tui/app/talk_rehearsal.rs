@@ -36,9 +36,9 @@ pub const THEME: &str = "projector";
 const RANDOM_KEY_PRESSES: u64 = 12;
 /// The keys from which random presses are drawn: most of the keys that control a run, but not the
 /// two that quit.
-const KEYS: &str = " .,][=+-0123456789wcdvtMfr:/?bjkhl\nxaeHn\t";
+const RANDOM_KEYS: &str = " .,][=+-0123456789wcdvtMfr:/?bjkhl\nxaeHn\t";
 /// Number of frames to run after each random key press.
-const FRAMES: usize = 3;
+const FRAMES_PER_KEY: usize = 3;
 /// Duration of a frame, in microseconds.
 const FRAME_US: u64 = 33_000;
 
@@ -82,7 +82,7 @@ fn overview_headline(lab: &Lab) -> String {
 
 /// Returns whether the run's status headline matches the one that the talk expects, ignoring case
 /// and accepting headline names from earlier releases.
-fn satisfies(headline: &str, expected: &str) -> bool {
+fn headline_matches(headline: &str, expected: &str) -> bool {
     former_names::satisfies(&headline.to_uppercase(), &expected.trim().to_uppercase())
 }
 
@@ -94,7 +94,7 @@ fn check_variant_headlines(talk: &Talk) -> Vec<String> {
         let sessions = VariantRuns::default().at(talk, TalkPosition::stands(k), false);
         for (variant, (name, session)) in step.beside.iter().zip(sessions) {
             let (headline, expected) = (verdict(&Lab::new(session, String::new())), &variant.shows);
-            if !expected.is_empty() && !satisfies(&headline, expected) {
+            if !expected.is_empty() && !headline_matches(&headline, expected) {
                 found.push(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
                     step.name
@@ -169,7 +169,7 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let expected = state.show.as_ref().map_or("", |show| &show.talk.beats[stop.beat].shows);
     let headlines = state.lab.as_deref().map(|lab| [verdict(lab), overview_headline(lab)]);
     let [own, former] = headlines.unwrap_or_default();
-    let is_met = |headline: &str| satisfies(headline, expected);
+    let is_met = |headline: &str| headline_matches(headline, expected);
     let verdict = if !is_met(&own) && is_met(&former) { former } else { own };
     let card = state.show.as_ref().zip(state.lab.as_ref()).and_then(|(show, lab)| show.card(lab));
     RehearsedScreen { stop, verdict, card, screen }
@@ -179,20 +179,20 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
 pub fn try_things(state: &mut State, salt: u64) {
     let votes = state.show.as_ref().map(|show| show.votes.clone());
     for number in 0..RANDOM_KEY_PRESSES {
-        let place = (mix(mix(salt) ^ number) % KEYS.len() as u64) as usize;
-        let key = match KEYS.as_bytes()[place] {
+        let place = (mix(mix(salt) ^ number) % RANDOM_KEYS.len() as u64) as usize;
+        let key = match RANDOM_KEYS.as_bytes()[place] {
             b'\n' => Code::Enter,
             b'\t' => Code::Tab,
             letter => Code::Char(letter.into()),
         };
         press(state, key);
-        for _ in 0..FRAMES {
+        for _ in 0..FRAMES_PER_KEY {
             app::tick(state, FRAME_US, &mut || true);
         }
     }
     // The random key presses may have entered audience votes, which would outlast this experiment.
     // Close the vote prompt and restore the earlier votes.
-    if screens::talk::is_counting(state) {
+    if screens::talk::is_vote_prompt_open(state) {
         state.over = None;
     }
     if let Some((show, votes)) = state.show.as_mut().zip(votes) {
@@ -230,7 +230,7 @@ pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
         let step = &talk.beats[shown.stop.beat];
         let name = &step.name;
         let has_expectation = shown.stop.phase == Phase::Stands && !step.shows.is_empty();
-        if has_expectation && !satisfies(&shown.verdict, &step.shows) {
+        if has_expectation && !headline_matches(&shown.verdict, &step.shows) {
             let (headline, expected) = (&shown.verdict, &step.shows);
             found.push(format!("{name}: the headline is {headline}; the talk expects {expected}"));
         }

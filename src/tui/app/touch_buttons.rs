@@ -32,7 +32,7 @@ impl Button {
 }
 
 /// Keys for choosing from a list.
-const LIST: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
+const LIST_BUTTONS: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
 
 /// Actions that have no key hint in the footer but still need a touch button.
 const EXTRA_ACTIONS: [(Action, &str); 2] = [(Action::Share, "share"), (Action::Palette, "search")];
@@ -47,20 +47,20 @@ pub fn of(state: &State) -> Vec<Button> {
         None => screen_buttons(state),
         Some(Overlay::Board(board)) => {
             let ways = ["up", "down", "left", "right"].map(|way| (way, "move"));
-            [named(&ways), named(&[("enter", board.enter())]), named(&board.keys())].concat()
+            [named(&ways), named(&[("enter", board.enter())]), named(&board.key_hints())].concat()
         }
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => {
             named(&[("pageup", "scroll"), ("pagedown", "scroll")])
         }
         Some(Overlay::Why) => vec![does(Action::Remedy, "fix")],
         Some(Overlay::Share(_)) => Vec::new(),
-        Some(Overlay::Palette(_)) => named(&LIST),
+        Some(Overlay::Palette(_)) => named(&LIST_BUTTONS),
         Some(Overlay::Prompt(prompt)) => match prompt {
-            Prompt::Branch { .. } | Prompt::Other { .. } => named(&LIST),
+            Prompt::Branch { .. } | Prompt::Other { .. } => named(&LIST_BUTTONS),
             Prompt::Text { .. } => named(&[("enter", "confirm")]),
             Prompt::Leave(wanted) => vec![does(*wanted, "confirm"), does(Action::Share, "save")],
             Prompt::Variant(digit) => {
-                let variants = action::offered(*digit, state.scenario()).map(|(_, it)| it);
+                let variants = action::menu_variants(*digit, state.scenario()).map(|(_, it)| it);
                 variants.map(|variant| Button::new(variant.letter, variant.title())).collect()
             }
         },
@@ -84,16 +84,17 @@ fn screen_buttons(state: &State) -> Vec<Button> {
                 Action::Move(way) => Button::new(format!("{way:?}").to_lowercase(), label),
                 _ => Button::new(state.keymap.key(action), label),
             };
-            home::footer(&state.home, &state.context()).into_iter().map(button).collect()
+            home::footer_actions(&state.home, &state.context()).into_iter().map(button).collect()
         }
         Some(lab) => {
-            let overview::Controls { mut keys, aim, .. } = key_hints::of(&state.context(), lab);
+            let overview::Controls { mut keys, aim, .. } =
+                key_hints::run_controls(&state.context(), lab);
             // The left and right arrow keys share one on-screen hint, but a button presses a single
             // key, so replace the hint with the two key names.
-            let target = crate::tui::lab::overview_controls::target(&state.keymap, &aim);
+            let target = crate::tui::lab::overview_controls::target_key_hint(&state.keymap, &aim);
             if let Some(place) = keys.iter().position(|hint| *hint == target) {
                 let arrows = ("left right".to_owned(), target.1);
-                keys.splice(place..=place, classes(state).chain([arrows]));
+                keys.splice(place..=place, injectable_classes(state).chain([arrows]));
             }
             // Create no button for a key hint without a label. The only such hint is a talk's step
             // counter (`3/12`), which names no key.
@@ -106,7 +107,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             }
             keys.iter().flat_map(|(keys, label)| buttons_for_keys(keys, label)).collect()
         }
-        None => draw::hints(state)
+        None => draw::footer_hints(state)
             .iter()
             .flat_map(|(key, label)| buttons_for_keys(key, label))
             .collect(),
@@ -119,7 +120,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
 }
 
 /// Lists the failure classes that can be injected now, with their keys.
-fn classes(state: &State) -> impl Iterator<Item = (String, String)> {
+fn injectable_classes(state: &State) -> impl Iterator<Item = (String, String)> {
     ('1'..='9').filter(|digit| Action::Class(*digit).unavailable(state).is_none()).filter_map(
         |digit| {
             let title = action::classes(digit).next()?.title();
@@ -163,7 +164,7 @@ mod tests {
         }
         let lab = state.lab.as_ref().expect("it runs");
         let buttons = of(&state);
-        for (_, label) in key_hints::of(&state.context(), lab).keys {
+        for (_, label) in key_hints::run_controls(&state.context(), lab).keys {
             assert!(buttons.iter().any(|button| button.does == label), "{label}");
         }
         assert!(buttons.contains(&Button::new("6", "Byzantine")));

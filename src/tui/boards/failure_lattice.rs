@@ -11,17 +11,17 @@ use crate::tui::input::action::Arrow;
 use crate::tui::screen::builtin_content::capitalized;
 use crate::tui::screen::startup_options::Start;
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::paragraphs::{Prose, split};
+use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The trial count and seed for checking each claim that one failure class can simulate another.
 /// The `faultlab lattice` command runs more trials.
-const RUNS: Trials = Trials { count: 3, seed: 1, threads: 1 };
+const TRIALS: Trials = Trials { count: 3, seed: 1, threads: 1 };
 
 /// A diagram of which failure classes can simulate which others. Each edge is one of the claims
 /// listed next to it.
-const PICTURE: [&str; 9] = [
+const DIAGRAM: [&str; 9] = [
     "         Byzantine",
     "        :    |",
     "  amnesia  timing",
@@ -35,7 +35,7 @@ const PICTURE: [&str; 9] = [
 const LEGEND: &str = "| can simulate the class below · : violates the same property · ╳ cannot";
 
 /// Width of the diagram, including the gap after it.
-const PICTURE_WIDTH: u16 = 24;
+const DIAGRAM_WIDTH: u16 = 24;
 /// Minimum screen width for showing the lattice diagram next to the list of claims.
 const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
 
@@ -43,7 +43,7 @@ const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
 /// far.
 #[derive(Debug, Default)]
 pub struct Lattice {
-    proved: Vec<Proved>,
+    claim_results: Vec<Proved>,
     selected: usize,
     error: Option<String>,
 }
@@ -51,19 +51,19 @@ pub struct Lattice {
 impl Lattice {
     /// Returns whether any claim about two failure classes remains to be checked.
     pub fn is_busy(&self) -> bool {
-        self.error.is_none() && self.proved.len() < ARROWS.len()
+        self.error.is_none() && self.claim_results.len() < ARROWS.len()
     }
 
     /// Checks the next unchecked claim about two failure classes by simulation.
-    pub(super) fn work(&mut self) {
-        let Some(arrow) = ARROWS.get(self.proved.len()) else { return };
-        match arrow.prove(&RUNS) {
-            Ok(proved) => self.proved.push(proved),
+    pub(super) fn check_next_claim(&mut self) {
+        let Some(arrow) = ARROWS.get(self.claim_results.len()) else { return };
+        match arrow.prove(&TRIALS) {
+            Ok(proved) => self.claim_results.push(proved),
             Err(report) => self.error = Some(report.to_string()),
         }
     }
 
-    pub(super) fn step(&mut self, direction: Arrow) {
+    pub(super) fn move_selection(&mut self, direction: Arrow) {
         self.selected = match direction {
             Arrow::Up | Arrow::Left => self.selected.saturating_sub(1),
             Arrow::Down | Arrow::Right => (self.selected + 1).min(ARROWS.len() - 1),
@@ -73,7 +73,7 @@ impl Lattice {
     /// Returns the run that demonstrates the selected claim about two failure classes, or `None` if
     /// the claim is not checked yet.
     pub(super) fn selected_run(&self) -> Option<Result<Start, String>> {
-        let proved = self.proved.get(self.selected)?;
+        let proved = self.claim_results.get(self.selected)?;
         let name = format!("{}, {}", proved.by.title(), proved.of.title());
         let opened = Replay::from_token(&proved.token).and_then(|replay| replay.open());
         Some(match opened {
@@ -85,22 +85,22 @@ impl Lattice {
     /// Draws the lattice diagram, the list of claims, and the number of nodes that consensus needs
     /// in each timing model.
     pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let progress = format!("{} of {} claims checked", self.proved.len(), ARROWS.len());
-        let area = super::title(theme, "Which class can simulate which", &progress, area, buf);
-        let rows = ARROWS.len().max(PICTURE.len()) as u16;
-        let (top, below) = split(split(area, u16::from(area.height > 24)).1, rows);
+        let progress = format!("{} of {} claims checked", self.claim_results.len(), ARROWS.len());
+        let area = super::draw_title(theme, "Which class can simulate which", &progress, area, buf);
+        let rows = ARROWS.len().max(DIAGRAM.len()) as u16;
+        let (top, below) = split_top(split_top(area, u16::from(area.height > 24)).1, rows);
         let mut prose = Prose::new(theme, area.width);
         let mut list = top;
         if area.width >= PICTURE_SCREEN_WIDTH_MIN {
-            for (row, line) in (0..).zip(PICTURE) {
+            for (row, line) in (0..).zip(DIAGRAM) {
                 put(buf, top, row, line, theme.ink(StyleRole::Text));
             }
-            prose.text(1, StyleRole::Muted, LEGEND);
-            list = Rect { x: top.x + PICTURE_WIDTH, width: top.width - PICTURE_WIDTH, ..top };
+            prose.add_paragraph(1, StyleRole::Muted, LEGEND);
+            list = Rect { x: top.x + DIAGRAM_WIDTH, width: top.width - DIAGRAM_WIDTH, ..top };
         }
         for (row, (place, arrow)) in (0..).zip(ARROWS.iter().enumerate()) {
             let claim = arrow.claim();
-            let (mark, style) = match self.proved.get(place).map(|proved| proved.holds) {
+            let (mark, style) = match self.claim_results.get(place).map(|proved| proved.holds) {
                 None => ('…', StyleRole::Muted),
                 Some(false) => ('?', StyleRole::Error),
                 Some(true) if claim == Claim::CannotImitate => ('╳', StyleRole::Failure),
@@ -112,20 +112,24 @@ impl Lattice {
             put(buf, list, row, &clip(&line, usize::from(list.width)), theme.ink(style));
         }
         let arrow = &ARROWS[self.selected];
-        prose.gap(2);
-        prose.text(0, StyleRole::Text, arrow.says);
-        match (self.proved.get(self.selected), &self.error) {
+        prose.add_blank_row(2);
+        prose.add_paragraph(0, StyleRole::Text, arrow.says);
+        match (self.claim_results.get(self.selected), &self.error) {
             (Some(proved), _) if proved.holds => {
-                prose.text(0, StyleRole::Accent, &capitalized(&proved.evidence));
+                prose.add_paragraph(0, StyleRole::Accent, &capitalized(&proved.evidence));
             }
             (Some(proved), _) => {
-                prose.text(0, StyleRole::Error, &format!("Not confirmed: {}", proved.evidence));
+                prose.add_paragraph(
+                    0,
+                    StyleRole::Error,
+                    &format!("Not confirmed: {}", proved.evidence),
+                );
             }
-            (None, Some(wrong)) => prose.text(0, StyleRole::Error, wrong),
-            (None, None) => prose.text(0, StyleRole::Muted, "Not checked yet."),
+            (None, Some(wrong)) => prose.add_paragraph(0, StyleRole::Error, wrong),
+            (None, None) => prose.add_paragraph(0, StyleRole::Muted, "Not checked yet."),
         }
-        prose.text(3, StyleRole::Muted, arrow.source);
-        let bounds = split(below, prose.height() + 1).1;
+        prose.add_paragraph(3, StyleRole::Muted, arrow.source);
+        let bounds = split_top(below, prose.height() + 1).1;
         prose.draw(below, buf);
         draw_bounds(theme, bounds, buf);
     }

@@ -6,8 +6,8 @@ use ratatui::layout::Rect;
 
 use crate::mechanisms;
 use crate::tui::screen::Context;
-use crate::tui::widgets::drawing::{boxed, put};
-use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
+use crate::tui::widgets::drawing::{draw_centred_box, put};
+use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum width of the dialog that lists the mechanisms, in columns.
@@ -20,7 +20,7 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
     let Some(lab) = context.lab else { return };
     let switches = &lab.scene.switches;
     let height = (switches.len() as u16 + DETAIL_ROWS + 3).min(area.height);
-    let inner = boxed(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
+    let inner = draw_centred_box(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
     let room = usize::from(inner.height.saturating_sub(DETAIL_ROWS + 1)).max(1).min(switches.len());
     let first = first_visible(selected, switches.len(), room);
     for (row, (place, (switch, on))) in
@@ -32,23 +32,33 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
             (false, true) => StyleRole::Contained,
             (false, false) => StyleRole::Muted,
         };
-        let text = format!("{mark}  {}", mechanisms::switch_title(switch));
+        let text = format!("{mark}  {}", mechanisms::setting_title(switch));
         put(buf, inner, row, &text, context.theme.ink(style));
     }
-    let hidden = hidden_rows(first, switches.len() - first - room);
+    let hidden = scroll_hint(first, switches.len() - first - room);
     put(buf, inner, room as u16, &hidden, context.theme.ink(StyleRole::Muted));
     let mut prose = Prose::new(context.theme, inner.width);
     match switches.get(selected).map(|(switch, _)| mechanisms::of_switch(switch)) {
         Some(Some(known)) => {
-            prose.text(0, StyleRole::Contained, &format!("Protects against: {}", known.contains));
-            prose.text(1, StyleRole::Error, &format!("Does not cover: {}", known.misses));
-            prose.text(2, StyleRole::Text, &format!("Cost: {}", known.costs));
-            prose.text(3, StyleRole::Muted, known.source);
+            prose.add_paragraph(
+                0,
+                StyleRole::Contained,
+                &format!("Protects against: {}", known.contains),
+            );
+            prose.add_paragraph(1, StyleRole::Error, &format!("Does not cover: {}", known.misses));
+            prose.add_paragraph(2, StyleRole::Text, &format!("Cost: {}", known.costs));
+            prose.add_paragraph(3, StyleRole::Muted, known.source);
         }
-        Some(None) => prose.text(0, StyleRole::Muted, "This is a setting of the protocol."),
+        Some(None) => {
+            prose.add_paragraph(0, StyleRole::Muted, "This is a setting of the protocol.")
+        }
         None => {
-            prose.text(0, StyleRole::Muted, "This scenario has no mechanisms to turn on or off.");
+            prose.add_paragraph(
+                0,
+                StyleRole::Muted,
+                "This scenario has no mechanisms to turn on or off.",
+            );
         }
     }
-    prose.draw(split(inner, room as u16 + 1).1, buf);
+    prose.draw(split_top(inner, room as u16 + 1).1, buf);
 }

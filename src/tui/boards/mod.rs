@@ -23,16 +23,16 @@ pub use tolerance_table::Table;
 
 use super::input::{Code, Key};
 use super::screen::startup_options::Start;
-use super::widgets::paragraphs::split;
+use super::widgets::paragraphs::split_top;
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::drawing::wipe;
+use crate::tui::widgets::drawing::clear_area;
 
 /// Message shown when Enter is pressed on a run that has not finished.
-const NOT_YET: &str = "This run has not finished yet.";
+const NOT_FINISHED_MESSAGE: &str = "This run has not finished yet.";
 
 /// A full-screen page.
 #[derive(Debug)]
@@ -67,19 +67,19 @@ impl Board {
         match self {
             Board::Switches(_) => "toggle",
             Board::Table(_) | Board::Lattice(_) | Board::Remedies(_) => "open the run",
-            Board::Taxonomy(taxonomy) => taxonomy.enter(),
+            Board::Taxonomy(taxonomy) => taxonomy.enter_label(),
         }
     }
 
     /// Lists this page's own keys with their labels, besides the arrows, Enter and Esc.
-    pub(super) fn keys(&self) -> Vec<(&'static str, &'static str)> {
-        if let Board::Taxonomy(taxonomy) = self { taxonomy.keys() } else { Vec::new() }
+    pub(super) fn key_hints(&self) -> Vec<(&'static str, &'static str)> {
+        if let Board::Taxonomy(taxonomy) = self { taxonomy.key_hints() } else { Vec::new() }
     }
 
     /// Handles a key. `switches` is the number of mechanisms in the open run.
-    pub(super) fn key(&mut self, key: Key, switches: usize) -> Request {
+    pub(super) fn handle_key(&mut self, key: Key, switches: usize) -> BoardRequest {
         if let Board::Taxonomy(taxonomy) = self
-            && let Some(request) = taxonomy.key(key.code)
+            && let Some(request) = taxonomy.handle_key(key.code)
         {
             return request;
         }
@@ -88,19 +88,19 @@ impl Board {
             Code::Down | Code::Char('j') => Arrow::Down,
             Code::Left | Code::Char('h') => Arrow::Left,
             Code::Right | Code::Char('l') => Arrow::Right,
-            Code::Esc | Code::Char('q') => return Request::Close,
+            Code::Esc | Code::Char('q') => return BoardRequest::Close,
             Code::Enter | Code::Char(' ') => return self.open(),
-            Code::Char('T') => return Request::Show(Action::Taxonomy),
-            Code::Char('t') => return Request::Show(Action::Table),
-            Code::Char('L') => return Request::Show(Action::Lattice),
-            Code::Char('R') => return Request::Show(Action::Remedies),
-            _ => return Request::Notify("That key does nothing here. Press Esc to go back."),
+            Code::Char('T') => return BoardRequest::ShowBoard(Action::Taxonomy),
+            Code::Char('t') => return BoardRequest::ShowBoard(Action::Table),
+            Code::Char('L') => return BoardRequest::ShowBoard(Action::Lattice),
+            Code::Char('R') => return BoardRequest::ShowBoard(Action::Remedies),
+            _ => return BoardRequest::Notify("That key does nothing here. Press Esc to go back."),
         };
-        self.step(way, switches);
-        Request::Nothing
+        self.move_selection(way, switches);
+        BoardRequest::Nothing
     }
 
-    pub(super) fn step(&mut self, direction: Arrow, switches: usize) {
+    pub(super) fn move_selection(&mut self, direction: Arrow, switches: usize) {
         match self {
             Board::Switches(selected) => match direction {
                 Arrow::Up | Arrow::Left => *selected = selected.saturating_sub(1),
@@ -108,33 +108,33 @@ impl Board {
                     *selected = (*selected + 1).min(switches.saturating_sub(1));
                 }
             },
-            Board::Table(table) => table.step(direction),
-            Board::Lattice(lattice) => lattice.step(direction),
-            Board::Remedies(remedies) => remedies.step(direction),
-            Board::Taxonomy(taxonomy) => taxonomy.step(direction),
+            Board::Table(table) => table.move_selection(direction),
+            Board::Lattice(lattice) => lattice.move_selection(direction),
+            Board::Remedies(remedies) => remedies.move_selection(direction),
+            Board::Taxonomy(taxonomy) => taxonomy.move_selection(direction),
         }
     }
 
-    fn open(&self) -> Request {
+    fn open(&self) -> BoardRequest {
         let opened = match self {
-            Board::Switches(selected) => return Request::Toggle(*selected),
+            Board::Switches(selected) => return BoardRequest::ToggleMechanism(*selected),
             Board::Taxonomy(taxonomy) => return taxonomy.open(),
             Board::Table(table) => table.selected_run().map(Ok),
             Board::Lattice(lattice) => lattice.selected_run(),
             Board::Remedies(remedies) => remedies.selected_run().map(Ok),
         };
-        Request::Open(opened.unwrap_or_else(|| Err(NOT_YET.to_owned())))
+        BoardRequest::OpenRun(opened.unwrap_or_else(|| Err(NOT_FINISHED_MESSAGE.to_owned())))
     }
 
     /// Computes results until all are known or the frame must be drawn.
-    pub(super) fn work(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+    pub(super) fn compute_results(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         while self.is_busy() {
             match self {
                 Board::Switches(_) => {}
-                Board::Table(table) => table.work(),
-                Board::Lattice(lattice) => lattice.work(),
-                Board::Remedies(remedies) => remedies.work(),
-                Board::Taxonomy(taxonomy) => taxonomy.work(),
+                Board::Table(table) => table.simulate_slice(),
+                Board::Lattice(lattice) => lattice.check_next_claim(),
+                Board::Remedies(remedies) => remedies.simulate_slice(),
+                Board::Taxonomy(taxonomy) => taxonomy.simulate_slice(),
             }
             if out_of_time() {
                 return;
@@ -152,7 +152,7 @@ pub(super) fn draw(
 ) {
     *drawn = Drawn::default();
     if !matches!(board, Board::Switches(_)) {
-        wipe(context.theme, area, buf);
+        clear_area(context.theme, area, buf);
     }
     match board {
         Board::Switches(selected) => mechanism_switches::draw(context, *selected, area, buf),
@@ -164,8 +164,8 @@ pub(super) fn draw(
 }
 
 /// Draws a title in the first row, with a note on the right if it fits; returns the other rows.
-fn title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buffer) -> Rect {
-    let (top, rest) = split(area, 1);
+fn draw_title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buffer) -> Rect {
+    let (top, rest) = split_top(area, 1);
     let title = Row::new(theme).say(StyleRole::Title, title.to_owned());
     title.draw(top, buf);
     Row::new(theme).say(StyleRole::Muted, note.to_owned()).draw_right(top, title.width() + 2, buf);
@@ -173,16 +173,16 @@ fn title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buffer) -
 }
 
 /// What a full-screen page asks the application to do in response to a key.
-pub(super) enum Request {
+pub(super) enum BoardRequest {
     Nothing,
     Notify(&'static str),
     Close,
     /// Switch to the full-screen page that this action opens.
-    Show(Action),
+    ShowBoard(Action),
     /// Open this run, or show the error message if it could not be created.
-    Open(Result<Start, String>),
+    OpenRun(Result<Start, String>),
     /// Toggle the mechanism with this index.
-    Toggle(usize),
+    ToggleMechanism(usize),
     /// Start a new cluster and inject a fault of the failure class bound to this digit key.
     Inject(char),
     SearchGlossary,
@@ -193,7 +193,7 @@ mod tests {
     use super::*;
     use crate::tui::app;
     use crate::tui::app::draw as frame;
-    use crate::tui::app::screens::boards::{key, tick};
+    use crate::tui::app::screens::boards::{handle_key, tick};
     use crate::tui::app::state::State;
     use crate::tui::screen::startup_options::{Options, Start};
 
@@ -211,18 +211,18 @@ mod tests {
             app::update(&mut state, board);
             let fresh = drawn(&state);
             tick(&mut state, &mut || true);
-            key(&mut state, Code::Right.into());
-            key(&mut state, Code::Down.into());
+            handle_key(&mut state, Code::Right.into());
+            handle_key(&mut state, Code::Down.into());
             let left = drawn(&state);
             assert_ne!(left, fresh);
-            key(&mut state, Code::Esc.into());
+            handle_key(&mut state, Code::Esc.into());
             app::update(&mut state, board);
             assert_eq!(drawn(&state), left, "{board:?}");
-            key(&mut state, Code::Esc.into());
+            handle_key(&mut state, Code::Esc.into());
         }
         app::update(&mut state, Action::Table);
         let left = drawn(&state);
-        key(&mut state, Code::Enter.into());
+        handle_key(&mut state, Code::Enter.into());
         assert!(state.over.is_none(), "the run of a cell is open");
         app::update(&mut state, Action::Table);
         assert_eq!(drawn(&state), left);
@@ -235,7 +235,7 @@ mod tests {
         for (board, does) in [(Action::Switches, "toggle"), (Action::Table, "open the run")] {
             app::update(&mut state, board);
             assert!(frame::footer(&state).contains(&("Enter".to_owned(), does)));
-            key(&mut state, Code::Esc.into());
+            handle_key(&mut state, Code::Esc.into());
         }
     }
 }

@@ -21,7 +21,7 @@ pub(super) enum Outcome {
 }
 
 impl Outcome {
-    pub(super) fn of(judgement: &Judgement) -> Outcome {
+    pub(super) fn from_judgement(judgement: &Judgement) -> Outcome {
         let category =
             judgement.property.map(|property| display_names::for_property(property).category());
         match judgement.state {
@@ -44,7 +44,7 @@ impl Outcome {
 
 /// Returns the style and label of a table cell from the outcomes of its runs. `None` is a run that
 /// has not finished.
-pub(super) fn summary(runs: &[Option<Outcome>]) -> (StyleRole, String) {
+pub(super) fn cell_label(runs: &[Option<Outcome>]) -> (StyleRole, String) {
     if runs.contains(&None) {
         return (StyleRole::Muted, "…".to_owned());
     }

@@ -7,12 +7,12 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::paragraphs::{first_visible, hidden_rows};
+use crate::tui::widgets::paragraphs::{first_visible, scroll_hint};
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width of a column, so that columns rarely move while results arrive.
-const CELL_MIN: usize = 8;
+const COLUMN_WIDTH_MIN: usize = 8;
 
 /// The contents of a table.
 pub(super) struct Grid {
@@ -20,8 +20,8 @@ pub(super) struct Grid {
     /// Each row's label and cells.
     pub(super) rows: Vec<(String, Vec<(StyleRole, String)>)>,
     /// The selected row, if the table has the focus.
-    pub(super) row: Option<usize>,
-    pub(super) column: usize,
+    pub(super) selected_row: Option<usize>,
+    pub(super) selected_column: usize,
 }
 
 impl Grid {
@@ -40,28 +40,30 @@ impl Grid {
         let gap = (spare / widths.len().max(1)).clamp(1, 5);
         let columns = self.visible_columns(&widths, gap, width - label);
         let room = usize::from(area.height.saturating_sub(2)).max(1);
-        let first = first_visible(self.row.unwrap_or(0), self.rows.len(), room);
+        let first = first_visible(self.selected_row.unwrap_or(0), self.rows.len(), room);
         let rows = || (1..).zip(self.rows.iter().enumerate().skip(first).take(room));
         for (y, (row, (name, _))) in rows() {
-            let style = if self.row == Some(row) { StyleRole::Accent } else { StyleRole::Text };
+            let style =
+                if self.selected_row == Some(row) { StyleRole::Accent } else { StyleRole::Text };
             put(buf, area, y, &clip(name, label), theme.ink(style));
         }
         let mut x = label + gap;
         for column in columns.clone() {
             let place = Rect { x: area.x + x as u16, width: widths[column] as u16, ..area };
             let place = place.intersection(area);
-            let style = if column == self.column { StyleRole::Active } else { StyleRole::Muted };
+            let style =
+                if column == self.selected_column { StyleRole::Active } else { StyleRole::Muted };
             put(buf, place, 0, self.headings[column], theme.ink(style));
             for (y, (row, (_, cells))) in rows() {
                 let (style, text) = &cells[column];
-                let is_selected = (self.row, self.column) == (Some(row), column);
+                let is_selected = (self.selected_row, self.selected_column) == (Some(row), column);
                 let style = if is_selected { StyleRole::Selection } else { *style };
                 put(buf, place, y, &format!("{text:<0$}", widths[column]), theme.ink(style));
             }
             x += widths[column] + gap;
         }
         let shown = room.min(self.rows.len());
-        let vertical = hidden_rows(first, self.rows.len() - first - shown);
+        let vertical = scroll_hint(first, self.rows.len() - first - shown);
         let (left, right) = (columns.start, widths.len() - columns.end);
         let left = (left > 0).then(|| format!("◄ {left} more"));
         let right = (right > 0).then(|| format!("{right} more ►"));
@@ -72,7 +74,7 @@ impl Grid {
 
     fn column_width(&self, column: usize) -> usize {
         let cells = self.rows.iter().map(|(_, cells)| cells[column].1.width());
-        cells.fold(CELL_MIN.max(self.headings[column].width()), usize::max)
+        cells.fold(COLUMN_WIDTH_MIN.max(self.headings[column].width()), usize::max)
     }
 
     /// Returns the range of columns to show. It includes the selected column, starts as far left as
@@ -81,7 +83,7 @@ impl Grid {
         let fits = |columns: Range<usize>| {
             widths[columns].iter().map(|width| width + gap).sum::<usize>() <= room
         };
-        let end = (self.column + 1).min(widths.len());
+        let end = (self.selected_column + 1).min(widths.len());
         let first = (0..end).find(|first| fits(*first..end)).unwrap_or(end.saturating_sub(1));
         first..(end..=widths.len()).rfind(|end| fits(first..*end)).unwrap_or(end)
     }

@@ -17,12 +17,12 @@ use crate::lab::{Seek, Session, Trial};
 use crate::sim::{Instant, Span, TraceLevel};
 use crate::tui::input::action::Arrow;
 use crate::tui::screen::startup_options::Start;
-use crate::tui::widgets::paragraphs::{Prose, split};
+use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// How much virtual time to simulate before checking whether the next frame must be drawn.
-const SLICE: Span = Span::millis(100);
+const SIMULATION_SLICE: Span = Span::millis(100);
 /// Maximum width of the name of a protocol.
 const LABEL_MAX: usize = 18;
 /// Minimum number of rows below the table, for the legend and the details of the selected run.
@@ -38,7 +38,7 @@ pub struct Table {
     /// The result of each cell's run, once it has finished.
     results: Vec<Option<Judgement>>,
     /// The run in progress, and the index of its cell.
-    playing: Option<(usize, Trial)>,
+    current_run: Option<(usize, Trial)>,
     selected: usize,
     error: Option<String>,
 }
@@ -50,7 +50,7 @@ impl Table {
             Ok(cells) => (in_reading_order(cells), None),
             Err(report) => (Vec::new(), Some(report.to_string())),
         };
-        Table { results: vec![None; cells.len()], cells, playing: None, selected: 0, error }
+        Table { results: vec![None; cells.len()], cells, current_run: None, selected: 0, error }
     }
 
     /// Returns whether any runs are unfinished.
@@ -60,15 +60,15 @@ impl Table {
 
     /// Simulates a short stretch of an unfinished run, giving priority to the runs of the selected
     /// protocol.
-    pub(super) fn work(&mut self) {
+    pub(super) fn simulate_slice(&mut self) {
         let selected = self.cells.get(self.selected).map(|cell| cell.protocol);
-        self.work_by(|cell| Some(cell.protocol) != selected);
+        self.simulate_by_priority(|cell| Some(cell.protocol) != selected);
     }
 
     /// Simulates a short stretch of the run in progress. If no run is in progress, first starts the
     /// unfinished one with the lowest `key`.
-    pub(super) fn work_by<K: Ord>(&mut self, key: impl Fn(&Cell) -> K) {
-        let Some((index, mut trial)) = self.playing.take().or_else(|| {
+    pub(super) fn simulate_by_priority<K: Ord>(&mut self, key: impl Fn(&Cell) -> K) {
+        let Some((index, mut trial)) = self.current_run.take().or_else(|| {
             let open = (0..self.cells.len()).filter(|index| self.results[*index].is_none());
             let index = open.min_by_key(|index| key(&self.cells[*index]))?;
             Some((index, Trial::new(&self.cells[index].scenario, SEED, TraceLevel::Milestones)))
@@ -77,19 +77,20 @@ impl Table {
         };
         let scenario = &self.cells[index].scenario;
         let (until, world) = (Instant(scenario.until.0), trial.world());
-        // Advance by `SLICE`, or to the next event if that is later, so that every call makes
+        // Advance by `SIMULATION_SLICE`, or to the next event if that is later, so that every call makes
         // progress.
-        let next = world.next_at().map_or(until, |at| at.max(world.now() + SLICE).min(until));
+        let next =
+            world.next_at().map_or(until, |at| at.max(world.now() + SIMULATION_SLICE).min(until));
         trial.run(next, |_, _| ControlFlow::Continue(()));
         if next == until {
             self.results[index] = Some(judgement(scenario, &trial.oracles().verdicts(until)));
         } else {
-            self.playing = Some((index, trial));
+            self.current_run = Some((index, trial));
         }
     }
 
     /// Moves the selection: left and right in reading order, up and down within a column.
-    pub(super) fn step(&mut self, direction: Arrow) {
+    pub(super) fn move_selection(&mut self, direction: Arrow) {
         let last = self.cells.len().saturating_sub(1);
         let Some(here) = self.cells.get(self.selected) else { return };
         let other = |place: &usize| self.cells[*place].protocol != here.protocol;
@@ -133,7 +134,7 @@ impl Table {
 
     /// Returns the outcome of a run, if it has finished.
     pub(super) fn outcome(&self, index: usize) -> Option<Outcome> {
-        self.results[index].as_ref().map(Outcome::of)
+        self.results[index].as_ref().map(Outcome::from_judgement)
     }
 
     /// Describes the progress: `12 of 140 runs done`.
@@ -147,13 +148,18 @@ impl Table {
         let row = |protocol: &&'static str| {
             let cells = classes.iter().map(|class| {
                 let runs = self.runs(protocol, class.name).into_iter();
-                outcome_cell::summary(&runs.map(|index| self.outcome(index)).collect::<Vec<_>>())
+                outcome_cell::cell_label(&runs.map(|index| self.outcome(index)).collect::<Vec<_>>())
             });
             let label = first_fit([display_name(protocol), protocol], LABEL_MAX);
             (label, cells.collect())
         };
         let headings = classes.iter().map(|class| class.title()).collect();
-        Grid { headings, rows: protocols.iter().map(row).collect(), row: None, column: 0 }
+        Grid {
+            headings,
+            rows: protocols.iter().map(row).collect(),
+            selected_row: None,
+            selected_column: 0,
+        }
     }
 
     /// Returns the selected run, ready to be opened.
@@ -178,30 +184,30 @@ impl Table {
     /// Appends a line with a run's outcome and scenario title to `prose`.
     pub(super) fn list_run(&self, index: usize, rank: u8, style: StyleRole, prose: &mut Prose<'_>) {
         let label = self.outcome(index).map_or((StyleRole::Muted, "…"), Outcome::label);
-        prose.hanging(rank, label, OUTCOME_WIDTH, (style, &self.cells[index].scenario.title));
+        prose.add_hanging(rank, label, OUTCOME_WIDTH, (style, &self.cells[index].scenario.title));
     }
 
     /// Draws the table, and the details of the selected run.
     pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let area =
-            super::title(theme, "Protocols and failure classes", &self.progress(), area, buf);
+            super::draw_title(theme, "Protocols and failure classes", &self.progress(), area, buf);
         let mut prose = Prose::new(theme, area.width);
         let Some(cell) = self.cells.get(self.selected) else {
-            prose.text(0, StyleRole::Error, self.error.as_deref().unwrap_or_default());
+            prose.add_paragraph(0, StyleRole::Error, self.error.as_deref().unwrap_or_default());
             return prose.draw(area, buf);
         };
         let protocols = self.protocols();
         let grid = Grid {
-            row: protocols.iter().position(|name| *name == cell.protocol),
-            column: column(&cell.class),
+            selected_row: protocols.iter().position(|name| *name == cell.protocol),
+            selected_column: column(&cell.class),
             ..self.grid(&protocols, &FAULTS)
         };
         let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
-        let (top, below) = split(area, rows);
+        let (top, below) = split_top(area, rows);
         grid.draw(theme, top, buf);
-        prose.text(1, StyleRole::Muted, LEGEND);
-        prose.text(2, StyleRole::Muted, CATALOGUE_CAPTION);
-        prose.gap(5);
+        prose.add_paragraph(1, StyleRole::Muted, LEGEND);
+        prose.add_paragraph(2, StyleRole::Muted, CATALOGUE_CAPTION);
+        prose.add_blank_row(5);
         self.describe(cell, &mut prose);
         prose.draw(below, buf);
     }
@@ -218,7 +224,7 @@ impl Table {
         let (name, number) =
             (display_name(cell.protocol), self.column_and_index(self.selected).1 + 1);
         let head = format!("{name} against {class}, run {number} of {}, {demand}", runs.len());
-        prose.text(0, StyleRole::Title, &head);
+        prose.add_paragraph(0, StyleRole::Title, &head);
         for index in runs {
             if index != self.selected {
                 self.list_run(index, 4, StyleRole::Muted, prose);
@@ -227,7 +233,7 @@ impl Table {
             self.list_run(index, 0, StyleRole::Text, prose);
             let result = self.results[index].as_ref().map(outcome_cell::describe);
             let result = result.as_deref().unwrap_or("Not finished yet.");
-            prose.hanging(0, (StyleRole::Text, ""), OUTCOME_WIDTH, (StyleRole::Accent, result));
+            prose.add_hanging(0, (StyleRole::Text, ""), OUTCOME_WIDTH, (StyleRole::Accent, result));
         }
         describe_assumptions(cell.protocol, prose);
     }
@@ -236,9 +242,9 @@ impl Table {
 /// Appends to `prose` which faults a protocol tolerates and which break it.
 pub(super) fn describe_assumptions(protocol: &str, prose: &mut Prose<'_>) {
     let Ok(entry) = name_lookup::protocol(protocol) else { return };
-    prose.gap(5);
-    prose.hanging(2, (StyleRole::Title, "Tolerates"), 11, (StyleRole::Text, entry.bears));
-    prose.hanging(3, (StyleRole::Title, "Broken by"), 11, (StyleRole::Text, entry.breaks));
+    prose.add_blank_row(5);
+    prose.add_hanging(2, (StyleRole::Title, "Tolerates"), 11, (StyleRole::Text, entry.bears));
+    prose.add_hanging(3, (StyleRole::Title, "Broken by"), 11, (StyleRole::Text, entry.breaks));
 }
 
 /// Returns a protocol's display name, such as `PBFT` for `pbft`.

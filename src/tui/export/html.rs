@@ -37,7 +37,8 @@ fn row(cells: &[Cell], palette: &ExportPalette) -> String {
         let wide = text.width();
         covered = wide.saturating_sub(run.len());
         let print = CellStyle::resolve(first, palette);
-        let mut style = filled(first, print).unwrap_or_else(|| style(print, palette));
+        let mut style =
+            block_background_css(first, print).unwrap_or_else(|| style_css(print, palette));
         if !text.is_ascii() {
             write!(style, "width:{wide}ch").expect("writing to a string never fails");
         }
@@ -54,7 +55,7 @@ fn row(cells: &[Cell], palette: &ExportPalette) -> String {
 
 /// Returns CSS that draws a full or half block as a background. A font's block glyphs leave gaps if
 /// they are shorter than the row.
-fn filled(cell: &Cell, print: CellStyle) -> Option<String> {
+fn block_background_css(cell: &Cell, print: CellStyle) -> Option<String> {
     let (above, below) = match cell.symbol() {
         "█" => (print.foreground, print.foreground),
         "▀" => (print.foreground, print.background),
@@ -66,7 +67,7 @@ fn filled(cell: &Cell, print: CellStyle) -> Option<String> {
 }
 
 /// Returns CSS for the properties that differ from the default text style.
-fn style(print: CellStyle, palette: &ExportPalette) -> String {
+fn style_css(print: CellStyle, palette: &ExportPalette) -> String {
     let mut style = String::new();
     let colours = [
         ("color", print.foreground, palette.foreground),

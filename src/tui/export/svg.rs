@@ -150,7 +150,7 @@ pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
     let (width, height) = (columns * CELL_WIDTH, lines * CELL_HEIGHT);
     let mut out = String::new();
     let families = "'DejaVu Sans Mono','JetBrains Mono','Menlo','Consolas',monospace";
-    line(
+    write_line(
         &mut out,
         format_args!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
@@ -161,21 +161,21 @@ pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
     let background = palette.background;
     let whole =
         format_args!("<rect width=\"{width}\" height=\"{height}\" fill=\"#{background:06x}\"/>");
-    line(&mut out, whole);
+    write_line(&mut out, whole);
     for (k, cells) in buffer.content.chunks(columns.max(1)).take(lines).enumerate() {
-        backgrounds(&mut out, k, cells, palette);
-        texts(&mut out, k, cells, palette);
+        draw_backgrounds(&mut out, k, cells, palette);
+        draw_text_runs(&mut out, k, cells, palette);
     }
     out.push_str("</svg>\n");
     out
 }
 
-fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
+fn write_line(out: &mut String, text: std::fmt::Arguments<'_>) {
     writeln!(out, "{text}").expect("writing to a string never fails");
 }
 
 /// Draws a row's non-default backgrounds, merging adjacent cells of the same colour.
-fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
+fn draw_backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
     let y = line_number * CELL_HEIGHT;
     let mut start = 0;
     let print = |cell: &Cell| CellStyle::resolve(cell, palette).background;
@@ -183,7 +183,7 @@ fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &E
         let background = print(&run[0]);
         if background != palette.background {
             let (x, width) = (start * CELL_WIDTH, run.len() * CELL_WIDTH);
-            line(
+            write_line(
                 out,
                 format_args!(
                     "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{CELL_HEIGHT}\" \
@@ -197,7 +197,7 @@ fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &E
 
 /// Draws a row's text, with one element per run of equally styled cells. Non-ASCII glyphs get their
 /// own elements, because a fallback font may draw them wider.
-fn texts(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
+fn draw_text_runs(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
     let y = line_number * CELL_HEIGHT + BASELINE;
     let mut start = 0;
     let joins = |a: &Cell, b: &Cell| {
@@ -226,7 +226,7 @@ fn texts(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportP
             let attributes = CellStyle::resolve(&run[0], palette).attributes();
             let length = columns * CELL_WIDTH;
             let text = escaped(trimmed);
-            line(
+            write_line(
                 out,
                 format_args!(
                     "<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" \

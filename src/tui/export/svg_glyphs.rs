@@ -10,7 +10,7 @@ const THICK: &str = "3.2";
 
 /// Returns the line weight on each side of a box-drawing glyph, as `[up, right, down, left]`: 0 for
 /// no line, 1 for thin and 2 for thick.
-const fn arms(glyph: char) -> Option<[u8; 4]> {
+const fn line_weights(glyph: char) -> Option<[u8; 4]> {
     Some(match glyph {
         '─' | '╌' => [0, 1, 0, 1],
         '│' | '┊' => [1, 0, 1, 0],
@@ -40,7 +40,7 @@ const fn arms(glyph: char) -> Option<[u8; 4]> {
 
 /// Returns whether a glyph is exported as an SVG shape instead of as text.
 pub(super) const fn is_shape(glyph: char) -> bool {
-    arms(glyph).is_some()
+    line_weights(glyph).is_some()
         || matches!(glyph, '▁'..='█' | '▀' | '■' | '□' | '╭' | '╮' | '╰' | '╯')
         || matches!(glyph, '►' | '◄' | '▲' | '▼' | '╳')
 }
@@ -73,16 +73,16 @@ pub(crate) fn draw(
         }
         _ => {}
     }
-    if let (Some(arms), true) = (arms(glyph), matches!(glyph, '─' | '━')) {
+    if let (Some(arms), true) = (line_weights(glyph), matches!(glyph, '─' | '━')) {
         let width = if arms[1] == 2 { THICK } else { THIN };
-        return path(out, &format!("M{x} {}.5h{wide}", y + half), colour, width);
+        return stroke_path(out, &format!("M{x} {}.5h{wide}", y + half), colour, width);
     }
     for place in 0..count {
         draw_glyph(out, glyph, (x + place * CELL_WIDTH, y), colour);
     }
 }
 
-fn path(out: &mut String, path_data: &str, colour: u32, width: &str) {
+fn stroke_path(out: &mut String, path_data: &str, colour: u32, width: &str) {
     let _ = writeln!(
         out,
         "<path d=\"{path_data}\" fill=\"none\" stroke=\"#{colour:06x}\" stroke-width=\"{width}\" \
@@ -90,35 +90,41 @@ fn path(out: &mut String, path_data: &str, colour: u32, width: &str) {
     );
 }
 
-fn filled(out: &mut String, path_data: &str, colour: u32) {
+fn fill_path(out: &mut String, path_data: &str, colour: u32) {
     let _ = writeln!(out, "<path d=\"{path_data}\" fill=\"#{colour:06x}\"/>");
 }
 
 /// Draws one glyph in its cell. The centre of a cell is at offset (4.5, 9.5).
 fn draw_glyph(out: &mut String, glyph: char, (x, y): (usize, usize), colour: u32) {
     match glyph {
-        '■' => filled(out, &format!("M{x}.5 {}.5h8v8h-8z", y + 5), colour),
-        '□' => path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), colour, "1.2"),
-        '►' => filled(out, &format!("M{x} {}l9 4.5l-9 4.5z", y + 5), colour),
-        '◄' => filled(out, &format!("M{} {}l-9 4.5l9 4.5z", x + 9, y + 5), colour),
-        '▲' => filled(out, &format!("M{x} {}l4.5 -9l4.5 9z", y + 14), colour),
-        '▼' => filled(out, &format!("M{x} {}l4.5 9l4.5 -9z", y + 5), colour),
-        '╳' => path(out, &format!("M{x} {}l9 13m0 -13l-9 13", y + 3), colour, "2.2"),
-        '╭' => path(out, &format!("M{}.5 {}v-4q0 -5.5 4.5 -5.5", x + 4, y + 19), colour, THIN),
-        '╮' => path(out, &format!("M{}.5 {}v-4q0 -5.5 -4.5 -5.5", x + 4, y + 19), colour, THIN),
-        '╰' => path(out, &format!("M{}.5 {y}v4q0 5.5 4.5 5.5", x + 4), colour, THIN),
-        '╯' => path(out, &format!("M{}.5 {y}v4q0 5.5 -4.5 5.5", x + 4), colour, THIN),
-        '╌' => path(out, &format!("M{x}.8 {}.5h3m1.5 0h3", y + 9), colour, THIN),
-        '┊' => path(out, &format!("M{}.5 {y}.5v3m0 2v3m0 2v3m0 2v3", x + 4), colour, THIN),
+        '■' => fill_path(out, &format!("M{x}.5 {}.5h8v8h-8z", y + 5), colour),
+        '□' => {
+            stroke_path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), colour, "1.2")
+        }
+        '►' => fill_path(out, &format!("M{x} {}l9 4.5l-9 4.5z", y + 5), colour),
+        '◄' => fill_path(out, &format!("M{} {}l-9 4.5l9 4.5z", x + 9, y + 5), colour),
+        '▲' => fill_path(out, &format!("M{x} {}l4.5 -9l4.5 9z", y + 14), colour),
+        '▼' => fill_path(out, &format!("M{x} {}l4.5 9l4.5 -9z", y + 5), colour),
+        '╳' => stroke_path(out, &format!("M{x} {}l9 13m0 -13l-9 13", y + 3), colour, "2.2"),
+        '╭' => {
+            stroke_path(out, &format!("M{}.5 {}v-4q0 -5.5 4.5 -5.5", x + 4, y + 19), colour, THIN)
+        }
+        '╮' => {
+            stroke_path(out, &format!("M{}.5 {}v-4q0 -5.5 -4.5 -5.5", x + 4, y + 19), colour, THIN)
+        }
+        '╰' => stroke_path(out, &format!("M{}.5 {y}v4q0 5.5 4.5 5.5", x + 4), colour, THIN),
+        '╯' => stroke_path(out, &format!("M{}.5 {y}v4q0 5.5 -4.5 5.5", x + 4), colour, THIN),
+        '╌' => stroke_path(out, &format!("M{x}.8 {}.5h3m1.5 0h3", y + 9), colour, THIN),
+        '┊' => stroke_path(out, &format!("M{}.5 {y}.5v3m0 2v3m0 2v3m0 2v3", x + 4), colour, THIN),
         _ => {
-            let Some([up, right, down, left]) = arms(glyph) else { return };
+            let Some([up, right, down, left]) = line_weights(glyph) else { return };
             let middle = format!("M{}.5 {}.5", x + 4, y + 9);
             for (arm, path_data) in
                 [(up, "v-9.5"), (right, "h4.5"), (down, "v9.5"), (left, "h-4.5")]
             {
                 let width = if arm == 2 { THICK } else { THIN };
                 if arm > 0 {
-                    path(out, &format!("{middle}{path_data}"), colour, width);
+                    stroke_path(out, &format!("{middle}{path_data}"), colour, width);
                 }
             }
         }

@@ -8,7 +8,7 @@ use crate::lessons;
 use crate::lessons::{COURSE, LESSONS, glossary};
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
-use crate::tui::screen::builtin_content::Status;
+use crate::tui::screen::builtin_content::LessonStatus;
 use crate::tui::screen::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen::{Context, builtin_content};
 use crate::tui::widgets::styled_row::count;
@@ -61,18 +61,18 @@ pub(in crate::tui) struct Entry<'a> {
     /// A short note shown after the entry's name, such as a lesson's duration.
     pub(in crate::tui) note: String,
     /// The description that is shown while the entry is selected.
-    pub(in crate::tui) about: String,
+    pub(in crate::tui) description: String,
     /// The user's progress, if the entry is a built-in lesson.
-    pub(in crate::tui) status: Option<Status>,
+    pub(in crate::tui) status: Option<LessonStatus>,
 }
 
 fn entry<'a>(
     (page, section): (Page, Section),
     target: Target<'a>,
-    [name, note, about]: [&str; 3],
+    [name, note, description]: [&str; 3],
 ) -> Entry<'a> {
-    let (name, note, about) = (name.to_owned(), note.to_owned(), about.to_owned());
-    Entry { page, section, target, name, note, about, status: None }
+    let (name, note, description) = (name.to_owned(), note.to_owned(), description.to_owned());
+    Entry { page, section, target, name, note, description, status: None }
 }
 
 const START: (Page, Section) = (Page::Top, Section::Start);
@@ -80,7 +80,7 @@ const START: (Page, Section) = (Page::Top, Section::Start);
 /// Lists the entries of all home screen pages. The selection is stored as an index into this list,
 /// so entries that come and go are placed last to keep the other indices stable.
 pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
-    let mut chosen = all_choices(context).into_iter().map(of_choice);
+    let mut chosen = all_choices(context).into_iter().map(choice_entry);
     let first = chosen.next();
     let (mut start, mut listed): (Vec<_>, Vec<_>) =
         chosen.partition(|entry| entry.section == Section::Start);
@@ -90,12 +90,18 @@ pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
         start.push(entry(START, Target::EndTalk, ["End the talk", "", about]));
     }
     let protocols = protocols(&listed);
-    let groups = groups(&listed, protocols.len());
-    let fixed = first.into_iter().chain(reference()).chain(incidents()).chain(groups);
-    fixed.chain(talks()).chain(terms()).chain(protocols).chain(listed).chain(start).collect()
+    let groups = sublist_entries(&listed, protocols.len());
+    let fixed = first.into_iter().chain(reference_entries()).chain(incidents()).chain(groups);
+    fixed
+        .chain(talks())
+        .chain(glossary_entries())
+        .chain(protocols)
+        .chain(listed)
+        .chain(start)
+        .collect()
 }
 
-fn of_choice(choice: Choice<'_>) -> Entry<'_> {
+fn choice_entry(choice: Choice<'_>) -> Entry<'_> {
     let target = Target::Choice(choice);
     match choice {
         Choice::Return(name) => entry(START, target, ["Resume", name, "Returns to the open run."]),
@@ -105,11 +111,11 @@ fn of_choice(choice: Choice<'_>) -> Entry<'_> {
                 fault, the error and the failure. New to the subject? Start with lesson 1.";
             entry(START, target, ["Lab", note, about])
         }
-        Choice::Listed(listed) => of_listed(listed, target),
+        Choice::Listed(listed) => file_entry(listed, target),
     }
 }
 
-fn of_listed<'a>(listed: &'a HomeEntry, target: Target<'a>) -> Entry<'a> {
+fn file_entry<'a>(listed: &'a HomeEntry, target: Target<'a>) -> Entry<'a> {
     let HomeEntry { name, line, .. } = listed;
     let file = |heading| {
         entry(
@@ -120,11 +126,11 @@ fn of_listed<'a>(listed: &'a HomeEntry, target: Target<'a>) -> Entry<'a> {
     };
     match listed.room {
         EntryKind::Replay => file("Saved runs"),
-        EntryKind::Lesson if name == builtin_content::REVIEW => {
+        EntryKind::Lesson if name == builtin_content::REVIEW_ENTRY => {
             let about = "Asks questions from your lessons again, each with a different run.";
             entry(START, target, ["Review", line, about])
         }
-        EntryKind::Lesson => of_lesson(listed, target).unwrap_or_else(|| file("Your lessons")),
+        EntryKind::Lesson => lesson_entry(listed, target).unwrap_or_else(|| file("Your lessons")),
         EntryKind::Scenario if name_lookup::protocol(listed.protocol).is_err() => {
             file("Your scenarios")
         }
@@ -137,16 +143,16 @@ fn of_listed<'a>(listed: &'a HomeEntry, target: Target<'a>) -> Entry<'a> {
 
 /// Creates the home screen entry for a built-in lesson or exercise. Returns `None` if the lesson is
 /// not built in.
-fn of_lesson<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
+fn lesson_entry<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
     let index = LESSONS.iter().position(|(name, _)| *name == listed.name)?;
     let (_, text) = LESSONS[index];
     let (title, (_, minutes)) = (builtin::field(text, "title")?, lessons::heading(text)?);
-    let status = Status::of(listed);
+    let status = LessonStatus::from_entry(listed);
     let note = match status {
-        Status::Done => "✓".to_owned(),
-        Status::Started => "started".to_owned(),
-        Status::Next => "next".to_owned(),
-        Status::Open => format!("{minutes} min"),
+        LessonStatus::Done => "✓".to_owned(),
+        LessonStatus::Started => "started".to_owned(),
+        LessonStatus::Next => "next".to_owned(),
+        LessonStatus::Open => format!("{minutes} min"),
     };
     let (place, name) = if index < COURSE {
         ((Page::Top, Section::Lessons), format!("{:>2} {title}", index + 1))
@@ -160,7 +166,7 @@ fn of_lesson<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
 
 /// Creates the home screen entries for the taxonomy, the glossary and the tables of simulation
 /// results.
-fn reference() -> Vec<Entry<'static>> {
+fn reference_entries() -> Vec<Entry<'static>> {
     let board = |section, action: Action, name, note| {
         let about = action.entry().map_or("", |entry| entry.says);
         entry((Page::Top, section), Target::Action(action), [name, note, about])
@@ -191,7 +197,7 @@ fn incidents<'a>() -> impl Iterator<Item = Entry<'a>> {
 }
 
 /// Creates the entries that open the home screen's sub-lists, such as Exercises and Talks.
-fn groups<'a>(listed: &[Entry<'_>], protocols: usize) -> Vec<Entry<'a>> {
+fn sublist_entries<'a>(listed: &[Entry<'_>], protocols: usize) -> Vec<Entry<'a>> {
     let on = |page| listed.iter().filter(|entry| entry.page == page).count();
     let (graphs, files) = (Page::Scenarios(MESH), on(Page::Files));
     let group = |page, name, note: String, about| {
@@ -264,13 +270,16 @@ fn talks<'a>() -> impl Iterator<Item = Entry<'a>> {
     })
 }
 
-fn terms<'a>() -> impl Iterator<Item = Entry<'a>> {
+fn glossary_entries<'a>() -> impl Iterator<Item = Entry<'a>> {
     let sections = glossary::sections().iter();
     let terms = sections.flat_map(|section| section.terms.iter().map(move |term| (section, term)));
     terms.enumerate().map(|(index, (section, term))| {
         let place = (Page::Glossary, Section::Other(&section.title));
-        let about =
-            format!("{} Enter opens {}.", term.definition, builtin_content::see_label(&term.see));
+        let about = format!(
+            "{} Enter opens {}.",
+            term.definition,
+            builtin_content::example_label(&term.see)
+        );
         entry(place, Target::Action(Action::Term(index)), [&term.name, &term.definition, &about])
     })
 }

@@ -45,7 +45,7 @@ pub(super) fn file_stem(name: &str) -> &str {
 /// Lists the runs and lessons that can be chosen.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
     let open = context.lab.map(|lab| Choice::Return(&lab.name));
-    let listed = context.listed.iter().map(Choice::Listed);
+    let listed = context.home_entries.iter().map(Choice::Listed);
     open.into_iter().chain([Choice::FirstRun]).chain(listed).collect()
 }
 
@@ -58,11 +58,11 @@ pub(super) fn selected(home: &Home, entries: &[Entry<'_>]) -> usize {
 pub(super) fn selected_description(home: &Home, context: &Context<'_>) -> String {
     let mut entries = entries(context);
     let index = selected(home, &entries);
-    entries.swap_remove(index).about
+    entries.swap_remove(index).description
 }
 
 /// Lists the actions shown in the footer.
-pub(super) fn footer(home: &Home, context: &Context<'_>) -> Vec<(Action, &'static str)> {
+pub(super) fn footer_actions(home: &Home, context: &Context<'_>) -> Vec<(Action, &'static str)> {
     let entries = entries(context);
     let is_top = entries[selected(home, &entries)].page == Page::Top;
     let ways = [Arrow::Up, Arrow::Down, Arrow::Left, Arrow::Right].into_iter();
@@ -82,7 +82,7 @@ pub(super) fn parent(home: &Home, context: &Context<'_>) -> Option<usize> {
 }
 
 /// Returns the entry `by` rows below the selected one, or above it if `by` is negative.
-pub(super) fn below(home: &Home, context: &Context<'_>, by: isize) -> Option<usize> {
+pub(super) fn vertical_neighbour(home: &Home, context: &Context<'_>, by: isize) -> Option<usize> {
     let (slots, here) = view::entry_positions(home, context);
     let ahead = |slot: &&view::EntryPosition| {
         if by < 0 { slot.row < here.row } else { slot.row > here.row }
@@ -98,7 +98,11 @@ pub(super) fn below(home: &Home, context: &Context<'_>, by: isize) -> Option<usi
 }
 
 /// Returns the index of the home screen entry that the left or right arrow key selects.
-pub(super) fn beside(home: &Home, context: &Context<'_>, direction: Arrow) -> Option<usize> {
+pub(super) fn horizontal_neighbour(
+    home: &Home,
+    context: &Context<'_>,
+    direction: Arrow,
+) -> Option<usize> {
     if direction == Arrow::Left
         && let Some(parent) = parent(home, context)
     {

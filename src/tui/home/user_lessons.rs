@@ -37,7 +37,7 @@ impl UserLesson {
         &self.file.name
     }
 
-    pub(crate) fn listed(&self) -> HomeEntry {
+    pub(crate) fn home_entry(&self) -> HomeEntry {
         let title = self.lesson.as_ref().map(|lesson| lesson.title.clone());
         let line = self.wrong.clone().or(title).unwrap_or_default();
         HomeEntry { room: EntryKind::Lesson, name: self.name().to_owned(), protocol: "", line }

@@ -7,21 +7,21 @@ use unicode_width::UnicodeWidthStr;
 use super::entries::{Entry, Page, Section, Target, entries};
 use super::{Home, selected};
 use crate::tui::screen::Context;
-use crate::tui::screen::builtin_content::Status;
+use crate::tui::screen::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
+use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
 use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The text that the home screen's banner shows in block letters.
-const MOTTO: &str = "BREAK IT";
+const BANNER_TEXT: &str = "BREAK IT";
 /// Minimum screen width for laying out the home screen in two columns.
-const TWO_COLUMNS: u16 = 76;
+const TWO_COLUMN_WIDTH: u16 = 76;
 /// Screens with fewer rows than this are laid out more tightly.
-const SHORT: u16 = 28;
+const COMPACT_HEIGHT: u16 = 28;
 /// Maximum width of the screen's contents.
 const WIDTH_MAX: u16 = 132;
 /// A note that does not fit after a home screen entry's name is shortened if at least this many
@@ -70,7 +70,7 @@ fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec
     let incidents = section(Section::Incidents, "INCIDENTS");
     let (reference, more) =
         (section(Section::Reference, "REFERENCE"), section(Section::More, "MORE"));
-    if width < TWO_COLUMNS {
+    if width < TWO_COLUMN_WIDTH {
         return single([start, lessons, incidents, more, reference].concat());
     }
     let beside = |left: &[Cell], right: &[Cell]| -> Vec<Vec<Cell>> {
@@ -81,7 +81,7 @@ fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec
     let (early, late) = lesson_entries.split_at(lesson_entries.len().div_ceil(2));
     // On a short screen, drop the blank row above the reference section to leave more room for the
     // banner.
-    let gap = usize::from(height < SHORT);
+    let gap = usize::from(height < COMPACT_HEIGHT);
     let left = [incidents, reference.into_iter().skip(gap).collect()].concat();
     [single(start), single(lessons), beside(early, late), beside(&left, &more)].concat()
 }
@@ -118,25 +118,25 @@ pub(in crate::tui) fn draw(
     let page = entries[selected].page;
     let mut rows = layout(&entries, page, (area.width, area.height + 1));
     let area = area.inner(Margin::new(area.width.saturating_sub(WIDTH_MAX) / 2, 0));
-    let (header, mut body) = split(area, 1);
+    let (header, mut body) = split_top(area, 1);
     draw_header(theme, &entries, page, header, buf);
     let mut about = Prose::new(theme, area.width);
-    about.text(0, StyleRole::Text, &entries[selected].about);
+    about.add_paragraph(0, StyleRole::Text, &entries[selected].description);
     // Reserve a fixed number of rows for the selected entry's description where possible, so that
     // the list does not move when the selection changes.
     let usual = if page == Page::Top { 160_u16 } else { 320 }.div_ceil(area.width);
     let about_rows = about.height().max(usual).min(area.height / 3);
     if page == Page::Top {
         let spare_rows = body.height.saturating_sub(rows.len() as u16 + about_rows);
-        body = split(body, draw_banner(theme, spare_rows, body, buf)).1;
+        body = split_top(body, draw_banner(theme, spare_rows, body, buf)).1;
     } else {
-        body = split(body, 1).1;
+        body = split_top(body, 1).1;
     }
     let room = body.height.saturating_sub(about_rows);
-    if page == Page::Top && rows.len() > usize::from(room) && area.width >= TWO_COLUMNS {
+    if page == Page::Top && rows.len() > usize::from(room) && area.width >= TWO_COLUMN_WIDTH {
         rows.retain(|cells| cells.iter().any(|cell| *cell != Cell::Blank));
     }
-    let (list, below) = split(body, room.min(rows.len() as u16 + 1));
+    let (list, below) = split_top(body, room.min(rows.len() as u16 + 1));
     draw_rows(theme, &entries, (&rows, selected), list, buf, drawn);
     about.draw(below, buf);
 }
@@ -152,7 +152,7 @@ fn draw_header(theme: &Theme, entries: &[Entry<'_>], page: Page, area: Rect, buf
     let title = Row::new(theme).say(StyleRole::Title, path);
     title.draw(area, buf);
     let course = || entries.iter().filter(|entry| entry.section == Section::Lessons);
-    let done = course().filter(|entry| entry.status == Some(Status::Done)).count();
+    let done = course().filter(|entry| entry.status == Some(LessonStatus::Done)).count();
     let progress = match (done, course().count()) {
         (_, 0) => return,
         (0, _) => Row::new(theme).say(StyleRole::Accent, "New here? Start with lesson 1"),
@@ -175,30 +175,30 @@ fn draw_banner(theme: &Theme, spare_rows: u16, area: Rect, buf: &mut Buffer) -> 
         text("See it become an ").say(StyleRole::Error, "error").say(StyleRole::Text, ", then a ");
     let second = second.say(StyleRole::Failure, "failure").say(StyleRole::Text, ".");
     let fits = |(size, rows): &(Size, u16)| {
-        let width = big_text::width(MOTTO, *size) + 3 + second.width() as u16;
+        let width = big_text::width(BANNER_TEXT, *size) + 3 + second.width() as u16;
         !theme.ascii && *rows < spare_rows && width <= area.width
     };
     if let Some((size, rows)) = [(Size::Tall, 4), (Size::Small, 3)].into_iter().find(fits) {
-        for (row, line) in (0..).zip(big_text::big(MOTTO, size)) {
+        for (row, line) in (0..).zip(big_text::big(BANNER_TEXT, size)) {
             put(buf, area, row, &line, theme.ink(StyleRole::Active));
         }
-        let x = big_text::width(MOTTO, size) + 3;
+        let x = big_text::width(BANNER_TEXT, size) + 3;
         let right = Rect { x: area.x + x, width: area.width - x, ..area };
-        first.draw(split(right, 1).1, buf);
-        second.draw(split(right, 2).1, buf);
+        first.draw(split_top(right, 1).1, buf);
+        second.draw(split_top(right, 2).1, buf);
         return rows + 1;
     }
     if first.width() + second.width() < usize::from(area.width) {
         let mut both = first.say(StyleRole::Text, " ");
         both.join(second);
-        both.draw(split(area, spare_rows).0, buf);
+        both.draw(split_top(area, spare_rows).0, buf);
         return spare_rows.min(2);
     }
     if area.height < 20 {
         return 0;
     }
     first.draw(area, buf);
-    second.draw(split(area, 1).1, buf);
+    second.draw(split_top(area, 1).1, buf);
     2 + u16::from(spare_rows > 2)
 }
 
@@ -237,7 +237,7 @@ fn draw_rows(
     let count = |rows: &[Vec<Cell>]| {
         rows.iter().flatten().filter(|cell| matches!(cell, Cell::Entry(_))).count()
     };
-    let hidden = hidden_rows(count(&rows[..first]), count(&rows[rows.len().min(first + room)..]));
+    let hidden = scroll_hint(count(&rows[..first]), count(&rows[rows.len().min(first + room)..]));
     put(buf, area, room as u16, &format!("  {hidden}"), theme.ink(StyleRole::Muted));
 }
 
@@ -264,8 +264,8 @@ fn draw_entry(
         if room >= entry.note.width().min(NOTE_MIN) { clip(&entry.note, room) } else { "".into() };
     let (name_ink, note_ink) = match entry.status {
         _ if is_selected => (StyleRole::Selection, StyleRole::Selection),
-        Some(Status::Done) => (StyleRole::Muted, StyleRole::Contained),
-        Some(Status::Next | Status::Started) => (StyleRole::Text, StyleRole::Accent),
+        Some(LessonStatus::Done) => (StyleRole::Muted, StyleRole::Contained),
+        Some(LessonStatus::Next | LessonStatus::Started) => (StyleRole::Text, StyleRole::Accent),
         _ if entry.section == Section::Start => (StyleRole::Title, StyleRole::Muted),
         _ => (StyleRole::Text, StyleRole::Muted),
     };

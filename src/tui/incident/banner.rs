@@ -5,19 +5,25 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::view::{View, draw_rows, tone_style};
-use crate::lab::incidents::{Day, Indicator};
+use crate::lab::incidents::{IncidentRun, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
-use crate::tui::widgets::paragraphs::split;
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The gap between the banner's headline, status indicators and clock, in columns.
 const GAP: u16 = 3;
 
-pub(super) fn header(view: &View<'_>, speed: &str, theme: &Theme, area: Rect, buf: &mut Buffer) {
+pub(super) fn draw_header(
+    view: &View<'_>,
+    speed: &str,
+    theme: &Theme,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let (incident, seed) = (view.incident, view.lab.session().seed());
-    let clock = format!("{} UTC", incident.clock.time(view.day.now()));
+    let clock = format!("{} UTC", incident.clock.time(view.measurements.current_sample()));
     let notes = if seed == incident.seed {
         vec![
             format!("simulation; seed {seed} was chosen and some figures fitted to the sources"),
@@ -49,16 +55,16 @@ pub(super) struct Banner<'a> {
     indicators: Vec<Row<'a>>,
     /// The column at which the status indicators start, if they fit between the headline and the
     /// clock.
-    column: Option<u16>,
+    indicator_column: Option<u16>,
 }
 
 impl<'a> Banner<'a> {
     /// Lays out the banner. `spare_rows` is the number of rows that block letters may take.
     pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare_rows: u16) -> Banner<'a> {
-        let (day, headlines) = (&view.day, &view.incident.headlines);
+        let (day, headlines) = (&view.measurements, &view.incident.headlines);
         let case = day.case(headlines).expect("there is a default headline");
-        let word = day.fill(&case.says).to_uppercase();
-        let time = view.incident.clock.time(day.now()).of_day().to_string();
+        let word = day.fill_template(&case.says).to_uppercase();
+        let time = view.incident.clock.time(day.current_sample()).of_day().to_string();
         let digits = if view.incident.clock.has_seconds() { "00000000" } else { "00000" };
         // Size the banner for the widest headline, so that nothing moves when the headline changes.
         let widest = |size| {
@@ -72,8 +78,12 @@ impl<'a> Banner<'a> {
         let mut sizes = sizes.filter(|size| *size != Size::Huge || spare_rows >= 24);
         let Some(size) = sizes.find(fits) else {
             let headline = Row::new(theme).say(tone_style(case.tone), format!("{word}   "));
-            let indicators = indicators(view, theme, &headline, width);
-            return Banner { letters: [Vec::new(), Vec::new()], indicators, column: None };
+            let indicators = inline_indicators(view, theme, &headline, width);
+            return Banner {
+                letters: [Vec::new(), Vec::new()],
+                indicators,
+                indicator_column: None,
+            };
         };
         let rows = |rows: Vec<String>, style| -> Vec<Row<'a>> {
             rows.into_iter().map(|row| Row::new(theme).say(style, row)).collect()
@@ -82,30 +92,34 @@ impl<'a> Banner<'a> {
             rows(big_text::big(&word, size), tone_style(case.tone)),
             rows(clock(&time, size), StyleRole::Muted),
         ];
-        let stacked = stacked(view, theme);
+        let stacked = stacked_indicators(view, theme);
         let label = view.incident.indicators.iter().map(|i| i.label.width()).max().unwrap_or(0);
         let wide = (label + STATE_COLUMNS) as u16;
-        if view.real.is_none() && needed(size) + wide + GAP <= width {
-            return Banner { letters, indicators: stacked, column: Some(widest(size) + GAP) };
+        if view.real_baseline.is_none() && needed(size) + wide + GAP <= width {
+            return Banner {
+                letters,
+                indicators: stacked,
+                indicator_column: Some(widest(size) + GAP),
+            };
         }
-        let indicators = indicators(view, theme, &Row::new(theme), width);
-        Banner { letters, indicators, column: None }
+        let indicators = inline_indicators(view, theme, &Row::new(theme), width);
+        Banner { letters, indicators, indicator_column: None }
     }
 
     pub fn height(&self) -> u16 {
-        let below = if self.column.is_some() { 0 } else { self.indicators.len() };
+        let below = if self.indicator_column.is_some() { 0 } else { self.indicators.len() };
         (self.letters[0].len() + below) as u16
     }
 
     pub fn draw(&self, area: Rect, buf: &mut Buffer) {
-        let (top, below) = split(area, self.letters[0].len() as u16);
+        let (top, below) = split_top(area, self.letters[0].len() as u16);
         draw_rows(&self.letters[0], top, buf);
         for (row, place) in self.letters[1].iter().zip(crate::tui::widgets::styled_row::rows(top)) {
             row.draw_right(place, 0, buf);
         }
-        let beside = self.column.map(|x| {
+        let beside = self.indicator_column.map(|x| {
             let free = top.height.saturating_sub(self.indicators.len() as u16);
-            Rect { x: top.x + x, width: top.width - x, ..split(top, free.div_ceil(2)).1 }
+            Rect { x: top.x + x, width: top.width - x, ..split_top(top, free.div_ceil(2)).1 }
         });
         draw_rows(&self.indicators, beside.unwrap_or(below), buf);
     }
@@ -131,28 +145,35 @@ fn clock(time: &str, size: Size) -> Vec<String> {
     colon.iter().enumerate().map(row).collect()
 }
 
-fn state<'a>(day: &Day, indicator: &Indicator, with_time: bool, theme: &'a Theme) -> Row<'a> {
-    let Some((case, since)) = day.state(indicator) else { return Row::new(theme) };
+fn indicator_status<'a>(
+    day: &IncidentRun,
+    indicator: &Indicator,
+    with_time: bool,
+    theme: &'a Theme,
+) -> Row<'a> {
+    let Some((case, since)) = day.indicator_state(indicator) else { return Row::new(theme) };
     let since = since.filter(|_| with_time).map(|at| day.incident.clock.time(at));
     let since = since.map(|time| format!(" since {time}")).unwrap_or_default();
-    Row::new(theme).say(tone_style(case.tone), day.fill(&case.says)).say(StyleRole::Muted, since)
+    Row::new(theme)
+        .say(tone_style(case.tone), day.fill_template(&case.says))
+        .say(StyleRole::Muted, since)
 }
 
 /// Builds one row for each of the incident's status indicators, with its label and current state.
-fn stacked<'a>(view: &View<'_>, theme: &'a Theme) -> Vec<Row<'a>> {
+fn stacked_indicators<'a>(view: &View<'_>, theme: &'a Theme) -> Vec<Row<'a>> {
     let indicators = &view.incident.indicators;
     let column = indicators.iter().map(|indicator| indicator.label.width()).max().unwrap_or(0) + 2;
     let row = |indicator: &Indicator| {
         let mut row = Row::new(theme).say(StyleRole::Text, indicator.label.clone());
         row.tab(column);
-        if let Some((_, real)) = &view.real {
-            row.join(state(real, indicator, true, theme));
+        if let Some((_, real)) = &view.real_baseline {
+            row.join(indicator_status(real, indicator, true, theme));
             row.tab(column + STATE_COLUMNS);
         }
-        row.join(state(&view.day, indicator, true, theme));
+        row.join(indicator_status(&view.measurements, indicator, true, theme));
         row
     };
-    let heads = view.real.as_ref().map(|(change, _)| {
+    let heads = view.real_baseline.as_ref().map(|(change, _)| {
         let mut row = Row::new(theme);
         row.tab(column);
         row.add(StyleRole::Title, "REAL DAY");
@@ -164,9 +185,14 @@ fn stacked<'a>(view: &View<'_>, theme: &'a Theme) -> Vec<Row<'a>> {
 
 /// Lays out the incident's status indicators on one row, after the text in `lead`. If they do not
 /// fit, each gets its own row.
-fn indicators<'a>(view: &View<'_>, theme: &'a Theme, lead: &Row<'a>, width: u16) -> Vec<Row<'a>> {
-    if let Some((change, _)) = &view.real {
-        let mut rows = stacked(view, theme);
+fn inline_indicators<'a>(
+    view: &View<'_>,
+    theme: &'a Theme,
+    lead: &Row<'a>,
+    width: u16,
+) -> Vec<Row<'a>> {
+    if let Some((change, _)) = &view.real_baseline {
+        let mut rows = stacked_indicators(view, theme);
         if rows[0].width() > usize::from(width) {
             let labels = view.incident.indicators.iter().map(|indicator| indicator.label.width());
             let column = labels.max().unwrap_or(0) + 2;
@@ -181,11 +207,14 @@ fn indicators<'a>(view: &View<'_>, theme: &'a Theme, lead: &Row<'a>, width: u16)
         for (index, indicator) in view.incident.indicators.iter().enumerate() {
             let gap = if index == 0 { "" } else { "   " };
             row.add(StyleRole::Text, format!("{gap}{} ", indicator.label));
-            row.join(state(&view.day, indicator, with_time, theme));
+            row.join(indicator_status(&view.measurements, indicator, with_time, theme));
         }
         row
     };
     let row = [true, false].map(one_row).into_iter().find(|row| row.width() <= usize::from(width));
     let lead = Some(lead.clone()).filter(|lead| !lead.is_empty());
-    row.map_or_else(|| lead.into_iter().chain(stacked(view, theme)).collect(), |row| vec![row])
+    row.map_or_else(
+        || lead.into_iter().chain(stacked_indicators(view, theme)).collect(),
+        |row| vec![row],
+    )
 }

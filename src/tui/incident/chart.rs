@@ -5,9 +5,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, rule};
-use crate::lab::incidents::{Day, Indicator, Test};
-use crate::tui::widgets::paragraphs::split;
+use super::view::{View, section_heading};
+use crate::lab::incidents::{IncidentRun, Indicator, Test};
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -17,24 +17,24 @@ const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 /// rerun.
 struct Series<'a> {
     label: String,
-    day: &'a Day,
+    day: &'a IncidentRun,
     indicator: &'a Indicator,
     is_real: bool,
 }
 
-fn bands<'a>(view: &'a View<'_>) -> Vec<Series<'a>> {
+fn chart_series<'a>(view: &'a View<'_>) -> Vec<Series<'a>> {
     let band = |indicator: &'a Indicator, day, which: &str, is_real| Series {
         label: format!("{}{which}", indicator.short),
         day,
         indicator,
         is_real,
     };
-    let of = |indicator| match &view.real {
-        None => vec![band(indicator, &view.day, "", true)],
+    let of = |indicator| match &view.real_baseline {
+        None => vec![band(indicator, &view.measurements, "", true)],
         Some((_, real)) => {
             vec![
                 band(indicator, real, ", real day", true),
-                band(indicator, &view.day, ", what if", false),
+                band(indicator, &view.measurements, ", what if", false),
             ]
         }
     };
@@ -42,40 +42,40 @@ fn bands<'a>(view: &'a View<'_>) -> Vec<Series<'a>> {
 }
 
 /// Returns the height of the smallest chart: one row for each curve, and the axis.
-pub(super) fn least_height(view: &View<'_>) -> u16 {
-    bands(view).len() as u16 + 1
+pub(super) fn min_height(view: &View<'_>) -> u16 {
+    chart_series(view).len() as u16 + 1
 }
 
 /// Draws the chart if it fits. Returns the rows that it used.
 pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer) -> u16 {
-    let (bands, least) = (bands(view), least_height(view));
+    let (bands, least) = (chart_series(view), min_height(view));
     let count = bands.len() as u16;
     let margin = bands.iter().map(|band| band.label.width() as u16).max().unwrap_or(0) + 1;
     if area.height < least || area.width < margin + 12 {
         return 0;
     }
-    let (title, mut rest) = split(area, u16::from(area.height > least));
+    let (title, mut rest) = split_top(area, u16::from(area.height > least));
     let notes = if view.incident.clock.then.is_empty() {
         ["█ simulated, 0 to 100%   ● documented on the real day", "● documented"]
     } else {
         ["█ simulated, 0 to 100%   ● documented   uneven time axis", "● documented  uneven axis"]
     };
     let heading = view.incident.chart.as_deref().unwrap_or("requests that succeed");
-    rule(&heading.to_uppercase(), &notes, theme, area.width).draw(title, buf);
+    section_heading(&heading.to_uppercase(), &notes, theme, area.width).draw(title, buf);
     let height = (rest.height - 1) / count;
     // Separate the curves with a blank row if each is at least three rows tall.
     let gap = u16::from(height >= 3);
     let scale =
         Scale { last: view.incident.last_sample(), x: area.x + margin, width: area.width - margin };
     for band in &bands {
-        let (place, below) = split(rest, height);
-        let place = split(place, gap).1;
-        let middle = split(place, (place.height - 1) / 2).1;
+        let (place, below) = split_top(rest, height);
+        let place = split_top(place, gap).1;
+        let middle = split_top(place, (place.height - 1) / 2).1;
         Row::new(theme).say(StyleRole::Text, band.label.clone()).draw(middle, buf);
-        curve(band, &scale, theme, place, buf);
+        draw_curve(band, &scale, theme, place, buf);
         rest = below;
     }
-    axis(view, &scale, theme, split(rest, 1).0, buf);
+    draw_time_axis(view, &scale, theme, split_top(rest, 1).0, buf);
     title.height + height * count + 1
 }
 
@@ -99,11 +99,11 @@ impl Scale {
     }
 }
 
-fn curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
+fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (day, gauge, bottom) = (band.day, &band.indicator.gauge, area.bottom() - 1);
     for column in 0..scale.width {
         let (x, samples) = (scale.x + column, scale.samples(column));
-        let samples = samples.start..samples.end.min(day.now() + 1);
+        let samples = samples.start..samples.end.min(day.current_sample() + 1);
         if samples.is_empty() {
             glyph((x, bottom), '·', StyleRole::Border, theme, buf);
             continue;
@@ -135,13 +135,13 @@ fn curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut 
 
 /// Draws the chart's time axis. Labels the current time, both ends and full hours, skipping labels
 /// that would overlap.
-fn axis(view: &View<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
+fn draw_time_axis(view: &View<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let clock = &view.incident.clock;
     let time = |at: usize| (at, StyleRole::Muted, clock.time(at).to_string());
     let hours = (1..scale.last).filter(|at| clock.time(*at).is_full_hour());
-    let hours = clock.changes().filter(|at| *at < scale.last).chain(hours);
-    let now =
-        (!view.day.is_over()).then(|| (view.day.now(), StyleRole::Accent, "▲ now".to_owned()));
+    let hours = clock.scale_changes().filter(|at| *at < scale.last).chain(hours);
+    let now = (!view.measurements.is_over())
+        .then(|| (view.measurements.current_sample(), StyleRole::Accent, "▲ now".to_owned()));
     let mut used: Vec<(u16, u16)> = Vec::new();
     for (at, style, label) in
         now.into_iter().chain([time(0), time(scale.last)]).chain(hours.map(time))

@@ -3,7 +3,7 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, rule};
+use super::view::{View, section_heading};
 use crate::lab::incidents::{Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::widgets::paragraphs::{first_visible, wrapped};
@@ -54,14 +54,14 @@ const DETAIL_LEVELS: [DetailLevel; 6] = [
 /// Returns the table cells for one event of the incident: its time, failure class, role (fault,
 /// error or failure), text and source.
 fn cells(view: &View<'_>, index: usize, form: DetailLevel) -> [String; 5] {
-    let (step, day) = (view.incident.step(index), &view.day);
+    let (step, day) = (view.incident.step(index), &view.measurements);
     let role = match step.role {
         Some(Role::LatentFault) if !form.has_long_role => "fault",
         Some(_) => step.role_title(),
         None => "",
     };
     let class = if step.role.is_some() { step.class_title() } else { step.role_title() };
-    let (time, source) = match (&view.real, form.source) {
+    let (time, source) = match (&view.real_baseline, form.source) {
         (Some((_, real)), Source::Event | Source::EventAndTime) => {
             let there = real.occurred_at(index).map(|_| real.time_label(index));
             (day.plain_time(index), there.unwrap_or_else(|| "no".to_owned()))
@@ -70,7 +70,7 @@ fn cells(view: &View<'_>, index: usize, form: DetailLevel) -> [String; 5] {
         (_, Source::Event) => (day.time_label(index), step.source_name().to_owned()),
         (_, Source::EventAndTime) => (day.time_label(index), day.source_label(index)),
     };
-    [time, class.to_owned(), role.to_owned(), step.listed(!form.has_long_text), source]
+    [time, class.to_owned(), role.to_owned(), step.timeline_label(!form.has_long_text), source]
 }
 
 /// Returns the column widths of the table of the incident's events. They also allow for events that
@@ -82,10 +82,10 @@ fn widths(view: &View<'_>, form: DetailLevel) -> [usize; 5] {
     for (index, step) in view.incident.steps().enumerate() {
         let mut cells = cells(view, index, form).map(|cell| cell.width());
         let time = step.time.as_ref().filter(|time| time.by != step.source_name());
-        if let (Some(time), Source::EventAndTime, None) = (time, form.source, &view.real) {
+        if let (Some(time), Source::EventAndTime, None) = (time, form.source, &view.real_baseline) {
             cells[4] = format!("{}; time: {}", step.source_name(), time.by).width();
         }
-        if view.real.is_some() || !step.only_in_what_ifs {
+        if view.real_baseline.is_some() || !step.only_in_what_ifs {
             widths = std::array::from_fn(|column| widths[column].max(cells[column]));
         }
     }
@@ -95,14 +95,21 @@ fn widths(view: &View<'_>, form: DetailLevel) -> [usize; 5] {
 
 /// Builds the heading and the list of the incident's events so far, in at most `room` rows.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usize) -> Vec<Row<'a>> {
-    let needed =
-        |form: &DetailLevel| widths(view, *form).iter().map(|width| width + 1).sum::<usize>();
-    let fitting = DETAIL_LEVELS.into_iter().find(|form| needed(form) <= usize::from(width));
-    let form = fitting.unwrap_or(DETAIL_LEVELS[DETAIL_LEVELS.len() - 1]);
-    let gap = (usize::from(width).saturating_sub(needed(&form)) / 5).min(2) + 1;
-    let table = Table { form, columns: widths(view, form), gap, is_folded: fitting.is_none() };
+    let needed = |detail_level: &DetailLevel| {
+        widths(view, *detail_level).iter().map(|width| width + 1).sum::<usize>()
+    };
+    let fitting =
+        DETAIL_LEVELS.into_iter().find(|detail_level| needed(detail_level) <= usize::from(width));
+    let detail_level = fitting.unwrap_or(DETAIL_LEVELS[DETAIL_LEVELS.len() - 1]);
+    let gap = (usize::from(width).saturating_sub(needed(&detail_level)) / 5).min(2) + 1;
+    let table = Table {
+        detail_level,
+        column_widths: widths(view, detail_level),
+        gap,
+        is_folded: fitting.is_none(),
+    };
     let room = room.saturating_sub(1) / (1 + usize::from(table.is_folded));
-    let (mut steps, selected) = (view.steps(), view.selected());
+    let (mut steps, selected) = (view.visible_events(), view.selected());
     if steps.len() + ROWS_BELOW > room {
         let is_kept = |step| view.incident.step(step).role.is_some() || Some(step) == selected;
         steps.retain(|(step, _)| is_kept(*step));
@@ -117,7 +124,7 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     let notes = &notes.iter().map(String::as_str).collect::<Vec<_>>();
     let shown = steps.iter().skip(first).take(room);
     let shown = shown.flat_map(|(step, _)| table.rows(view, *step, Some(*step) == selected, theme));
-    std::iter::once(rule(&title, notes, theme, width)).chain(shown).collect()
+    std::iter::once(section_heading(&title, notes, theme, width)).chain(shown).collect()
 }
 
 /// Returns the legend for the symbols in the cascade table (`*`, `~`, `+1`) in several lengths,
@@ -125,7 +132,7 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
 fn legends(view: &View<'_>) -> Vec<String> {
     let incident = view.incident;
     let scripted = if incident.steps().any(|step| step.scripted) { "* scripted  " } else { "" };
-    if view.real.is_some() {
+    if view.real_baseline.is_some() {
         return vec![format!("{scripted}last column: on the real day")];
     }
     let end = incident.clock.time(incident.last_sample());
@@ -138,8 +145,8 @@ fn legends(view: &View<'_>) -> Vec<String> {
 }
 
 struct Table {
-    form: DetailLevel,
-    columns: [usize; 5],
+    detail_level: DetailLevel,
+    column_widths: [usize; 5],
     gap: usize,
     /// Whether each event's description goes on a second row, because the screen is too narrow for
     /// one.
@@ -154,18 +161,18 @@ impl Table {
         is_selected: bool,
         theme: &'a Theme,
     ) -> Vec<Row<'a>> {
-        let mut cells = cells(view, step, self.form);
+        let mut cells = cells(view, step, self.detail_level);
         let mut label = role_style(view.incident.step(step));
         if view.visibility(step) == Visibility::Unlabelled {
             (cells[1], cells[2], label) = ("?".to_owned(), "?".to_owned(), StyleRole::Accent);
         }
-        cells[0] = format!("{:>1$}", cells[0], self.columns[0]);
+        cells[0] = format!("{:>1$}", cells[0], self.column_widths[0]);
         let text = if is_selected { StyleRole::Title } else { StyleRole::Text };
         let below = self.is_folded.then(|| format!("   {}", std::mem::take(&mut cells[3])));
         let mut row = Row::new(theme).say(StyleRole::Accent, if is_selected { "►" } else { " " });
         let inks = [StyleRole::Muted, label, label, text, StyleRole::Muted];
         let mut column = 1;
-        for ((cell, style), width) in cells.into_iter().zip(inks).zip(self.columns) {
+        for ((cell, style), width) in cells.into_iter().zip(inks).zip(self.column_widths) {
             row.add(StyleRole::Text, " ".repeat(column - row.width().min(column)));
             row.add(style, cell);
             column += width + self.gap;
@@ -187,7 +194,7 @@ pub(super) fn caption<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
 /// shown, adds a prefix to say that the text describes the real incident.
 pub(super) fn details(view: &View<'_>, step: usize) -> String {
     let step = view.incident.step(step);
-    if view.real.is_some() && !step.only_in_what_ifs {
+    if view.real_baseline.is_some() && !step.only_in_what_ifs {
         format!("On the real day: {}", step.details)
     } else {
         step.details.clone()

@@ -23,7 +23,7 @@ pub(in crate::tui) enum Handled {
 }
 
 /// Applies an action to the incident view, if that view is shown.
-pub(in crate::tui) fn act(
+pub(in crate::tui) fn handle_action(
     lab: &mut Lab,
     theme: &Theme,
     size: (u16, u16),
@@ -33,7 +33,7 @@ pub(in crate::tui) fn act(
         return Handled::No;
     };
     let view = View::of(player, lab);
-    let (steps, selected) = (view.steps(), view.selected());
+    let (steps, selected) = (view.visible_events(), view.selected());
     let rows = text_pages::rows(&view, theme, size.0.saturating_sub(2)).len();
     let scroll_max = rows.saturating_sub(usize::from(size.1.saturating_sub(4)));
     let is_led = lab.guide.as_ref().is_some_and(|lesson| lesson.leads());
@@ -41,7 +41,7 @@ pub(in crate::tui) fn act(
     let Some(player) = lab.incident.as_deref_mut() else { return Handled::No };
     let mut message = None;
     match action {
-        _ if player.page == Page::WhatIfs && in_menu(player, action, &mut message) => {}
+        _ if player.page == Page::WhatIfs && handle_menu_action(player, action, &mut message) => {}
         Action::Why | Action::Observe | Action::Details | Action::Compare if is_led => {
             message = Some("This would give the answers away. Press F for free play.".to_owned());
         }
@@ -51,16 +51,16 @@ pub(in crate::tui) fn act(
         Action::Compare if player.incident.what_ifs.is_empty() => {
             message = Some("This incident has no what-ifs.".to_owned());
         }
-        Action::Why | Action::Open if !is_led => toggle(lab, Page::Why),
-        Action::Compare => toggle(lab, Page::WhatIfs),
-        Action::Observe => toggle(lab, Page::Retelling),
-        Action::Details => toggle(lab, Page::Sources),
-        Action::Picture | Action::Zoom => toggle(lab, Page::Chart),
+        Action::Why | Action::Open if !is_led => toggle_page(lab, Page::Explanation),
+        Action::Compare => toggle_page(lab, Page::WhatIfs),
+        Action::Observe => toggle_page(lab, Page::ExternalAccount),
+        Action::Details => toggle_page(lab, Page::Sources),
+        Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
         Action::Back if player.page != Page::Cascade => player.open(Page::Cascade),
-        Action::Back if !player.compared.is_empty() => player.compared.clear(),
+        Action::Back if !player.compared_what_ifs.is_empty() => player.compared_what_ifs.clear(),
         Action::Page(way) => scroll(player, way, PAGE_ROWS, scroll_max),
         Action::Move(way @ (Arrow::Up | Arrow::Down)) => match player.page {
-            Page::Retelling | Page::Sources => scroll(player, way, 1, scroll_max),
+            Page::ExternalAccount | Page::Sources => scroll(player, way, 1, scroll_max),
             _ => select(player, &steps, selected, way),
         },
         Action::NextPane | Action::PreviousPane => {
@@ -80,8 +80,8 @@ pub(in crate::tui) fn act(
 
 /// Opens a page of the incident view, or closes it if it is already open. Outside lessons and
 /// talks, any page but the chart pauses the replay.
-fn toggle(lab: &mut Lab, page: Page) {
-    let is_free = lab.is_free();
+fn toggle_page(lab: &mut Lab, page: Page) {
+    let is_free = lab.user_controls_time();
     let Some(player) = &mut lab.incident else { return };
     player.open(if player.page == page { Page::Cascade } else { page });
     lab.running &= !is_free || page == Page::Chart;
@@ -103,12 +103,12 @@ fn select(
     let row =
         if direction == Arrow::Up { row.saturating_sub(1) } else { (row + 1).min(steps.len() - 1) };
     player.selected = Some(steps[row].0);
-    player.open(if player.page == Page::Why { Page::Why } else { Page::Cascade });
+    player.open(if player.page == Page::Explanation { Page::Explanation } else { Page::Cascade });
 }
 
 /// Handles an action in the menu of alternative scenarios (what-ifs). Returns whether the action
 /// was handled.
-fn in_menu(player: &mut Player, action: Action, message: &mut Option<String>) -> bool {
+fn handle_menu_action(player: &mut Player, action: Action, message: &mut Option<String>) -> bool {
     let (cursor, ticked) = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
@@ -130,7 +130,7 @@ fn in_menu(player: &mut Player, action: Action, message: &mut Option<String>) ->
                 if ticked.is_empty() { vec![*cursor] } else { ticked.iter().copied().collect() };
             match player.incident.scenario_with(&chosen) {
                 Ok(_) => {
-                    (player.compared, player.selected) = (chosen, None);
+                    (player.compared_what_ifs, player.selected) = (chosen, None);
                     player.open(Page::Cascade);
                 }
                 Err(wrong) => *message = Some(format!("These cannot be combined: {wrong}")),
@@ -176,15 +176,15 @@ fn seek(lab: &mut Lab, action: Action, steps: &[(usize, usize)]) -> bool {
 
 fn start_seek(lab: &mut Lab, goal: SeekTarget) {
     lab.running = false;
-    lab.incident.iter_mut().for_each(|player| player.goal = Some(goal));
-    lab.reach_goal();
+    lab.incident.iter_mut().for_each(|player| player.pending_seek = Some(goal));
+    lab.complete_seek();
 }
 
 /// Jumps to a typed UTC time. A duration since the start, such as `320s`, works too.
 pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
     let Some(incident) = lab.incident.as_ref().map(|player| player.incident) else { return Ok(()) };
     let simulated = Span::parse(typed).map(|span| Instant(span.0).min(incident.end()));
-    let at = incident.instant(typed).or_else(|wrong| simulated.map_err(|_| wrong))?;
+    let at = incident.parse_instant(typed).or_else(|wrong| simulated.map_err(|_| wrong))?;
     if lab.guide.is_some() && at > lab.session().frontier().at {
         return Err("The lesson has not got there yet.".to_owned());
     }
@@ -193,7 +193,7 @@ pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
 }
 
 /// Lists the actions that the footer offers, most useful first.
-pub(in crate::tui) fn keys(lab: &Lab) -> Vec<(&'static [Action], &'static str)> {
+pub(in crate::tui) fn footer_actions(lab: &Lab) -> Vec<(&'static [Action], &'static str)> {
     const STEPS: &[Action] = &[Action::Move(Arrow::Up), Action::Move(Arrow::Down)];
     const PAGES: &[Action] = &[Action::Page(Arrow::Up), Action::Page(Arrow::Down)];
     const BACK: &[Action] = &[Action::Back];
@@ -206,11 +206,13 @@ pub(in crate::tui) fn keys(lab: &Lab) -> Vec<(&'static [Action], &'static str)> 
             (&[Action::Open], "run beside the real day"),
             (BACK, "back"),
         ],
-        Page::Why => vec![(STEPS, "other step"), (PAGES, "scroll"), (BACK, "back")],
-        Page::Retelling | Page::Sources => vec![(STEPS, "scroll"), (BACK, "back")],
+        Page::Explanation => vec![(STEPS, "other step"), (PAGES, "scroll"), (BACK, "back")],
+        Page::ExternalAccount | Page::Sources => vec![(STEPS, "scroll"), (BACK, "back")],
         Page::Cascade | Page::Chart | Page::Summary => {
             let back = match player.page {
-                Page::Cascade => (!player.compared.is_empty()).then_some((BACK, "real day")),
+                Page::Cascade => {
+                    (!player.compared_what_ifs.is_empty()).then_some((BACK, "real day"))
+                }
                 _ => Some((BACK, "cascade")),
             };
             let usual: [(&[Action], &str); 12] = [

@@ -13,7 +13,7 @@ mod system_diagram;
 mod text_pages;
 mod view;
 
-pub(super) use input::{Handled, act, go_to, keys};
+pub(super) use input::{Handled, footer_actions, go_to, handle_action};
 pub(super) use view::{ROWS_MIN, draw, headline, is_shown};
 #[cfg(feature = "terminal")]
-pub(crate) use view::{draw_map, picture};
+pub(crate) use view::{draw_still, draw_system_diagram};

@@ -10,8 +10,8 @@ use ratatui::widgets::{Block, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::view::{View, draw_rows, tone_style};
-use crate::lab::incidents::{Case, Day, Element, Tone};
-use crate::tui::widgets::paragraphs::split;
+use crate::lab::incidents::{Case, Element, IncidentRun, Tone};
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -22,8 +22,8 @@ const BOX_ROWS: u16 = 6;
 /// screen.
 const STRETCH_MAX: u16 = 16;
 
-pub(super) struct Map<'a> {
-    day: &'a Day,
+pub(super) struct SystemDiagram<'a> {
+    day: &'a IncidentRun,
     theme: &'a Theme,
     is_short: bool,
     /// The width of each component and link, or `None` if the screen is too narrow for boxes and
@@ -38,7 +38,7 @@ fn status_text(case: &Case, is_short: bool) -> &str {
 
 /// Returns the width that a component or link in the diagram needs for the longest text it can
 /// show.
-fn width(day: &Day, element: &Element, is_short: bool) -> u16 {
+fn width(day: &IncidentRun, element: &Element, is_short: bool) -> u16 {
     let widest = |cases: &[Case]| {
         cases
             .iter()
@@ -56,9 +56,9 @@ fn width(day: &Day, element: &Element, is_short: bool) -> u16 {
     columns as u16
 }
 
-impl<'a> Map<'a> {
-    pub fn new(view: &'a View<'_>, theme: &'a Theme, columns: u16) -> Map<'a> {
-        let (day, elements) = (&view.day, &view.incident.map);
+impl<'a> SystemDiagram<'a> {
+    pub fn new(view: &'a View<'_>, theme: &'a Theme, columns: u16) -> SystemDiagram<'a> {
+        let (day, elements) = (&view.measurements, &view.incident.map);
         let lay_out = |is_short| {
             let widths = elements.iter().map(|element| width(day, element, is_short));
             let spare = columns.checked_sub(widths.clone().fold(0, u16::saturating_add))?;
@@ -68,26 +68,27 @@ impl<'a> Map<'a> {
         };
         let long = lay_out(false);
         let (is_short, widths) = (long.is_none(), long.or_else(|| lay_out(true)));
-        let mut map = Map { day, theme, is_short, widths, below: Vec::new() };
+        let mut map = SystemDiagram { day, theme, is_short, widths, below: Vec::new() };
         let below = view.incident.below_map.iter();
-        map.below = below.flat_map(|(label, items)| map.strip(label, items, columns)).collect();
+        map.below =
+            below.flat_map(|(label, items)| map.status_strip(label, items, columns)).collect();
         map
     }
 
-    fn text(&self, cases: &[Case], is_short: bool) -> Row<'a> {
+    fn status_row(&self, cases: &[Case], is_short: bool) -> Row<'a> {
         let row = Row::new(self.theme);
         let Some(case) = self.day.case(cases) else { return row };
-        row.say(tone_style(case.tone), self.day.fill(status_text(case, is_short)))
+        row.say(tone_style(case.tone), self.day.fill_template(status_text(case, is_short)))
     }
 
     /// Lays out `label` and the status texts in `items` for display below the system diagram. They
     /// share one row if they fit, and otherwise get a row each.
-    fn strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
+    fn status_strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
         let one_row = |is_short| {
             let mut row = Row::new(self.theme).say(StyleRole::Title, label.to_owned());
             for item in items {
                 row.add(StyleRole::Text, "   ");
-                row.join(self.text(item, is_short));
+                row.join(self.status_row(item, is_short));
             }
             row
         };
@@ -98,7 +99,7 @@ impl<'a> Map<'a> {
         let rows = items.iter().enumerate().map(|(index, item)| {
             let lead = if index == 0 { label.to_owned() } else { " ".repeat(label.width()) };
             let mut row = Row::new(self.theme).say(StyleRole::Title, lead + " ");
-            row.join(self.text(item, true));
+            row.join(self.status_row(item, true));
             row
         });
         rows.collect()
@@ -113,39 +114,40 @@ impl<'a> Map<'a> {
         if area.height < self.height() {
             return;
         }
-        let (top, below) = split(area, area.height - self.below.len() as u16);
+        let (top, below) = split_top(area, area.height - self.below.len() as u16);
         draw_rows(&self.below, below, buf);
         let Some(widths) = &self.widths else { return draw_rows(&self.list(), top, buf) };
         let mut x = top.x;
         for (element, width) in self.day.incident.map.iter().zip(widths) {
-            let (label, body) = split(Rect { x, width: *width, ..top }, 1);
+            let (label, body) = split_top(Rect { x, width: *width, ..top }, 1);
             x += width;
             match element {
                 Element::Place { label: long, short, lines } => {
                     let text = short.as_ref().filter(|_| long.width() > usize::from(*width));
-                    self.centred(
+                    self.draw_centred(
                         &Row::new(self.theme).say(StyleRole::Title, text.unwrap_or(long).clone()),
                         label,
                         buf,
                     );
-                    self.place(lines, body, buf);
+                    self.draw_component(lines, body, buf);
                 }
-                Element::Link { .. } => self.link(element, body, buf),
+                Element::Link { .. } => self.draw_link(element, body, buf),
             }
         }
     }
 
-    fn centred(&self, row: &Row<'_>, area: Rect, buf: &mut Buffer) {
+    fn draw_centred(&self, row: &Row<'_>, area: Rect, buf: &mut Buffer) {
         let left = area.width.saturating_sub(row.width() as u16) / 2;
         buf.set_style(area, self.theme.ink(StyleRole::Text));
         row.draw(Rect { x: area.x + left, width: area.width - left, ..area }, buf);
     }
 
-    fn place(&self, lines: &[Vec<Case>], area: Rect, buf: &mut Buffer) {
+    fn draw_component(&self, lines: &[Vec<Case>], area: Rect, buf: &mut Buffer) {
         let worst = lines.iter().filter_map(|line| self.day.case(line)).map(|case| case.tone).max();
         let border = worst.filter(|tone| *tone > Tone::Good).map_or(StyleRole::Border, tone_style);
         Block::bordered().border_style(self.theme.ink(border)).render(area, buf);
-        let rows: Vec<Row<'_>> = lines.iter().map(|line| self.text(line, self.is_short)).collect();
+        let rows: Vec<Row<'_>> =
+            lines.iter().map(|line| self.status_row(line, self.is_short)).collect();
         let cases = lines.iter().flatten();
         let widest =
             cases.map(|case| self.day.fill_widest(status_text(case, self.is_short)).width());
@@ -155,7 +157,7 @@ impl<'a> Map<'a> {
         draw_rows(&rows, Rect { x: inner.x + pad, width: inner.width - pad, ..inner }, buf);
     }
 
-    fn link(&self, element: &Element, area: Rect, buf: &mut Buffer) {
+    fn draw_link(&self, element: &Element, area: Rect, buf: &mut Buffer) {
         let Element::Link { label, broken, status } = element else { return };
         let row = |offset: u16| Rect { y: area.y + offset, height: 1, ..area };
         let is_broken = broken.as_ref().is_some_and(|broken| self.day.holds_now(broken));
@@ -173,8 +175,8 @@ impl<'a> Map<'a> {
             Row::new(self.theme).say(StyleRole::Failure, mark).draw(place, buf);
             buf.set_style(place, Modifier::REVERSED | Modifier::BOLD);
         }
-        self.centred(&Row::new(self.theme).say(StyleRole::Title, label.clone()), row(1), buf);
-        self.centred(&self.text(status, self.is_short), row(3), buf);
+        self.draw_centred(&Row::new(self.theme).say(StyleRole::Title, label.clone()), row(1), buf);
+        self.draw_centred(&self.status_row(status, self.is_short), row(3), buf);
     }
 
     /// Lists the diagram's components and links from top to bottom, for a screen too narrow to draw
@@ -195,7 +197,7 @@ impl<'a> Map<'a> {
             let mut row = Row::new(self.theme).say(StyleRole::Title, label);
             for line in lines {
                 row.add(StyleRole::Text, "  ");
-                row.join(self.text(line, true));
+                row.join(self.status_row(line, true));
             }
             Some(row)
         };

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::{details, role_style};
-use super::view::{View, rule};
+use super::view::{View, section_heading};
 use crate::lab::incidents::Step;
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::widgets::paragraphs::wrapped;
@@ -15,21 +15,21 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 /// Maximum width of a paragraph.
 const COLUMNS_MAX: u16 = 130;
 /// Width of the label in the margin of a paragraph, in columns.
-const LABEL: usize = 14;
+const LABEL_WIDTH: usize = 14;
 
-struct Sheet<'a> {
+struct PageBuilder<'a> {
     theme: &'a Theme,
     width: u16,
     rows: Vec<Row<'a>>,
 }
 
-impl<'a> Sheet<'a> {
-    fn new(theme: &'a Theme, width: u16) -> Sheet<'a> {
-        Sheet { theme, width, rows: Vec::new() }
+impl<'a> PageBuilder<'a> {
+    fn new(theme: &'a Theme, width: u16) -> PageBuilder<'a> {
+        PageBuilder { theme, width, rows: Vec::new() }
     }
 
     fn heading(&mut self, title: &str, notes: &[&str]) {
-        self.rows.push(rule(title, notes, self.theme, self.width));
+        self.rows.push(section_heading(title, notes, self.theme, self.width));
     }
 
     fn gap(&mut self) {
@@ -37,7 +37,13 @@ impl<'a> Sheet<'a> {
     }
 
     /// Adds a paragraph that is indented by `indent`, with a label in the margin.
-    fn hanging(&mut self, label: (StyleRole, &str), indent: usize, style: StyleRole, text: &str) {
+    fn hanging_paragraph(
+        &mut self,
+        label: (StyleRole, &str),
+        indent: usize,
+        style: StyleRole,
+        text: &str,
+    ) {
         let room = usize::from(self.width.min(COLUMNS_MAX)).saturating_sub(indent);
         let mut margin = padded(label.1, indent);
         for line in wrapped(text, room) {
@@ -47,12 +53,12 @@ impl<'a> Sheet<'a> {
     }
 
     fn text(&mut self, style: StyleRole, text: &str) {
-        self.hanging((style, ""), 0, style, text);
+        self.hanging_paragraph((style, ""), 0, style, text);
     }
 
     fn labelled(&mut self, label: &str, text: &str) {
         if !text.is_empty() {
-            self.hanging((StyleRole::Title, label), LABEL, StyleRole::Text, text);
+            self.hanging_paragraph((StyleRole::Title, label), LABEL_WIDTH, StyleRole::Text, text);
         }
     }
 }
@@ -60,31 +66,31 @@ impl<'a> Sheet<'a> {
 /// Lays out the incident view's open page if it contains only text. Returns no rows for pages that
 /// show the system diagram.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let mut sheet = Sheet::new(theme, width);
+    let mut sheet = PageBuilder::new(theme, width);
     match (view.player.page, view.selected()) {
-        (Page::Why, Some(step)) => why(view, step, &mut sheet),
+        (Page::Explanation, Some(step)) => add_explanation(view, step, &mut sheet),
         (Page::WhatIfs, _) => what_ifs(view, &mut sheet),
-        (Page::Retelling, _) => retelling(view, &mut sheet),
+        (Page::ExternalAccount, _) => add_external_account(view, &mut sheet),
         (Page::Sources, _) => sources(view, &mut sheet),
         _ => {}
     }
     sheet.rows
 }
 
-fn classified(step: &Step) -> String {
+fn class_and_role(step: &Step) -> String {
     match step.class {
         Some(class) => format!("{}, {}", class.title(), step.role_title()),
         None => step.role_title().to_owned(),
     }
 }
 
-fn why(view: &View<'_>, index: usize, sheet: &mut Sheet<'_>) {
-    let (incident, day, step) = (view.incident, &view.day, view.incident.step(index));
+fn add_explanation(view: &View<'_>, index: usize, sheet: &mut PageBuilder<'_>) {
+    let (incident, day, step) = (view.incident, &view.measurements, view.incident.step(index));
     let Some(at) = day.occurred_at(index) else { return };
     sheet.heading("WHY", &[]);
     sheet.text(
         role_style(step),
-        &format!("{}  {}: {}", day.time_label(index), classified(step), step.says),
+        &format!("{}  {}: {}", day.time_label(index), class_and_role(step), step.says),
     );
     sheet.text(StyleRole::Text, &details(view, index));
     sheet.gap();
@@ -92,7 +98,7 @@ fn why(view: &View<'_>, index: usize, sheet: &mut Sheet<'_>) {
     if step.scripted {
         sheet.labelled("Scripted", "The scenario dictates this step. It is not a result.");
     }
-    let readings = day.readings(&step.when, at).join("; ");
+    let readings = day.describe_gauges(&step.when, at).join("; ");
     if !readings.is_empty() {
         sheet.labelled("In this run", &format!("At {}, {readings}.", incident.clock.time(at)));
     }
@@ -152,11 +158,11 @@ pub(super) fn menu_scroll(player: &Player, area: Rect) -> usize {
     ((player.menu.0 + 2) * rows_each).saturating_sub(usize::from(area.height) - 1)
 }
 
-fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
+fn what_ifs(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     let (incident, (cursor, ticked)) = (view.incident, &view.player.menu);
     let score = incident.figures.iter().next().map(|(_, figure)| figure);
     let real = score.map(|f| {
-        format!("{}: {} without a change", f.label, incident.actual_run().figure_text(&f.is))
+        format!("{}: {} without a change", f.label, incident.actual_run().statistic_text(&f.is))
     });
     sheet.heading("WHAT IF", &Vec::from_iter(real.as_deref()));
     let column = incident.what_ifs.iter().map(|w| w.title().width()).max().unwrap_or(0) + 10;
@@ -168,7 +174,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
             .say(style, format!("{mark} {} [{tick}] {}", index + 1, what_if.title()));
         if let Some(figure) = score {
             let day = view.player.completed_reruns.get(&vec![index]);
-            let value = day.map_or_else(|| "…".to_owned(), |day| day.figure_text(&figure.is));
+            let value = day.map_or_else(|| "…".to_owned(), |day| day.statistic_text(&figure.is));
             row.tab(column);
             row.add(StyleRole::Text, format!("{value:>4} {}", figure.label));
         }
@@ -180,7 +186,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
             }
             None => what_if.says.clone(),
         };
-        sheet.hanging((StyleRole::Text, ""), 8, StyleRole::Muted, &text);
+        sheet.hanging_paragraph((StyleRole::Text, ""), 8, StyleRole::Muted, &text);
     }
     sheet.gap();
     sheet.text(
@@ -191,7 +197,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
 
 /// Lays out the incident's cascade of events next to another author's description of the same
 /// events, such as an article.
-fn retelling(view: &View<'_>, sheet: &mut Sheet<'_>) {
+fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     let Some(by) = &view.incident.retold_by else {
         return sheet.text(StyleRole::Text, "This incident has no second account to compare with.");
     };
@@ -227,13 +233,13 @@ fn retelling(view: &View<'_>, sheet: &mut Sheet<'_>) {
     }
 }
 
-fn sources(view: &View<'_>, sheet: &mut Sheet<'_>) {
-    let (incident, day) = (view.incident, &view.day);
+fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
+    let (incident, day) = (view.incident, &view.measurements);
     sheet.heading("SOURCES", &[]);
     incident.sources.iter().for_each(|source| sheet.labelled(&source.by, &source.title));
     sheet.gap();
     sheet.heading("HOW THE MODEL WAS MADE", &[]);
-    sheet.rows.extend(method(view, sheet.theme, sheet.width));
+    sheet.rows.extend(modelling_note(view, sheet.theme, sheet.width));
     sheet.gap();
     sheet.heading("DOCUMENTED FACTS", &["✓ the simulated real day agrees"]);
     let real = incident.actual_run();
@@ -242,7 +248,7 @@ fn sources(view: &View<'_>, sheet: &mut Sheet<'_>) {
             .missed_fact(&fact.test)
             .map_or(("✓", StyleRole::Contained), |_| ("✖", StyleRole::Failure));
         let fitted = if fact.fitted { "; fitted" } else { "" };
-        sheet.hanging(
+        sheet.hanging_paragraph(
             (style, mark),
             2,
             StyleRole::Text,
@@ -252,20 +258,24 @@ fn sources(view: &View<'_>, sheet: &mut Sheet<'_>) {
     sheet.gap();
     sheet.heading("TERMS", &[]);
     for (term, definition) in incident.terms.iter() {
-        sheet.hanging((StyleRole::Text, ""), 0, StyleRole::Text, &format!("{term}: {definition}"));
+        sheet.hanging_paragraph(
+            (StyleRole::Text, ""),
+            0,
+            StyleRole::Text,
+            &format!("{term}: {definition}"),
+        );
     }
     sheet.gap();
-    sheet.heading(&format!("MEASURED AT {}", incident.clock.time(day.now())), &[]);
-    incident
-        .gauges
-        .iter()
-        .for_each(|(name, _)| sheet.text(StyleRole::Text, &day.reading(name, day.now())));
+    sheet.heading(&format!("MEASURED AT {}", incident.clock.time(day.current_sample())), &[]);
+    incident.gauges.iter().for_each(|(name, _)| {
+        sheet.text(StyleRole::Text, &day.describe_gauge(name, day.current_sample()))
+    });
 }
 
 /// Lays out a note on how the incident was modelled: why its seed was chosen, and which numbers
 /// were fitted to the published sources.
-pub(super) fn method<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let mut sheet = Sheet::new(theme, width);
+pub(super) fn modelling_note<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let mut sheet = PageBuilder::new(theme, width);
     let seed =
         format!("Seed {} was chosen because its run is close to the sources.", view.incident.seed);
     let texts: Vec<&str> =
@@ -277,9 +287,9 @@ pub(super) fn method<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<R
 /// Builds a table of the incident's key metrics so far. If a what-if rerun is shown, the table
 /// compares it with the simulation of the real incident. Otherwise it compares the simulated values
 /// with the documented ones.
-pub(super) fn figures<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+pub(super) fn metrics_table<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     const COLUMN: usize = 14;
-    let (incident, day) = (view.incident, &view.day);
+    let (incident, day) = (view.incident, &view.measurements);
     if incident.figures.is_empty() {
         return Vec::new();
     }
@@ -301,23 +311,29 @@ pub(super) fn figures<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
         }
         row
     };
-    let heads =
-        if view.real.is_some() { ["real day", "what if"] } else { ["simulated", "documented"] };
+    let heads = if view.real_baseline.is_some() {
+        ["real day", "what if"]
+    } else {
+        ["simulated", "documented"]
+    };
     let mut rows = vec![row([
         (StyleRole::Title, title.into()),
         (StyleRole::Muted, heads[0].into()),
         (StyleRole::Muted, heads[1].into()),
     ])];
     for (name, figure) in incident.figures.iter() {
-        let (label, own) = ((StyleRole::Text, figure.label.clone()), day.figure_text(&figure.is));
-        rows.push(row(match &view.real {
-            Some((_, real)) => {
-                [label, (StyleRole::Text, real.figure_text(&figure.is)), (StyleRole::Accent, own)]
-            }
+        let (label, own) =
+            ((StyleRole::Text, figure.label.clone()), day.statistic_text(&figure.is));
+        rows.push(row(match &view.real_baseline {
+            Some((_, real)) => [
+                label,
+                (StyleRole::Text, real.statistic_text(&figure.is)),
+                (StyleRole::Accent, own),
+            ],
             None => [
                 label,
                 (StyleRole::Title, own),
-                (StyleRole::Text, incident.documented(name).unwrap_or_default()),
+                (StyleRole::Text, incident.documented_value(name).unwrap_or_default()),
             ],
         }));
     }

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use super::{banner, chart, failure_cascade, system_diagram, text_pages};
-use crate::lab::incidents::{Day, Incident, Tone};
+use crate::lab::incidents::{Incident, IncidentRun, Tone};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::input::action::Action;
 use crate::tui::lab::Lab;
@@ -12,7 +12,7 @@ use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::overview::Controls;
 use crate::tui::overview::slide::Page as TalkPage;
 use crate::tui::overview::slide::caption::ROWS_MAX as CARD_ROWS;
-use crate::tui::widgets::paragraphs::{hidden_rows, split, wrapped};
+use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
 use crate::tui::widgets::styled_row;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -28,34 +28,36 @@ pub(super) struct View<'a> {
     pub player: &'a Player,
     pub lab: &'a Lab,
     /// The measurements of the run on screen, up to the playback position.
-    pub day: Day,
+    pub measurements: IncidentRun,
     /// Set if the run on screen differs from the real incident. Holds a description of the
     /// difference, and the real incident's measurements up to the same time.
-    pub real: Option<(String, Day)>,
+    pub real_baseline: Option<(String, IncidentRun)>,
 }
 
 impl<'a> View<'a> {
     pub fn of(player: &'a Player, lab: &'a Lab) -> View<'a> {
         let (incident, session) = (player.incident, lab.session());
-        let own = Day::from_session(incident, session);
-        let now = own.now();
-        let real_day = |own: Day| {
+        let own = IncidentRun::from_session(incident, session);
+        let now = own.current_sample();
+        let real_day = |own: IncidentRun| {
             if incident.is_actual_run(session) { own } else { incident.actual_run().until(now) }
         };
-        let (day, real) = if let Some(what_if) = player.completed_reruns.get(&player.compared) {
-            let change = incident.what_if_titles(&player.compared);
+        let (measurements, real_baseline) = if let Some(what_if) =
+            player.completed_reruns.get(&player.compared_what_ifs)
+        {
+            let change = incident.what_if_titles(&player.compared_what_ifs);
             (what_if.clone().until(now), Some((change, real_day(own))))
         } else {
             let change = match &player.applied.1 {
-                _ if !session.acts().is_empty() => Some("your faults".to_owned()),
+                _ if !session.commands().is_empty() => Some("your faults".to_owned()),
                 None => Some("other settings".to_owned()),
                 Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
                 Some(_) => None,
             };
-            let real = change.map(|change| (change, incident.actual_run().until(now)));
-            (own, real)
+            let real_baseline = change.map(|change| (change, incident.actual_run().until(now)));
+            (own, real_baseline)
         };
-        View { incident, player, lab, day, real }
+        View { incident, player, lab, measurements, real_baseline }
     }
 
     /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
@@ -67,8 +69,8 @@ impl<'a> View<'a> {
 
     /// Lists the incident's visible events in chronological order, as pairs of event index and
     /// time. The time is an index into the run's samples.
-    pub fn steps(&self) -> Vec<(usize, usize)> {
-        let mut steps = self.day.timeline();
+    pub fn visible_events(&self) -> Vec<(usize, usize)> {
+        let mut steps = self.measurements.timeline();
         steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);
         steps
     }
@@ -76,7 +78,7 @@ impl<'a> View<'a> {
     /// Returns the index of the incident event to highlight: the one that a lesson is asking about,
     /// or else the one that the user selected, or else the latest.
     pub fn selected(&self) -> Option<usize> {
-        let mut steps = self.steps().into_iter().map(|(step, _)| step);
+        let mut steps = self.visible_events().into_iter().map(|(step, _)| step);
         let asked = steps.clone().find(|step| self.visibility(*step) == Visibility::Unlabelled);
         let chosen = steps.clone().find(|step| Some(*step) == self.player.selected);
         asked.or(chosen).or(steps.next_back())
@@ -105,21 +107,23 @@ pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
 /// Returns the incident's current status headline, or `None` if the run is not shown in the
 /// incident view.
 pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
-    let day =
-        Day::from_session(lab.incident.as_ref().filter(|_| is_shown(lab))?.incident, lab.session());
-    Some(day.fill(&day.case(&day.incident.headlines)?.says))
+    let day = IncidentRun::from_session(
+        lab.incident.as_ref().filter(|_| is_shown(lab))?.incident,
+        lab.session(),
+    );
+    Some(day.fill_template(&day.case(&day.incident.headlines)?.says))
 }
 
 /// Draws a run in the incident view as a still picture, without key hints.
 #[cfg(feature = "terminal")]
-pub(crate) fn picture(
+pub(crate) fn draw_still(
     incident: &'static Incident,
     session: crate::lab::Session,
     theme: &Theme,
     buf: &mut Buffer,
 ) {
     let mut lab = Lab::new(session, String::new());
-    lab.show_as(incident);
+    lab.show_as_incident(incident);
     let keymap = crate::tui::input::keymap::Keymap::default();
     let controls =
         Controls { keys: Vec::new(), ..crate::tui::lab::overview_controls::of_picture(&keymap) };
@@ -129,11 +133,11 @@ pub(crate) fn picture(
 
 /// Draws only the incident's system diagram, at the top of the buffer.
 #[cfg(feature = "terminal")]
-pub(crate) fn draw_map(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
+pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
     let view = View::of(player, lab);
-    let map = system_diagram::Map::new(&view, theme, buf.area.width);
-    map.draw(split(buf.area, map.height()).0, buf);
+    let map = system_diagram::SystemDiagram::new(&view, theme, buf.area.width);
+    map.draw(split_top(buf.area, map.height()).0, buf);
 }
 
 /// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
@@ -149,8 +153,8 @@ pub(in crate::tui) fn draw(
     let has_own_page = talk_page.is_some_and(|page| *page != TalkPage::Asks);
     let Some(player) = lab.incident.as_deref().filter(|_| !has_own_page) else { return false };
     let (view, area) = (View::of(player, lab), area.inner(Margin::new(1, 0)));
-    let (header, rest) = split(area, 1);
-    banner::header(&view, &controls.time, theme, header, buf);
+    let (header, rest) = split_top(area, 1);
+    banner::draw_header(&view, &controls.time, theme, header, buf);
     let mut footer = footer(&view, controls, theme, area.width);
     let text = text_pages::rows(&view, theme, area.width);
     let card = controls.card.iter().flat_map(|card| card.rows(usize::from(area.width)));
@@ -159,7 +163,7 @@ pub(in crate::tui) fn draw(
     });
     let keys = footer.len() as u16;
     footer.splice(0..0, card);
-    let (body, bottom) = split(rest, rest.height.saturating_sub(footer.len() as u16));
+    let (body, bottom) = split_top(rest, rest.height.saturating_sub(footer.len() as u16));
     draw_rows(&footer, bottom, buf);
     if text.is_empty() {
         // Reserve a fixed number of rows at the bottom, so that the banner does not change size
@@ -176,7 +180,7 @@ pub(in crate::tui) fn draw(
         } else {
             player.scroll
         };
-        scrolled(&text, wanted, theme, body, buf);
+        draw_scrolled(&text, wanted, theme, body, buf);
     }
     true
 }
@@ -185,15 +189,15 @@ pub(super) fn draw_rows(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) {
     rows.iter().zip(styled_row::rows(area)).for_each(|(row, place)| row.draw(place, buf));
 }
 
-fn scrolled(rows: &[Row<'_>], scroll: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
+fn draw_scrolled(rows: &[Row<'_>], scroll: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
     if rows.len() <= usize::from(area.height) {
         return draw_rows(rows, area, buf);
     }
-    let (area, last) = split(area, area.height.saturating_sub(1));
+    let (area, last) = split_top(area, area.height.saturating_sub(1));
     let hidden = rows.len() - usize::from(area.height);
     let first = scroll.min(hidden);
     draw_rows(&rows[first..], area, buf);
-    Row::new(theme).say(StyleRole::Muted, hidden_rows(first, hidden - first)).draw(last, buf);
+    Row::new(theme).say(StyleRole::Muted, scroll_hint(first, hidden - first)).draw(last, buf);
 }
 
 /// Lays out the footer: the status message, if there is one, and as many key hints as fit.
@@ -225,7 +229,12 @@ fn footer<'a>(
 
 /// Builds a section heading: the title, a horizontal line and, at the right, the first of `notes`
 /// that fits.
-pub(super) fn rule<'a>(title: &str, notes: &[&str], theme: &'a Theme, width: u16) -> Row<'a> {
+pub(super) fn section_heading<'a>(
+    title: &str,
+    notes: &[&str],
+    theme: &'a Theme,
+    width: u16,
+) -> Row<'a> {
     let row = Row::new(theme).say(StyleRole::Title, format!("{title} "));
     let room = usize::from(width).saturating_sub(row.width());
     let notes = notes.iter().map(|note| Row::new(theme).say(StyleRole::Muted, format!(" {note}")));
@@ -248,26 +257,26 @@ impl<'a> Layout<'a> {
     /// banner keeps its size when one appears.
     fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
         let (view, theme, width) = (self.view, self.theme, area.width);
-        let map = system_diagram::Map::new(view, theme, width);
+        let map = system_diagram::SystemDiagram::new(view, theme, width);
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
         let captions = if view.lab.cue.is_some() { 0 } else { 5 };
         let spare = steady.saturating_sub(map.height() + steps as u16 + 2 + captions);
         let (banner, gap) = (banner::Banner::new(view, theme, width, spare), u16::from(spare >= 9));
-        let (top, rest) = split(area, banner.height());
+        let (top, rest) = split_top(area, banner.height());
         banner.draw(top, buf);
         // Leave out the system diagram unless at least three rows remain below it, because the list
         // of the incident's events matters more.
         let has_map = rest.height >= map.height() + 3;
-        let (top, rest) = split(split(rest, gap).1, if has_map { map.height() } else { 0 });
+        let (top, rest) = split_top(split_top(rest, gap).1, if has_map { map.height() } else { 0 });
         map.draw(top, buf);
         let (above, below) = self.texts(rest.height, gap, width);
-        let (top, rest) = split(rest, above.len() as u16);
+        let (top, rest) = split_top(rest, above.len() as u16);
         draw_rows(&above, top, buf);
         let room = rest.height.saturating_sub(below.len() as u16 + gap);
         let most = if view.player.page == Page::Chart { room } else { CHART_ROWS_MAX };
-        let rest = split(rest, gap).1;
-        let used = chart::draw(view, theme, split(rest, room.min(most)).0, buf);
-        draw_rows(&below, split(rest, used).1, buf);
+        let rest = split_top(rest, gap).1;
+        let used = chart::draw(view, theme, split_top(rest, room.min(most)).0, buf);
+        draw_rows(&below, split_top(rest, used).1, buf);
     }
 
     /// Returns the text rows to draw above and below the chart. Sections are added in order of
@@ -282,26 +291,26 @@ impl<'a> Layout<'a> {
             left -= rows.len() + gap;
             std::iter::repeat_with(|| Row::new(theme)).take(gap).chain(rows).collect()
         };
-        let chart = || vec![Row::new(theme); usize::from(chart::least_height(view))];
+        let chart = || vec![Row::new(theme); usize::from(chart::min_height(view))];
         let room = usize::from(height).saturating_sub(gap);
         if page == Page::Chart {
             return (Vec::new(), Vec::new());
         }
         if page == Page::Summary {
-            let figures = take(text_pages::figures(view, theme, width), gap);
+            let figures = take(text_pages::metrics_table(view, theme, width), gap);
             return (
-                [figures, take(text_pages::method(view, theme, width), gap)].concat(),
+                [figures, take(text_pages::modelling_note(view, theme, width), gap)].concat(),
                 Vec::new(),
             );
         }
-        if view.real.is_some() && view.player.selected.is_none() {
+        if view.real_baseline.is_some() && view.player.selected.is_none() {
             take(chart(), gap);
-            let figures = take(text_pages::figures(view, theme, width), gap);
+            let figures = take(text_pages::metrics_table(view, theme, width), gap);
             let steps = take(failure_cascade::rows(view, theme, width, usize::MAX), gap);
             return (figures, steps);
         }
         let steps = take(failure_cascade::rows(view, theme, width, room), gap);
-        let is_free = view.lab.is_free();
+        let is_free = view.lab.user_controls_time();
         let caption =
             if is_free { take(failure_cascade::caption(view, theme, width), gap) } else { vec![] };
         take(chart(), gap);
@@ -313,11 +322,11 @@ impl<'a> Layout<'a> {
     /// reached a failure.
     fn suggestion(&self) -> Option<Row<'a>> {
         let view = self.view;
-        let has_failed = view.steps().iter().any(|(step, _)| {
+        let has_failed = view.visible_events().iter().any(|(step, _)| {
             view.incident.step(*step).role == Some(crate::lab::incidents::Role::Failure)
         });
         let what_if = view.incident.what_ifs.iter().find(|what_if| what_if.suggested)?;
-        (has_failed && view.real.is_none() && view.lab.is_free()).then(|| {
+        (has_failed && view.real_baseline.is_none() && view.lab.user_controls_time()).then(|| {
             let key = format!(" {} ", self.controls.keymap.key(Action::Compare));
             let row = Row::new(self.theme).say(StyleRole::Selection, key);
             row.say(

@@ -373,7 +373,7 @@ pub fn variants(digit: char) -> impl Iterator<Item = &'static Variant> {
 
 /// Lists the fault variants in the menu that a digit key opens, each with its failure class. A
 /// service graph scenario adds variants that are specific to services.
-pub(crate) fn offered(
+pub(crate) fn menu_variants(
     digit: char,
     scenario: Option<&Scenario>,
 ) -> impl Iterator<Item = (&'static Class, &'static Variant)> + use<> {
@@ -393,7 +393,9 @@ pub(crate) fn offered_variant(
     letter: char,
     scenario: Option<&Scenario>,
 ) -> Option<&'static Variant> {
-    offered(digit, scenario).map(|(_, variant)| variant).find(|variant| variant.letter == letter)
+    menu_variants(digit, scenario)
+        .map(|(_, variant)| variant)
+        .find(|variant| variant.letter == letter)
 }
 
 /// Finds a fault variant by the digit key of its failure class and its letter key.

@@ -11,7 +11,7 @@ impl From<&Theirs> for Event {
     fn from(event: &Theirs) -> Event {
         match event {
             Theirs::Key(key) if key.is_press() || key.is_repeat() => Event::Key(key.into()),
-            Theirs::Mouse(event) => mouse(*event),
+            Theirs::Mouse(event) => convert_mouse(*event),
             Theirs::Resize(columns, rows) => Event::Resize(*columns, *rows),
             Theirs::Paste(text) => Event::Paste(text.clone()),
             _ => Event::Other,
@@ -19,7 +19,7 @@ impl From<&Theirs> for Event {
     }
 }
 
-fn mouse(event: MouseEvent) -> Event {
+fn convert_mouse(event: MouseEvent) -> Event {
     let does = match event.kind {
         MouseEventKind::Down(MouseButton::Left) => Mouse::Press,
         MouseEventKind::Drag(MouseButton::Left) => Mouse::Drag,
@@ -40,11 +40,11 @@ impl From<&KeyEvent> for Key {
             shift: is(KeyModifiers::SHIFT) || key.code == KeyCode::BackTab,
             command: is(KeyModifiers::SUPER),
         };
-        Key { code: code(key.code), held }
+        Key { code: convert_key_code(key.code), held }
     }
 }
 
-const fn code(code: KeyCode) -> Code {
+const fn convert_key_code(code: KeyCode) -> Code {
     match code {
         KeyCode::Char(c) => Code::Char(c),
         KeyCode::F(number) => Code::F(number),

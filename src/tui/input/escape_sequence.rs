@@ -36,8 +36,8 @@ pub(super) enum Classification {
 pub(super) fn classify(held: &[u8]) -> Classification {
     match held {
         [ESCAPE] | [ESCAPE, ESCAPE] => Classification::Unfinished,
-        [ESCAPE, b'[', rest @ ..] | [CSI, rest @ ..] => control(rest),
-        [ESCAPE, b'O', rest @ ..] | [SS3, rest @ ..] => single_shift(rest),
+        [ESCAPE, b'[', rest @ ..] | [CSI, rest @ ..] => classify_csi(rest),
+        [ESCAPE, b'O', rest @ ..] | [SS3, rest @ ..] => parse_ss3(rest),
         // The Linux console sends Shift-Tab as Escape followed by Tab.
         [ESCAPE, b'\t'] => key(Some(KeyCode::BackTab), KeyModifiers::SHIFT),
         // rxvt and iTerm2 report Alt by putting Escape before a key's usual sequence.
@@ -50,13 +50,13 @@ pub(super) fn classify(held: &[u8]) -> Classification {
         },
         // These bytes after Escape start a control string (DCS, OSC, PM, APC or SOS), which
         // terminals use to answer queries.
-        [ESCAPE, b'P' | b']' | b'^' | b'_' | b'X', rest @ ..] => string(rest),
+        [ESCAPE, b'P' | b']' | b'^' | b'_' | b'X', rest @ ..] => parse_control_string(rest),
         [ESCAPE, ESCAPE, ..] => Classification::Keys,
-        [ESCAPE, rest @ ..] => match character(rest) {
+        [ESCAPE, rest @ ..] => match decode_character(rest) {
             Classification::Unfinished => Classification::Unfinished,
             _ => Classification::Keys,
         },
-        _ => character(held),
+        _ => decode_character(held),
     }
 }
 
@@ -82,7 +82,7 @@ fn key(code: Option<KeyCode>, held: KeyModifiers) -> Classification {
     Classification::Done(code.map(|code| Event::Key(KeyEvent::new(code, held))))
 }
 
-fn plain(code: KeyCode) -> Event {
+fn unmodified_key(code: KeyCode) -> Event {
     Event::Key(code.into())
 }
 
@@ -91,11 +91,11 @@ fn with_control(letter: char) -> Event {
 }
 
 /// Decodes a UTF-8 character or a control key.
-fn character(held: &[u8]) -> Classification {
+fn decode_character(held: &[u8]) -> Classification {
     let event = match held {
-        [b'\r'] => plain(KeyCode::Enter),
-        [b'\t'] => plain(KeyCode::Tab),
-        [0x7f] => plain(KeyCode::Backspace),
+        [b'\r'] => unmodified_key(KeyCode::Enter),
+        [b'\t'] => unmodified_key(KeyCode::Tab),
+        [0x7f] => unmodified_key(KeyCode::Backspace),
         [0] => with_control(' '),
         [byte @ 0x01..=0x1a] => with_control(char::from(byte - 1 + b'a')),
         [byte @ 0x1c..=0x1f] => with_control(char::from(byte - 0x1c + b'4')),
@@ -117,7 +117,7 @@ fn character(held: &[u8]) -> Classification {
 
 /// Parses the bytes after `ESC O`. Konsole and GNOME Terminal put a modifier parameter there, as
 /// `2` or `1;2`.
-fn single_shift(rest: &[u8]) -> Classification {
+fn parse_ss3(rest: &[u8]) -> Classification {
     match rest {
         [] | [.., b'0'..=b'9' | b';'] => Classification::Unfinished,
         // No escape sequence for a key ends in a control or non-ASCII byte. Such input must be
@@ -127,7 +127,7 @@ fn single_shift(rest: &[u8]) -> Classification {
         [last @ b'a'..=b'd'] => key(arrow(last.to_ascii_uppercase()), KeyModifiers::CONTROL),
         [numbers @ .., last] => {
             let text = std::str::from_utf8(numbers).unwrap_or_default();
-            let sum = number(text, 1, 0).or_else(|| number(text, 0, 0));
+            let sum = numeric_parameter(text, 1, 0).or_else(|| numeric_parameter(text, 0, 0));
             key(application_key(*last), modifiers(sum.unwrap_or(1)))
         }
     }
@@ -157,7 +157,7 @@ fn arrow(last: u8) -> Option<KeyCode> {
 }
 
 /// Parses the body of a control string, which ends with BEL or `ESC \`.
-fn string(rest: &[u8]) -> Classification {
+fn parse_control_string(rest: &[u8]) -> Classification {
     match rest {
         [.., BELL] | [.., ESCAPE, b'\\'] => Classification::Done(None),
         [.., ESCAPE] => Classification::Unfinished,
@@ -168,12 +168,12 @@ fn string(rest: &[u8]) -> Classification {
 }
 
 /// Parses the bytes after `ESC [`.
-fn control(rest: &[u8]) -> Classification {
+fn classify_csi(rest: &[u8]) -> Classification {
     match rest {
         [] | [b'[' | b'M'] => Classification::Unfinished,
         // The Linux console sends F1 to F5 as `ESC [ [ A` to `ESC [ [ E`.
         [b'[', last @ b'A'..=b'E'] => {
-            Classification::Done(Some(plain(KeyCode::F(last - b'A' + 1))))
+            Classification::Done(Some(unmodified_key(KeyCode::F(last - b'A' + 1))))
         }
         [b'[', ..] => Classification::Keys,
         // `ESC [ M` starts a mouse event in the legacy encoding: one byte each for the buttons, the
@@ -197,7 +197,7 @@ fn control(rest: &[u8]) -> Classification {
                 _ => KeyModifiers::SHIFT | KeyModifiers::CONTROL,
             };
             let text = std::str::from_utf8(digits).unwrap_or_default();
-            key(number(text, 0, 0).and_then(numbered), held)
+            key(numeric_parameter(text, 0, 0).and_then(tilde_key), held)
         }
         [numbers @ .., last @ 0x40..=0x7e] => parse_csi(numbers, *last),
         [.., 0x20..=0x3f] => Classification::Unfinished,
@@ -208,22 +208,22 @@ fn control(rest: &[u8]) -> Classification {
 /// Parses a complete CSI sequence from its parameters and final byte.
 fn parse_csi(numbers: &[u8], last: u8) -> Classification {
     let text = std::str::from_utf8(numbers).unwrap_or_default();
-    let number = |field, part| number(text, field, part);
+    let number = |field, part| numeric_parameter(text, field, part);
     let first = number(0, 0).unwrap_or_default();
     let code = match last {
         _ if text.starts_with('<') => {
             let place = text.trim_start_matches('<');
-            return Classification::Done(mouse_in(place, 0, last == b'm'));
+            return Classification::Done(parse_mouse(place, 0, last == b'm'));
         }
         // Ignore a sequence whose parameters start with a non-digit such as `?`. It is the
         // terminal's response to a query, not a key press.
         _ if text.starts_with(|c: char| !c.is_ascii_digit()) => None,
         // A final `M` marks a mouse event in rxvt's encoding, which adds 32 to the button code.
-        b'M' => return Classification::Done(mouse_in(text, 32, false)),
+        b'M' => return Classification::Done(parse_mouse(text, 32, false)),
         b'~' if first == 200 => return Classification::Paste,
-        b'~' if first == 27 => number(2, 0).and_then(code_of),
-        b'~' => numbered(first),
-        b'u' => code_of(first),
+        b'~' if first == 27 => number(2, 0).and_then(code_point_key),
+        b'~' => tilde_key(first),
+        b'u' => code_point_key(first),
         b'Z' => Some(KeyCode::BackTab),
         // Ignore a sequence that ends in `R`: it could be F3 with a modifier or a cursor position
         // report, and the two are indistinguishable.
@@ -254,13 +254,13 @@ fn parse_csi(numbers: &[u8], last: u8) -> Classification {
 
 /// Returns one number from the parameters of an escape sequence. Fields are separated by
 /// semicolons, and their parts by colons.
-fn number(text: &str, field: usize, part: usize) -> Option<u32> {
+fn numeric_parameter(text: &str, field: usize, part: usize) -> Option<u32> {
     text.split(';').nth(field)?.split(':').nth(part)?.parse().ok()
 }
 
 /// Returns the key for a code point. Some terminals send code points to distinguish keys that would
 /// otherwise share a byte.
-fn code_of(character: u32) -> Option<KeyCode> {
+fn code_point_key(character: u32) -> Option<KeyCode> {
     Some(match char::from_u32(character)? {
         '\r' => KeyCode::Enter,
         '\t' => KeyCode::Tab,
@@ -271,7 +271,7 @@ fn code_of(character: u32) -> Option<KeyCode> {
     })
 }
 
-fn numbered(key: u32) -> Option<KeyCode> {
+fn tilde_key(key: u32) -> Option<KeyCode> {
     let function = |less: u32| KeyCode::F((key - less) as u8);
     Some(match key {
         1 | 7 => KeyCode::Home,
@@ -307,9 +307,10 @@ fn modifiers(sum: u32) -> KeyModifiers {
 }
 
 /// Parses a mouse event from three parameters: buttons, column and row.
-fn mouse_in(text: &str, buttons_less: u32, released: bool) -> Option<Event> {
-    let buttons = number(text, 0, 0)?.checked_sub(buttons_less)?;
-    let place = |field| number(text, field, 0).and_then(|place| u16::try_from(place).ok());
+fn parse_mouse(text: &str, buttons_less: u32, released: bool) -> Option<Event> {
+    let buttons = numeric_parameter(text, 0, 0)?.checked_sub(buttons_less)?;
+    let place =
+        |field| numeric_parameter(text, field, 0).and_then(|place| u16::try_from(place).ok());
     mouse(buttons, place(1)?, place(2)?, released)
 }
 

@@ -6,13 +6,13 @@ use super::{Code, Key, Modifiers};
 
 /// Applies a key press to a text input.
 pub fn type_into(line: &mut Input, key: Key) {
-    if let Some(request) = request(key) {
+    if let Some(request) = edit_for_key(key) {
         line.handle(request);
     }
 }
 
 /// Maps a key to an edit, following shell conventions.
-fn request(key: Key) -> Option<InputRequest> {
+fn edit_for_key(key: Key) -> Option<InputRequest> {
     use InputRequest as Ask;
     Some(match (key.code, key.held) {
         (Code::Backspace, Modifiers::NONE) | (Code::Char('h'), Modifiers::CONTROL) => {

@@ -36,7 +36,7 @@ struct Paste {
     text: Vec<u8>,
     /// How many bytes had been pasted when input last went idle, or `None` if it has not gone idle
     /// during this paste.
-    idle_at: Option<usize>,
+    len_when_idle: Option<usize>,
 }
 
 impl Parser {
@@ -51,13 +51,13 @@ impl Parser {
             if let Some(paste) = &mut self.pasted {
                 if paste.push(*byte) {
                     let text = self.pasted.take().map(|paste| paste.text).unwrap_or_default();
-                    events.push(pasted(&text));
+                    events.push(paste_event(&text));
                 }
                 continue;
             }
             self.pending.push(*byte);
             match escape_sequence::classify(&self.pending) {
-                Classification::Unfinished => self.shorten(),
+                Classification::Unfinished => self.truncate_response(),
                 Classification::Done(event) => {
                     self.pending.clear();
                     events.extend(event);
@@ -73,7 +73,7 @@ impl Parser {
 
     /// Returns whether buffered input is waiting for more bytes or for the idle timeout.
     pub fn waits(&self) -> bool {
-        let in_paste = |paste: &Paste| paste.idle_at != Some(paste.text.len());
+        let in_paste = |paste: &Paste| paste.len_when_idle != Some(paste.text.len());
         !self.pending.is_empty() || self.pasted.as_ref().is_some_and(in_paste)
     }
 
@@ -120,7 +120,7 @@ impl Parser {
     }
 
     /// Discards the middle of an overlong terminal response.
-    fn shorten(&mut self) {
+    fn truncate_response(&mut self) {
         if self.pending.len() > SEQUENCE_MAX {
             self.pending.drain(SEQUENCE_HEAD..self.pending.len() - 1);
         }
@@ -132,13 +132,13 @@ impl Parser {
     fn end_paste(&mut self, events: &mut Vec<Event>) {
         let Some(paste) = &mut self.pasted else { return };
         let length = paste.text.len();
-        let key_at = match paste.idle_at.replace(length) {
+        let key_at = match paste.len_when_idle.replace(length) {
             Some(at) if escape_sequence::is_one_key(&paste.text[at..]) => at,
             _ if paste.text.ends_with(&[escape_sequence::INTERRUPT]) => length - 1,
             _ => return,
         };
         let key = paste.text.split_off(key_at);
-        events.push(pasted(&paste.text));
+        events.push(paste_event(&paste.text));
         self.pasted = None;
         self.read(&key, events);
     }
@@ -153,13 +153,13 @@ impl Paste {
             self.text.truncate(self.text.len() - PASTE_END.len());
         } else if self.text.len() > PASTE_MAX {
             self.text.drain(PASTE_MAX / 2..PASTE_MAX - PASTE_END.len());
-            self.idle_at = None;
+            self.len_when_idle = None;
         }
         is_complete
     }
 }
 
-fn pasted(text: &[u8]) -> Event {
+fn paste_event(text: &[u8]) -> Event {
     Event::Paste(String::from_utf8_lossy(text).into_owned())
 }
 

@@ -26,7 +26,7 @@ const DELAY_MAX: (Duration, Duration) = (Duration::from_millis(50), Duration::fr
 
 /// One unit of input after paste detection: an ordinary event or pasted text.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Arrival {
+pub(crate) enum InputItem {
     Event(Event),
     /// Text that arrived as keys, but too fast to have been typed.
     Burst(String),
@@ -34,7 +34,10 @@ pub(crate) enum Arrival {
 
 /// Drains `batch` into single key presses and pasted text. If the batch ends in the middle of a
 /// paste, it first waits for the remaining characters.
-pub(crate) async fn gather(input: &mut Input, batch: &mut Vec<TerminalEvent>) -> Vec<Arrival> {
+pub(crate) async fn detect_pastes(
+    input: &mut Input,
+    batch: &mut Vec<TerminalEvent>,
+) -> Vec<InputItem> {
     let began = Instant::now();
     let mut splitter = Splitter::default();
     loop {
@@ -52,40 +55,40 @@ pub(crate) async fn gather(input: &mut Input, batch: &mut Vec<TerminalEvent>) ->
 /// Splits events that arrived together into pasted text and ordinary events.
 #[derive(Default)]
 struct Splitter {
-    arrivals: Vec<Arrival>,
+    arrivals: Vec<InputItem>,
     /// The latest consecutive key presses that produce characters. `text` holds those characters.
     keys: Vec<Event>,
     text: String,
     /// Number of characters in `text`, counting a run of identical characters (a held key) once.
-    changes: usize,
+    non_repeat_chars: usize,
 }
 
 impl Splitter {
     fn push(&mut self, event: Event) {
         if let Some(c) = character(&event) {
-            self.changes += usize::from(!self.text.ends_with(c));
+            self.non_repeat_chars += usize::from(!self.text.ends_with(c));
             self.text.push(c);
             self.keys.push(event);
         } else if event != Event::Other {
             // An event that is not a character ends the paste. `Event::Other` does not, because
             // Windows sends one for the release of each pasted key.
             self.flush();
-            self.arrivals.push(Arrival::Event(event));
+            self.arrivals.push(InputItem::Event(event));
         }
     }
 
     const fn is_burst(&self) -> bool {
-        self.changes >= BURST_MIN
+        self.non_repeat_chars >= BURST_MIN
     }
 
     fn flush(&mut self) {
         let (keys, text) = (std::mem::take(&mut self.keys), std::mem::take(&mut self.text));
         if self.is_burst() {
-            self.arrivals.push(Arrival::Burst(text));
+            self.arrivals.push(InputItem::Burst(text));
         } else {
-            self.arrivals.extend(keys.into_iter().map(Arrival::Event));
+            self.arrivals.extend(keys.into_iter().map(InputItem::Event));
         }
-        self.changes = 0;
+        self.non_repeat_chars = 0;
     }
 }
 

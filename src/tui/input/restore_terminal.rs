@@ -10,7 +10,7 @@ use crossterm::terminal::{LeaveAlternateScreen, disable_raw_mode};
 use crossterm::{cursor, execute};
 
 /// Exit code when the terminal hangs up, the same as for `SIGHUP`.
-pub(crate) const HUNG_UP: u8 = 128 + 1;
+pub(crate) const HANGUP_EXIT_CODE: u8 = 128 + 1;
 
 /// Whether the terminal is set up for the UI. It must be restored only once: leaving the alternate
 /// screen a second time moves the cursor back over any output written since.
@@ -18,7 +18,7 @@ pub(crate) static IS_RAW_MODE: AtomicBool = AtomicBool::new(false);
 
 /// Restores the terminal if it was set up. Errors are ignored, since there is nowhere to report
 /// them.
-pub(crate) fn leave() {
+pub(crate) fn restore() {
     if !IS_RAW_MODE.swap(false, Ordering::Relaxed) {
         return;
     }

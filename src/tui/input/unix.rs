@@ -16,7 +16,7 @@ use super::EVENTS_MAX;
 use super::keymap::Keymap;
 use super::parser::Parser;
 use crate::tui::input::restore_terminal;
-use crate::tui::input::restore_terminal::HUNG_UP;
+use crate::tui::input::restore_terminal::HANGUP_EXIT_CODE;
 
 /// The longest pause allowed within an escape sequence. A terminal sends a sequence at once,
 /// whereas typing is slower.
@@ -78,10 +78,10 @@ impl Input {
 /// Why the thread that reads the terminal stopped.
 enum StopReason {
     /// The UI dropped its `Input`, so nothing receives the events any more.
-    Closed,
+    InputDropped,
     /// The terminal closed or failed, or the user pressed Ctrl-c. The program should exit with this
     /// code.
-    Program(u8),
+    Exit(u8),
 }
 
 /// Reads until Ctrl-c is pressed, the terminal closes or the `Input` is dropped.
@@ -95,15 +95,15 @@ fn listen(
     let mut events = Vec::new();
     loop {
         let pause = parser.waits().then_some(PAUSE_MAX);
-        match ready([terminal.as_raw_fd(), closed.as_raw_fd()], pause) {
-            Err(_) => return StopReason::Program(HUNG_UP),
-            Ok([_, true]) => return StopReason::Closed,
+        match wait_readable([terminal.as_raw_fd(), closed.as_raw_fd()], pause) {
+            Err(_) => return StopReason::Exit(HANGUP_EXIT_CODE),
+            Ok([_, true]) => return StopReason::InputDropped,
             Ok([false, false]) => parser.silence(&mut events),
             Ok([true, false]) => match nix::unistd::read(&terminal, &mut bytes) {
-                Ok(0) => return StopReason::Program(HUNG_UP),
+                Ok(0) => return StopReason::Exit(HANGUP_EXIT_CODE),
                 Ok(count) => parser.read(&bytes[..count], &mut events),
                 Err(Errno::EINTR | Errno::EAGAIN) => {}
-                Err(_) => return StopReason::Program(HUNG_UP),
+                Err(_) => return StopReason::Exit(HANGUP_EXIT_CODE),
             },
         }
         let interrupt = events.iter().position(is_interrupt);
@@ -115,13 +115,13 @@ fn listen(
             let _ = sender.try_send(batch);
         }
         if interrupt.is_some() {
-            return StopReason::Program(0);
+            return StopReason::Exit(0);
         }
     }
 }
 
 /// Waits until a file is readable or `pause` has elapsed. Waits indefinitely if `pause` is `None`.
-fn ready(files: [RawFd; 2], pause: Option<Duration>) -> io::Result<[bool; 2]> {
+fn wait_readable(files: [RawFd; 2], pause: Option<Duration>) -> io::Result<[bool; 2]> {
     let mut files = files.map(|fd| pollfd { fd, events: POLLIN, revents: 0 });
     loop {
         match poll(&mut files, pause) {
@@ -140,13 +140,13 @@ fn is_interrupt(event: &Event) -> bool {
 
 /// Forces an exit if the program is too busy or stuck to exit in time.
 fn force_exit_if_stuck(ended: &StopReason, closed: &UnixStream) {
-    let StopReason::Program(code) = ended else { return };
+    let StopReason::Exit(code) = ended else { return };
     let has_ended =
-        ready([closed.as_raw_fd(); 2], Some(EXIT_TIMEOUT)).is_ok_and(|[ended, _]| ended);
+        wait_readable([closed.as_raw_fd(); 2], Some(EXIT_TIMEOUT)).is_ok_and(|[ended, _]| ended);
     if !has_ended {
         // Lock stdout so that no frame is drawn after the terminal is restored.
         let _lock = io::stdout().lock();
-        restore_terminal::leave();
+        restore_terminal::restore();
         process::exit(i32::from(*code));
     }
 }

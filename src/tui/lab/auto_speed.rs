@@ -29,7 +29,7 @@ pub enum RecommendedSpeed {
 }
 
 /// The latest time at which a run counts as starting up.
-const OPENING_MAX: Instant = Instant(1_000_000);
+const STARTUP_END: Instant = Instant(1_000_000);
 
 /// How long playback stays slow after a fault, an election or a safety violation.
 const SLOW_PERIOD: Span = Span::millis(30);
@@ -71,7 +71,7 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
 /// faults.
 fn is_starting_up(lab: &Lab) -> bool {
     let served = || lab.session.panel().truth().history().recent().next().is_some();
-    let is_early = lab.scene.now < OPENING_MAX && lab.scene.clients > 0;
+    let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
     is_early && lab.faults.is_empty() && lab.guide.is_none() && !served()
 }
 

@@ -20,7 +20,7 @@ use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 /// Whose point of view the screen shows: a node's, a client's or a monitor's. The screen then hides
 /// everything that this observer cannot know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Watcher {
+pub enum Viewpoint {
     /// Show the cluster as the selected node sees it, or as the leader does if none is selected.
     Node,
     /// Show the cluster as the scenario's first client sees it.
@@ -32,12 +32,12 @@ pub enum Watcher {
 impl Lab {
     /// Cycles through the points of view of a node, a client and a monitor, then returns to the
     /// true state of the system.
-    pub(crate) fn observe(&mut self) {
+    pub(crate) fn cycle_viewpoint(&mut self) {
         self.watcher = match self.watcher {
-            None => Some(Watcher::Node),
-            Some(Watcher::Node) if self.scene.clients > 0 => Some(Watcher::Client),
-            Some(Watcher::Node | Watcher::Client) if self.scene.monitors > 0 => {
-                Some(Watcher::Monitor)
+            None => Some(Viewpoint::Node),
+            Some(Viewpoint::Node) if self.scene.clients > 0 => Some(Viewpoint::Client),
+            Some(Viewpoint::Node | Viewpoint::Client) if self.scene.monitors > 0 => {
+                Some(Viewpoint::Monitor)
             }
             _ => None,
         };
@@ -52,11 +52,11 @@ impl Lab {
     }
 
     /// Returns the node, client or monitor whose point of view is shown.
-    fn watched(&self) -> Option<Address> {
+    fn current_observer(&self) -> Option<Address> {
         Some(match self.watcher? {
-            Watcher::Node => self.aimed().unwrap_or(Address::Node(1)),
-            Watcher::Client => Address::Client(1),
-            Watcher::Monitor => Address::Monitor(1),
+            Viewpoint::Node => self.aimed().unwrap_or(Address::Node(1)),
+            Viewpoint::Client => Address::Client(1),
+            Viewpoint::Monitor => Address::Monitor(1),
         })
     }
 }
@@ -96,7 +96,7 @@ pub(crate) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    match (&lab.other, lab.watched()) {
+    match (&lab.other, lab.current_observer()) {
         (Some(other), _) => {
             let shared_history = side_by_side::shared(&run, &other.twin);
             let there = RunSnapshot::new(&other.name, &other.twin.session);
@@ -112,7 +112,7 @@ pub(crate) fn draw(
                 .collect();
             let own = std::iter::once(Lane { name: &lab.label, moment: run });
             let lanes: Vec<Lane<'_>> = own.chain(variants.iter().map(RunSnapshot::lane)).collect();
-            side_by_side::captioned(&lanes, options, controls, area, buf, hits);
+            side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);
         }
         _ if controls.card.as_ref().is_some_and(|card| card.page.is_some()) => {
             slide::draw(&run, options, controls, area, buf, hits);
@@ -136,7 +136,7 @@ pub(crate) fn with_figure<T>(
 ) -> T {
     let (tutor, scene) = (lesson.tutor(), run.scene);
     let (mut names, mut others) = (vec![String::new()], Vec::new());
-    let mut observers = lab.watched().map(|who| vec![who]);
+    let mut observers = lab.current_observer().map(|who| vec![who]);
     if let Some(other) = &lab.other {
         (names, others) =
             (vec!["this run".to_owned(), other.name.clone()], vec![&other.twin.session]);
@@ -147,7 +147,7 @@ pub(crate) fn with_figure<T>(
         // hidden nodes' state is not revealed.
         let hidden = Some(&beside.hidden).filter(|hidden| !hidden.is_empty());
         observers = hidden.map(|hidden| members_except(hidden, scene)).or(observers);
-    } else if let Some(who) = lab.watched() {
+    } else if let Some(who) = lab.current_observer() {
         names = vec![format!("all that {who} can observe (o: next view)")];
     }
     let others: Vec<RunSnapshot<'_>> =
@@ -155,7 +155,7 @@ pub(crate) fn with_figure<T>(
     let moments = std::iter::once(run).chain(others.iter().map(|other| other.lane().moment));
     let panels = names.iter().zip(moments).map(|(name, run)| Panel {
         name,
-        readings: tutor.readings(run.session),
+        readings: tutor.metric_readings(run.session),
         run: run,
     });
     let (start, end) = (tutor.period_start(), tutor.due().unwrap_or(scene.now));

@@ -13,18 +13,18 @@ use crate::tui::widgets::event_glyphs;
 
 /// Maximum number of steps simulated when searching for the next election, fault, error or failure:
 /// a few milliseconds of work.
-const SEARCH_MAX: u64 = 5_000;
-/// Replaces `SEARCH_MAX` as the step limit when the scenario has a scheduled fault, because that
+const SEARCH_STEPS_MAX: u64 = 5_000;
+/// Replaces `SEARCH_STEPS_MAX` as the step limit when the scenario has a scheduled fault, because that
 /// fault may be far in the future. Simulating this many steps takes less than a second.
-const PLANNED_MAX: u64 = 200_000;
+const SCHEDULED_STEPS_MAX: u64 = 200_000;
 
 /// The time by which the default cluster has a leader and serves clients.
-const STARTED: Instant = Instant(1_000_000);
+const CLUSTER_READY_AT: Instant = Instant(1_000_000);
 
 impl Lab {
     /// Runs the cluster until it has started up.
     pub(in crate::tui) fn skip_start_up(&mut self) {
-        self.session.advance_to(STARTED, u64::MAX);
+        self.session.advance_to(CLUSTER_READY_AT, u64::MAX);
         self.refresh();
     }
 
@@ -79,7 +79,7 @@ impl Lab {
         if ids.is_empty() {
             return Some("the selection has no fault; press 0 again to heal all faults".to_owned());
         }
-        self.heal_these(&ids)
+        self.heal_faults(&ids)
     }
 
     fn is_fault_on(&self, fault: &Fault, node_address: Address) -> bool {
@@ -98,10 +98,10 @@ impl Lab {
         self.mark = None;
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let ids: Vec<FaultId> = active.map(|(fault, _)| fault.id).collect();
-        self.heal_these(&ids).or_else(|| Some("all faults are healed".to_owned()))
+        self.heal_faults(&ids).or_else(|| Some("all faults are healed".to_owned()))
     }
 
-    fn heal_these(&mut self, ids: &[FaultId]) -> Option<String> {
+    fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {
         let mut branched = None;
         for id in ids {
             branched = branched.or(self.apply(RunCommand::Heal(*id)));
@@ -153,7 +153,7 @@ impl Lab {
         self.running = false;
         let mut found = false;
         let planned = event_glyphs::planned(&self.session).is_some();
-        for _ in 0..if planned { PLANNED_MAX } else { SEARCH_MAX } {
+        for _ in 0..if planned { SCHEDULED_STEPS_MAX } else { SEARCH_STEPS_MAX } {
             let before = self.session.next_record();
             if found || !self.session.step() {
                 break;

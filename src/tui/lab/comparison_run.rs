@@ -7,7 +7,7 @@ use crate::lab::{ComparisonRun, Fault, FaultStatus, RunCommand, Session};
 use crate::sim::WorldSnapshot;
 
 /// Number of steps simulated between checks of the frame deadline.
-const SLICE: u64 = 256;
+const STEPS_PER_SLICE: u64 = 256;
 
 /// A comparison run and its display state.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ impl ComparisonView {
     /// Advances or rewinds the comparison run to the virtual time of `run`, stopping early if
     /// `out_of_time` returns `true`.
     pub fn follow(&mut self, run: &Session, out_of_time: &mut dyn FnMut() -> bool) {
-        while !self.twin.follow(run, SLICE) && !out_of_time() {}
+        while !self.twin.follow(run, STEPS_PER_SLICE) && !out_of_time() {}
         self.scene = self.twin.session.scene();
         self.faults = self.twin.session.faults();
     }

@@ -151,7 +151,7 @@ impl Lab {
             self.mark = self.aimed();
         }
         let is_load = matches!(fault, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
-        let limits = is_load && self.is_unlimited();
+        let limits = is_load && self.has_unlimited_capacity();
         let limit = RunCommand::Set { switch: CAPACITY_LIMIT.to_owned(), on: true };
         let branched = limits.then(|| self.apply(limit)).flatten();
         let branched = self.apply(RunCommand::Inject { fault, heal_after: None }).or(branched);
@@ -170,7 +170,7 @@ impl Lab {
     /// Returns whether the nodes have unlimited capacity, so that an injected load spike needs a
     /// capacity limit to have any effect. Always `false` in a lesson, whose scenario must not be
     /// changed.
-    fn is_unlimited(&self) -> bool {
+    fn has_unlimited_capacity(&self) -> bool {
         let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
         let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson

@@ -78,7 +78,7 @@ impl LessonController {
 
     /// Returns whether the learner correctly answered the question of the lesson step with this
     /// name.
-    pub(crate) fn is_right(&self, step: &str) -> bool {
+    pub(crate) fn answered_correctly(&self, step: &str) -> bool {
         self.tutor.given(step).is_some_and(|answer| answer.right)
     }
 
@@ -215,7 +215,7 @@ impl LessonController {
     }
 
     pub(crate) fn picture(&self) -> Picture {
-        self.tutor.picture()
+        self.tutor.current_diagram()
     }
 
     /// Returns the question that the lesson sets out to answer, for use as its subtitle. Returns
@@ -265,7 +265,7 @@ impl Lab {
     pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {
         let lesson = self.guide.as_mut()?;
         let refused = lesson.tutor.step(&mut self.session, input).err();
-        let (step, steps) = (lesson.tutor.at() + 1, lesson.tutor.lesson().beats.len());
+        let (step, steps) = (lesson.tutor.step_index() + 1, lesson.tutor.lesson().beats.len());
         let name = lesson.name.clone();
         self.reset_view();
         log::info!(target: "lesson", "{name}: step {step} of {steps}");
@@ -273,7 +273,7 @@ impl Lab {
     }
 
     /// Replaces the open lesson with an edited version of it, keeping the learner's position.
-    pub(crate) fn revise_lesson(&mut self, lesson: Lesson) {
+    pub(crate) fn reload_lesson(&mut self, lesson: Lesson) {
         let Some(controller) = &mut self.guide else { return };
         controller.tutor.revise(&mut self.session, lesson);
         self.reset_view();
@@ -301,10 +301,10 @@ impl Lab {
 /// The remaining questions of a review and the score so far.
 #[derive(Clone, Debug, Default)]
 pub struct Review {
-    pub(crate) left: VecDeque<Card>,
+    pub(crate) remaining: VecDeque<Card>,
     /// Position of the current question in the review, starting at 1.
     pub number: usize,
     /// Total number of questions in the review.
     pub of: usize,
-    pub(crate) right: usize,
+    pub(crate) correct_count: usize,
 }

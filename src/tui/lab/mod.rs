@@ -17,7 +17,7 @@ pub mod status_line;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
-use choose_overview::Watcher;
+use choose_overview::Viewpoint;
 pub use commands::PlaybackBounds;
 pub(super) use commands::new_branch_message;
 use comparison_run::ComparisonView;
@@ -37,18 +37,18 @@ use crate::tui::lab::incident_player::Player;
 use crate::tui::lab::lesson_controller::LessonController;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
-const SLICE: u64 = 256;
+const STEPS_PER_SLICE: u64 = 256;
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;
 /// Playback stops after this many trace records, because record IDs have 32 bits.
 const RECORDS_MAX: u32 = 4_000_000_000;
 /// How long a user needs to read the label of a message in the diagram, in wall-clock microseconds.
-const READ_US: u64 = 500_000;
+const LABEL_READ_TIME_US: u64 = 500_000;
 /// Maximum virtual time for which a delivered or dropped message stays on screen. Without this
 /// limit, message labels would fill the screen at high speeds.
-const GLOW_MAX: Span = Span::millis(60);
+const MESSAGE_LINGER_MAX: Span = Span::millis(60);
 /// Maximum number of explanations (causal chains from fault to failure) that are cached.
-const CHAINS_MAX: usize = 64;
+const CACHED_CHAINS_MAX: usize = 64;
 
 /// An open run and its display state.
 #[derive(Debug)]
@@ -103,7 +103,7 @@ pub struct Lab {
     pub other: Option<Box<ComparisonView>>,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
-    pub watcher: Option<Watcher>,
+    pub watcher: Option<Viewpoint>,
     /// The changes that the scenario file suggests trying in a side-by-side comparison (its
     /// what-ifs).
     pub asked: Vec<String>,
@@ -120,10 +120,10 @@ pub struct Lab {
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
     /// Index of the selected event in the panel that explains a failure, if one is selected.
-    pub(super) step: Option<usize>,
+    pub(super) selected_chain_event: Option<usize>,
     /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
     /// Holds (destination, origin), both as simulation step counts.
-    pub(super) jumped: Option<(u64, u64)>,
+    pub(super) jump_origin: Option<(u64, u64)>,
     /// The digit keys of the fault classes that the user injected in earlier runs.
     pub(super) earlier_classes: BTreeSet<char>,
 }
@@ -136,9 +136,9 @@ impl Lab {
             scene: session.scene(),
             faults: session.faults(),
             first_unlogged: session.next_record(),
-            step: None,
-            jumped: None,
-            kept: session.acts().len(),
+            selected_chain_event: None,
+            jump_origin: None,
+            kept: session.commands().len(),
             session,
             name,
             running: true,
@@ -167,7 +167,7 @@ impl Lab {
             earlier_classes: BTreeSet::new(),
         };
         if let Some(incident) = incidents::of(lab.session.scenario()) {
-            lab.show_as(incident);
+            lab.show_as_incident(incident);
         }
         lab.refresh();
         lab
@@ -179,7 +179,7 @@ impl Lab {
     }
 
     /// Shows the run in the incident view.
-    pub(super) fn show_as(&mut self, incident: &'static Incident) {
+    pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
         self.incident = Some(Box::new(Player::new(incident, self.session.scenario())));
     }
 
@@ -195,7 +195,7 @@ impl Lab {
         self.log_new_milestones();
         self.news = status_line::newest(self);
         if let Some(player) = &mut self.incident {
-            player.follow(self.session.scenario());
+            player.sync_what_ifs(self.session.scenario());
         }
         if let Some(lesson) = &mut self.guide {
             lesson.refresh(&self.session);
@@ -244,7 +244,7 @@ impl Lab {
         }
         let from = self.session.clock();
         match &self.incident {
-            Some(player) => self.pace.follow_incident(player.interest(&self.session)),
+            Some(player) => self.pace.follow_incident(player.event_proximity(&self.session)),
             None => self.pace.follow(auto_speed::read(self)),
         }
         let end = self.incident.as_ref().map(|player| player.incident.end().max(from));
@@ -277,8 +277,8 @@ impl Lab {
 
     fn advance_slice(&mut self, target: Instant) -> bool {
         match &mut self.guide {
-            Some(lesson) => lesson.advance(&mut self.session, target, SLICE),
-            None => self.session.advance_to(target, SLICE),
+            Some(lesson) => lesson.advance(&mut self.session, target, STEPS_PER_SLICE),
+            None => self.session.advance_to(target, STEPS_PER_SLICE),
         }
     }
 
@@ -309,7 +309,7 @@ impl Lab {
         };
         self.chains.retain(|known| !is_superseded(known));
         self.chains.insert(0, chain);
-        self.chains.truncate(CHAINS_MAX);
+        self.chains.truncate(CACHED_CHAINS_MAX);
         if done {
             let rest = analysis.rest();
             self.inquiry = None;
@@ -333,7 +333,11 @@ impl Lab {
     /// Returns how long a message stays on screen after it is delivered or dropped, so that its
     /// label can be read.
     pub fn glow(&self) -> Span {
-        if self.running { self.pace.within(READ_US).clamp(GLOW, GLOW_MAX) } else { GLOW }
+        if self.running {
+            self.pace.within(LABEL_READ_TIME_US).clamp(GLOW, MESSAGE_LINGER_MAX)
+        } else {
+            GLOW
+        }
     }
 
     /// Returns whether the overview shows the sequence diagram.
@@ -343,7 +347,7 @@ impl Lab {
 
     /// Switches the overview to the diagram `picture`. If `picture` is already shown, switches back
     /// to the cluster diagram.
-    pub(super) fn toggle(&mut self, picture: Picture) {
+    pub(super) fn toggle_diagram(&mut self, picture: Picture) {
         let is_shown = !self.details && discriminant(&self.picture) == discriminant(&picture);
         self.picture = if is_shown { Picture::Cluster } else { picture };
         (self.details, self.focus) = (false, Pane::Grid);
@@ -444,7 +448,7 @@ impl Lab {
 
     /// Selects the trace record after the selected one if `later` is set, and otherwise the one
     /// before it.
-    pub(super) fn select_beside(&mut self, later: bool) {
+    pub(super) fn select_adjacent_record(&mut self, later: bool) {
         let Some(EventId(id)) = self.event else { return };
         let last = self.session.next_record().0.saturating_sub(1);
         let beside = if later { id.saturating_add(1).min(last) } else { id.saturating_sub(1) };

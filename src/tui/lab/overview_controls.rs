@@ -23,7 +23,7 @@ pub(in crate::tui) const KEYS: [(&[Action], &str); 12] = [
 ];
 
 /// Returns the key hint for choosing the target of the next fault, as (keys, label).
-pub(crate) fn target(keymap: &Keymap, target: &Target) -> (String, String) {
+pub(crate) fn target_key_hint(keymap: &Keymap, target: &Target) -> (String, String) {
     (
         [Arrow::Left, Arrow::Right].map(|way| keymap.key(Action::Move(way))).concat(),
         next_step_hint::breaks(target),

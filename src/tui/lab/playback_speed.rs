@@ -19,11 +19,11 @@ const SPEEDS: [(u64, u64); 11] = [
     (2, 1),
     (5, 1),
     (10, 1),
-    (FULL, 1),
+    (UNLIMITED_RATIO, 1),
 ];
 /// The ratio of virtual to wall-clock time that stands for "as fast as possible". No machine can
 /// reach it.
-const FULL: u64 = 1_000_000;
+const UNLIMITED_RATIO: u64 = 1_000_000;
 /// Index in `SPEEDS` of the default speed, 1/10 of real time, at which an election of 150 to 300 ms
 /// can be followed by eye.
 const DEFAULT_SPEED: usize = 3;
@@ -46,7 +46,7 @@ const TICK_MAX_US: u64 = 100_000;
 /// How close the replay of an incident is to one of its events. Playback is slowest at `High`, the
 /// closest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Interest {
+pub(crate) enum EventProximity {
     High,
     Normal,
     Low,
@@ -59,7 +59,7 @@ pub struct PlaybackSpeed {
     /// Index in `SPEEDS` of the base speed in automatic mode, or `None` if the user set the speed.
     auto_base: Option<usize>,
     /// The latest recommendation for the automatic speed, such as slowing down for an election.
-    tempo: RecommendedSpeed,
+    recommended: RecommendedSpeed,
     /// Slow-motion time left in a talk step, in wall-clock microseconds. `None` if there is no
     /// limit.
     slow_motion_left_us: Option<u64>,
@@ -89,7 +89,7 @@ impl PlaybackSpeed {
         PlaybackSpeed {
             chosen: usual,
             auto_base: Some(usual),
-            tempo: RecommendedSpeed::Steady,
+            recommended: RecommendedSpeed::Steady,
             slow_motion_left_us: None,
             remainder: 0,
             measured: 0,
@@ -114,7 +114,7 @@ impl PlaybackSpeed {
         let Some(usual) = self.auto_base else { return };
         let tempo =
             if self.slow_motion_left_us == Some(0) { RecommendedSpeed::Seen } else { tempo };
-        self.tempo = tempo;
+        self.recommended = tempo;
         self.chosen = match tempo {
             RecommendedSpeed::Steady => usual,
             RecommendedSpeed::Slow(_) => usual.saturating_sub(SLOWER),
@@ -125,12 +125,12 @@ impl PlaybackSpeed {
 
     /// Slows playback near the events of an incident and speeds it up between them, unless the user
     /// set the speed.
-    pub(super) fn follow_incident(&mut self, interest: Interest) {
+    pub(super) fn follow_incident(&mut self, interest: EventProximity) {
         if self.auto_base.is_some() {
             self.chosen = match interest {
-                Interest::High => REAL_TIME - 1,
-                Interest::Normal => REAL_TIME + 1,
-                Interest::Low => REAL_TIME + 3,
+                EventProximity::High => REAL_TIME - 1,
+                EventProximity::Normal => REAL_TIME + 1,
+                EventProximity::Low => REAL_TIME + 3,
             };
         }
     }
@@ -161,7 +161,7 @@ impl PlaybackSpeed {
     /// Returns the virtual time to simulate for a tick of `real_us` wall-clock microseconds.
     pub fn due(&mut self, real_us: u64) -> Span {
         let (times, over) = SPEEDS[self.chosen];
-        if matches!(self.tempo, RecommendedSpeed::Slow(_)) {
+        if matches!(self.recommended, RecommendedSpeed::Slow(_)) {
             self.slow_motion_left_us =
                 self.slow_motion_left_us.map(|left| left.saturating_sub(real_us));
         }
@@ -203,13 +203,13 @@ impl PlaybackSpeed {
     pub fn words(&self) -> String {
         let (times, over) = SPEEDS[self.chosen];
         let chosen = match (times, over) {
-            (FULL, _) => "full speed".to_owned(),
+            (UNLIMITED_RATIO, _) => "full speed".to_owned(),
             (1, 1) => "real time".to_owned(),
             (1, over) => format!("1/{over} of real time"),
             (times, _) => format!("{times} times real time"),
         };
         if !self.behind || self.measured == 0 {
-            return match self.tempo {
+            return match self.recommended {
                 RecommendedSpeed::Slow(reason) => format!("slowed for {reason}"),
                 RecommendedSpeed::Hurry => "fast-forward".to_owned(),
                 RecommendedSpeed::Opening => "starting up".to_owned(),
@@ -218,7 +218,7 @@ impl PlaybackSpeed {
         }
         let (whole, tenths) = (self.measured / 1_000, self.measured / 100 % 10);
         let made = if whole >= 10 { whole.to_string() } else { format!("{whole}.{tenths}") };
-        if times == FULL {
+        if times == UNLIMITED_RATIO {
             format!("full speed, {made} times real time")
         } else {
             format!("{chosen} (actual: {made}x)")

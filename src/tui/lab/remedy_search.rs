@@ -29,7 +29,7 @@ pub struct RemedySearch {
     /// Reruns with other random seeds that estimate the failure's probability over time. `None`
     /// until they start.
     probability: Option<FailureProbability>,
-    remedies: Remedies,
+    fix_candidates: Remedies,
     /// Whether the search is paused because the user has closed the panel that shows its results.
     paused: bool,
     /// Set when the user jumps to the moment at which the failure became likely, so that they can
@@ -51,13 +51,13 @@ impl RemedySearch {
             probability: None,
             paused: false,
             jumped: None,
-            remedies: Remedies::new(session),
+            fix_candidates: Remedies::new(session),
         })
     }
 
     /// Returns the progress of the reruns that test candidate fixes.
     pub fn progress(&self) -> Progress {
-        self.remedies.progress()
+        self.fix_candidates.progress()
     }
 
     /// Returns the progress of the reruns that estimate the failure's probability, once they have
@@ -85,7 +85,7 @@ impl RemedySearch {
     /// Simulates about `events_max` more events. Returns whether the search is complete.
     pub fn work(&mut self, session: &Session, chains: &[Chain], events_max: u64) -> bool {
         let was_known = self.is_known();
-        if !was_known && !self.remedies.work(events_max).is_complete() {
+        if !was_known && !self.fix_candidates.work(events_max).is_complete() {
             return false;
         }
         // Find the causal chain that explains `self.finding`. One chain can cover several related
@@ -98,9 +98,9 @@ impl RemedySearch {
             return true;
         };
         if self.probability.is_none() {
-            let tried = self.remedies.of(chain);
+            let tried = self.fix_candidates.of(chain);
             let describe = |fix: Fix| {
-                let setting = fix.arguments(self.remedies.scenario());
+                let setting = fix.arguments(self.fix_candidates.scenario());
                 let label = fix.label();
                 let (first, rest) = label.split_at(1);
                 let setting = setting.map_or_else(String::new, |it| format!(" ({it})"));
@@ -109,20 +109,20 @@ impl RemedySearch {
                         format!("{}{setting}", fix.change)
                     }
                     _ => fix
-                        .arguments(self.remedies.scenario())
+                        .arguments(self.fix_candidates.scenario())
                         .unwrap_or_else(|| fix.change.to_string()),
                 };
-                format!("{}{rest}: {change}: {}.", first.to_uppercase(), fix.effect())
+                format!("{}{rest}: {change}: {}.", first.to_uppercase(), fix.describe_effect())
             };
-            self.said = self.remedies.fixes(chain).into_iter().map(describe).collect();
-            let unconfirmed = self.remedies.unconfirmed(chain);
+            self.said = self.fix_candidates.fixes(chain).into_iter().map(describe).collect();
+            let unconfirmed = self.fix_candidates.unconfirmed(chain);
             if let Some(change) = unconfirmed.first().filter(|_| self.said.is_empty()) {
                 self.said.push(format!(
                     "Fix: {change} prevents it in a rerun with the same seed. Few other seeds \
                      have the violation."
                 ));
             }
-            self.dormant = self.remedies.dormant(chain, &tried);
+            self.dormant = self.fix_candidates.dormant(chain, &tried);
             let search =
                 tried.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
             self.best = search.map(|remedy| remedy.change.clone());
@@ -139,6 +139,6 @@ impl RemedySearch {
     /// Opens a new run of the same scenario with the most effective change applied.
     pub fn open(&self) -> Option<(Session, &Change)> {
         let best = self.best.as_ref()?;
-        Some((self.remedies.open(best)?, best))
+        Some((self.fix_candidates.open(best)?, best))
     }
 }

@@ -4,7 +4,7 @@ use super::Lab;
 #[doc(hidden)]
 pub use crate::compat::types::tui_lab_status_line::*;
 use crate::faults;
-use crate::lab::text::trace_record::{Tense, switched};
+use crate::lab::text::trace_record::{Tense, describe_toggle};
 use crate::lab::{Kind, Milestone, MilestoneEvent};
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, Signal, Subject, display_names};
@@ -82,12 +82,12 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
             let style = if *is == Cell::Gray { StyleRole::Error } else { StyleRole::Accent };
             (style, format!("{milestone}."))
         }
-        MilestoneEvent::Injected(id) => (StyleRole::Active, injected(lab, *id)),
+        MilestoneEvent::Injected(id) => (StyleRole::Active, describe_injection(lab, *id)),
         MilestoneEvent::Healed(id) => {
             (StyleRole::Contained, format!("{id} healed: {}.", label(lab, *id)))
         }
         MilestoneEvent::Switched(name, on) => {
-            (StyleRole::Accent, format!("{}.", switched(name, *on, Tense::Present)))
+            (StyleRole::Accent, format!("{}.", describe_toggle(name, *on, Tense::Present)))
         }
         MilestoneEvent::Life(who, process_state) => match process_state {
             ProcessState::Up => (StyleRole::Healthy, format!("{who} is running again.")),
@@ -107,7 +107,7 @@ fn label(lab: &Lab, id: FaultId) -> String {
         .map_or_else(|| "a fault".to_owned(), |(fault, _)| event_glyphs::fault(&lab.session, fault))
 }
 
-fn injected(lab: &Lab, id: FaultId) -> String {
+fn describe_injection(lab: &Lab, id: FaultId) -> String {
     let found = lab.faults.iter().find(|(fault, _)| fault.id == id);
     let summary = match found {
         Some((fault, stage)) => {

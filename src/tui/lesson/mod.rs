@@ -4,7 +4,7 @@ pub(crate) mod glossary;
 mod run_timelines;
 pub(crate) mod screen;
 
-pub use glossary::Lookup;
+pub use glossary::GlossaryOverlay;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -14,7 +14,7 @@ use super::widgets::styled_row::{Row, rows};
 use super::widgets::theme::{StyleRole, Theme};
 use crate::lessons::Page;
 use crate::lessons::page_content::{Block, HOW_SURE, OptionState, Reply, WHY};
-use crate::tui::widgets::paragraphs::break_rows;
+use crate::tui::widgets::paragraphs::wrap_pieces;
 use crate::tui::widgets::split_long_words::fragments;
 
 /// Maximum width of a lesson page that is drawn without a diagram.
@@ -30,7 +30,7 @@ struct Word {
 }
 
 /// A page being laid out as rows.
-struct Sheet<'a> {
+struct PageBuilder<'a> {
     theme: &'a Theme,
     width: usize,
     rows: Vec<Row<'a>>,
@@ -41,11 +41,11 @@ struct Sheet<'a> {
 pub fn draw(page: &Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let area = Rect { width: area.width.min(COLUMNS_MAX), ..area }.intersection(buf.area);
     let (text, keys) =
-        (body(page, None, true, theme, area.width.into()), offers(page, theme, area.width));
-    let (top, rest) = super::widgets::paragraphs::split(area, 1);
+        (body(page, None, true, theme, area.width.into()), key_hint_rows(page, theme, area.width));
+    let (top, rest) = super::widgets::paragraphs::split_top(area, 1);
     let (middle, bottom) =
-        super::widgets::paragraphs::split(rest, rest.height.saturating_sub(keys.len() as u16));
-    header(page, None, theme, top, buf);
+        super::widgets::paragraphs::split_top(rest, rest.height.saturating_sub(keys.len() as u16));
+    draw_header(page, None, theme, top, buf);
     let all = text.iter().zip(rows(middle)).chain(keys.iter().zip(rows(bottom)));
     all.for_each(|(row, at)| row.draw(at, buf));
 }
@@ -53,19 +53,19 @@ pub fn draw(page: &Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
 /// Returns how many rows [`draw`] needs for a page at this width.
 pub fn height(page: &Page, theme: &Theme, width: u16) -> u16 {
     let width = width.min(COLUMNS_MAX);
-    (2 + body(page, None, true, theme, width.into()).len() + offers(page, theme, width).len())
-        as u16
+    (2 + body(page, None, true, theme, width.into()).len()
+        + key_hint_rows(page, theme, width).len()) as u16
 }
 
-fn offers<'a>(page: &Page, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let mut sheet = Sheet::new(theme, width.into());
+fn key_hint_rows<'a>(page: &Page, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let mut sheet = PageBuilder::new(theme, width.into());
     let keys = page.offers.iter().map(|offer| (offer.key.clone(), offer.does.to_owned()));
-    sheet.keys(&keys.collect::<Vec<_>>(), &[]);
+    sheet.key_hints(&keys.collect::<Vec<_>>(), &[]);
     sheet.rows
 }
 
 /// Draws the lesson's title and step number. Returns whether the subtitle fitted between them.
-fn header(
+fn draw_header(
     page: &Page,
     subtitle: Option<&str>,
     theme: &Theme,
@@ -91,7 +91,7 @@ fn body<'a>(
     theme: &'a Theme,
     width: usize,
 ) -> Vec<Row<'a>> {
-    let mut sheet = Sheet::new(theme, width);
+    let mut sheet = PageBuilder::new(theme, width);
     subtitle.iter().for_each(|text| sheet.markdown(text, StyleRole::Muted, 0));
     let mut last: Option<&Block> = None;
     for block in &page.blocks {
@@ -109,9 +109,9 @@ fn word(style: StyleRole, text: &str) -> Word {
     Word { style: style, text: text.to_owned(), is_continuation: false }
 }
 
-impl<'a> Sheet<'a> {
-    fn new(theme: &'a Theme, width: usize) -> Sheet<'a> {
-        Sheet { theme, width, rows: Vec::new() }
+impl<'a> PageBuilder<'a> {
+    fn new(theme: &'a Theme, width: usize) -> PageBuilder<'a> {
+        PageBuilder { theme, width, rows: Vec::new() }
     }
 
     fn blank(&mut self) {
@@ -125,15 +125,15 @@ impl<'a> Sheet<'a> {
             Block::Choice { digit, text, mark } => self.choice(*digit, text, *mark),
             Block::Probe { letter, tries, found } => {
                 let mut words = vec![word(StyleRole::Accent, &letter.to_string())];
-                words.extend(inline(
+                words.extend(parse_inline(
                     tries,
                     if found.is_some() { StyleRole::Muted } else { StyleRole::Text },
                 ));
                 if let Some(found) = found {
                     words.push(word(StyleRole::Muted, "→"));
-                    words.extend(inline(found, StyleRole::Text));
+                    words.extend(parse_inline(found, StyleRole::Text));
                 }
-                self.flow(&words, 0, 2);
+                self.wrap_words(&words, 0, 2);
             }
             Block::Confidence => self.markdown(HOW_SURE, StyleRole::Accent, 0),
             Block::Reason => self.markdown(WHY, StyleRole::Accent, 0),
@@ -142,43 +142,43 @@ impl<'a> Sheet<'a> {
                     if *done { ("✓", StyleRole::Contained) } else { ("□", StyleRole::Accent) };
                 let state = if *done { "Done:" } else { "Task:" };
                 let mut words = vec![word(style, glyph), word(style, state)];
-                words.extend(inline(text, StyleRole::Text));
-                self.flow(&words, 0, 2);
+                words.extend(parse_inline(text, StyleRole::Text));
+                self.wrap_words(&words, 0, 2);
             }
             Block::Event { at, text, .. } => {
                 let mut words = vec![
                     word(StyleRole::Muted, "│"),
                     word(StyleRole::Muted, &format!("at {}:", instant(*at))),
                 ];
-                words.extend(inline(text, StyleRole::Message));
-                self.flow(&words, 0, 2);
+                words.extend(parse_inline(text, StyleRole::Message));
+                self.wrap_words(&words, 0, 2);
             }
             Block::Reply { to, text, .. } => {
                 let style = match to {
                     Reply::Right | Reply::Told | Reply::Why => StyleRole::Contained,
                     Reply::Wrong => StyleRole::Error,
                 };
-                let mut words = inline(to.word(), style);
-                words.extend(inline(text, StyleRole::Text));
-                self.flow(&words, 0, 0);
+                let mut words = parse_inline(to.word(), style);
+                words.extend(parse_inline(text, StyleRole::Text));
+                self.wrap_words(&words, 0, 0);
             }
             Block::Hint { number, of, text } => {
-                let mut words = inline(&format!("Hint {number} of {of}:"), StyleRole::Accent);
-                words.extend(inline(text, StyleRole::Text));
-                self.flow(&words, 0, 2);
+                let mut words = parse_inline(&format!("Hint {number} of {of}:"), StyleRole::Accent);
+                words.extend(parse_inline(text, StyleRole::Text));
+                self.wrap_words(&words, 0, 2);
             }
             Block::Options(options) => {
                 let options = (1..).zip(options);
                 let words = options
                     .map(|(digit, text)| word(StyleRole::Accent, &format!("{digit} {text} ")));
-                self.flow(&words.collect::<Vec<_>>(), 0, 0);
+                self.wrap_words(&words.collect::<Vec<_>>(), 0, 0);
             }
-            Block::Lanes(lanes) => self.lanes(lanes),
+            Block::Lanes(lanes) => self.timelines(lanes),
             Block::Sides { .. } | Block::Said { .. } => {
                 self.markdown(&block.plain(), StyleRole::Text, 0);
             }
             Block::Source(text) => {
-                self.flow(&inline(&format!("Source: {text}"), StyleRole::Muted), 0, 2);
+                self.wrap_words(&parse_inline(&format!("Source: {text}"), StyleRole::Muted), 0, 2);
             }
         }
     }
@@ -193,16 +193,16 @@ impl<'a> Sheet<'a> {
         };
         let mut words = vec![word(StyleRole::Accent, &digit.to_string())];
         words.push(word(style, &mark.glyph().to_string()));
-        words.extend(inline(text, style));
+        words.extend(parse_inline(text, style));
         if !mark.word().is_empty() {
-            words.extend(inline(&format!("({})", mark.word()), style));
+            words.extend(parse_inline(&format!("({})", mark.word()), style));
         }
-        self.flow(&words, 0, 4);
+        self.wrap_words(&words, 0, 4);
     }
 
     /// Lays out key hints with their labels. Those in `optional` are added only if they fit without
     /// another row.
-    fn keys(&mut self, needed: &[(String, String)], optional: &[(String, String)]) {
+    fn key_hints(&mut self, needed: &[(String, String)], optional: &[(String, String)]) {
         for (index, (key, does)) in needed.iter().chain(optional).enumerate() {
             let item = Row::new(self.theme)
                 .say(StyleRole::Accent, format!("{key} "))
@@ -227,21 +227,21 @@ impl<'a> Sheet<'a> {
             let mut open: Vec<Word> = Vec::new();
             for line in paragraph.lines() {
                 if let Some(item) = line.trim_start().strip_prefix("- ") {
-                    self.flow(&open, indent, indent);
+                    self.wrap_words(&open, indent, indent);
                     open = vec![word(StyleRole::Muted, "·")];
-                    open.extend(inline(item, style));
-                    self.flow(&open, indent, indent + 2);
+                    open.extend(parse_inline(item, style));
+                    self.wrap_words(&open, indent, indent + 2);
                     open.clear();
                 } else {
-                    open.extend(inline(line, style));
+                    open.extend(parse_inline(line, style));
                 }
             }
-            self.flow(&open, indent, indent);
+            self.wrap_words(&open, indent, indent);
         }
     }
 
     /// Wraps words into rows, indenting the first row by `first` and the rest by `others`.
-    fn flow(&mut self, words: &[Word], first: usize, others: usize) {
+    fn wrap_words(&mut self, words: &[Word], first: usize, others: usize) {
         let is_unit =
             |word: &Word| matches!(word.text.trim_end_matches(['.', ',', ':', ')']), "ms" | "s");
         let room = self.width.saturating_sub(first.max(others));
@@ -267,7 +267,7 @@ impl<'a> Sheet<'a> {
             .chunk_by(|_, (_, may_start)| !may_start)
             .flat_map(|group| group.chunks(if measure(&group).1 > room { 1 } else { group.len() }));
         let mut indent = first;
-        for groups in break_rows(groups, measure, self.width, (first, others)) {
+        for groups in wrap_pieces(groups, measure, self.width, (first, others)) {
             let mut row = Row::new(self.theme).say(StyleRole::Text, " ".repeat(indent));
             for (index, (word, _)) in groups.into_iter().flatten().enumerate() {
                 if index > 0 && !word.is_continuation {
@@ -282,12 +282,12 @@ impl<'a> Sheet<'a> {
 }
 
 /// Splits a line of Markdown into words, styling `**bold**`, `*italic*` and `` `code` ``.
-fn inline(text: &str, style: StyleRole) -> Vec<Word> {
+fn parse_inline(text: &str, style: StyleRole) -> Vec<Word> {
     let mut words = Vec::new();
     let mut rest = text;
     let mut parted = true;
     while !rest.is_empty() {
-        let (inside, marked, after) = next_piece(rest);
+        let (inside, marked, after) = next_span(rest);
         let style = marked.unwrap_or(style);
         let begins_blank = inside.starts_with(char::is_whitespace);
         for (k, piece) in inside.split_whitespace().enumerate() {
@@ -301,7 +301,7 @@ fn inline(text: &str, style: StyleRole) -> Vec<Word> {
 }
 
 /// Returns the next span of a line, its style if it has markup, and the remaining text.
-fn next_piece(text: &str) -> (&str, Option<StyleRole>, &str) {
+fn next_span(text: &str) -> (&str, Option<StyleRole>, &str) {
     const MARKS: [(&str, StyleRole); 3] =
         [("**", StyleRole::Title), ("*", StyleRole::Accent), ("`", StyleRole::Message)];
     for (mark, style) in MARKS {

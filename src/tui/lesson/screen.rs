@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
-use super::{Sheet, body, header};
+use super::{PageBuilder, body, draw_header};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::lesson_controller::LessonController;
@@ -11,8 +11,8 @@ use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::screen::{Context, with_run_view};
 use crate::tui::views::view_inputs::Hit;
-use crate::tui::widgets::drawing::wipe;
-use crate::tui::widgets::paragraphs::{split, wrapped};
+use crate::tui::widgets::drawing::clear_area;
+use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident, views};
@@ -48,26 +48,26 @@ pub(in crate::tui) fn draw(
     hits: &mut Vec<Hit>,
 ) -> Fit {
     let (theme, area) = (context.theme, screen.inner(Margin::new(1, 0)));
-    let (top, rest) = split(area, 1);
-    let has_subtitle = header(&lesson.page, lesson.subtitle(), theme, top, buf);
+    let (top, rest) = split_top(area, 1);
+    let has_subtitle = draw_header(&lesson.page, lesson.subtitle(), theme, top, buf);
     let rest = draw_keys(context, lab, lesson, rest, buf);
     let is_beside = screen.width >= SIDE_BY_SIDE_WIDTHS.0;
     let width = if is_beside { SIDE_BY_SIDE_WIDTHS.1 } else { area.width.min(TEXT_MAX) };
     let beside =
         Rect { x: rest.x + width + 3, width: rest.width.saturating_sub(width + 3), ..rest };
     let least =
-        least_height(context, lab, lesson, if is_beside { beside.width } else { rest.width });
+        min_figure_height(context, lab, lesson, if is_beside { beside.width } else { rest.width });
     let subtitle = lesson.subtitle().filter(|_| !has_subtitle && lesson.page.beat == 1);
     let text = |is_spaced| body(&lesson.page, subtitle, is_spaced, theme, width.into());
     let leaves = |text: &[Row<'_>], rows: u16| text.len() + usize::from(rows) <= rest.height.into();
     let below = if is_beside || least == 0 { 0 } else { least.max(FIGURE_ROWS_PREFERRED) };
     let text = Some(text(true)).filter(|text| leaves(text, below)).unwrap_or_else(|| text(false));
     let (page, figure) = if is_beside {
-        (Rect { width, ..rest }, split(beside, 1).1)
+        (Rect { width, ..rest }, split_top(beside, 1).1)
     } else if least > 0 && leaves(&text, least) {
         let steady = if screen.height >= TEXT_ROWS_MIN.0 { TEXT_ROWS_MIN.1 } else { 0 };
         let gap = u16::from(leaves(&text, below + 1));
-        split(rest, (text.len() as u16 + gap).max(steady).min(rest.height - least))
+        split_top(rest, (text.len() as u16 + gap).max(steady).min(rest.height - least))
     } else {
         (rest, Rect::default())
     };
@@ -78,8 +78,8 @@ pub(in crate::tui) fn draw(
     }
     if let Some(toast) = context.toast {
         let lines = wrapped(&theme.tell(toast), area.width.into());
-        let at = split(area, area.height.saturating_sub(lines.len() as u16)).1;
-        wipe(context.theme, at, buf);
+        let at = split_top(area, area.height.saturating_sub(lines.len() as u16)).1;
+        clear_area(context.theme, at, buf);
         let lines = lines.into_iter().map(|line| Row::new(theme).say(StyleRole::Accent, line));
         lines.zip(rows(at)).for_each(|(row, at)| row.draw(at, buf));
     }
@@ -95,12 +95,12 @@ fn draw_page(
     buf: &mut Buffer,
 ) -> usize {
     let fits = text.len() <= usize::from(area.height);
-    let (area, last) = split(area, area.height.saturating_sub(u16::from(!fits)));
+    let (area, last) = split_top(area, area.height.saturating_sub(u16::from(!fits)));
     let hidden = text.len().saturating_sub(area.height.into());
     let first = scroll.min(hidden);
     text[first..].iter().zip(rows(area)).for_each(|(row, at)| row.draw(at, buf));
     if !fits {
-        let more = crate::tui::widgets::paragraphs::hidden_rows(first, hidden - first);
+        let more = crate::tui::widgets::paragraphs::scroll_hint(first, hidden - first);
         Row::new(context.theme)
             .say(StyleRole::Accent, format!("{more}  (PgUp, PgDn)"))
             .draw(last, buf);
@@ -109,7 +109,12 @@ fn draw_page(
 }
 
 /// Returns the minimum height of the current lesson step's diagram, or 0 if it has none.
-fn least_height(context: &Context<'_>, lab: &Lab, lesson: &LessonController, width: u16) -> u16 {
+fn min_figure_height(
+    context: &Context<'_>,
+    lab: &Lab,
+    lesson: &LessonController,
+    width: u16,
+) -> u16 {
     match lesson.picture() {
         Picture::Off => 0,
         Picture::Taxonomy => boards::taxonomy::overview_height(width),
@@ -140,7 +145,7 @@ fn draw_figure(
         let controls = crate::tui::overview::Controls {
             keys: Vec::new(),
             said: None,
-            ..crate::tui::screen::key_hints::of(context, lab)
+            ..crate::tui::screen::key_hints::run_controls(context, lab)
         };
         incident::draw(lab, &controls, context.theme, area, buf);
         return;
@@ -165,13 +170,13 @@ fn draw_keys(
     area: Rect,
     buf: &mut Buffer,
 ) -> Rect {
-    let mut sheet = Sheet::new(context.theme, area.width.into());
-    let (needed, optional) = keys(context, lab, lesson);
-    sheet.keys(&needed, &optional);
+    let mut sheet = PageBuilder::new(context.theme, area.width.into());
+    let (needed, optional) = step_key_hints(context, lab, lesson);
+    sheet.key_hints(&needed, &optional);
     let is_task = lesson.locked().is_none();
     let bar = if is_task { failure_class_keys::height(context.keymap, area.width) } else { 0 };
-    let (rest, bottom) = split(area, area.height.saturating_sub(bar + sheet.rows.len() as u16));
-    let (bar, bottom) = split(bottom, bar);
+    let (rest, bottom) = split_top(area, area.height.saturating_sub(bar + sheet.rows.len() as u16));
+    let (bar, bottom) = split_top(bottom, bar);
     failure_class_keys::draw(context.keymap, &lab.faults, context.theme, bar, buf);
     sheet.rows.iter().zip(rows(bottom)).for_each(|(row, at)| row.draw(at, buf));
     rest
@@ -182,14 +187,14 @@ type Keys = Vec<(String, String)>;
 
 /// Returns the key hints for the current lesson step: those that are always shown, and those that
 /// are shown only if there is room.
-pub(in crate::tui) fn keys(
+pub(in crate::tui) fn step_key_hints(
     context: &Context<'_>,
     lab: &Lab,
     lesson: &LessonController,
 ) -> (Keys, Keys) {
     let named = |(action, does): (Action, &str)| {
         let key = Some(context.keymap.key(action)).filter(|key| !key.is_empty());
-        Some((key.filter(|_| action.unavailable_in(context).is_none())?, does.to_owned()))
+        Some((key.filter(|_| action.unavailable_reason(context).is_none())?, does.to_owned()))
     };
     let mut needed = Keys::new();
     if lesson.locked().is_none() {

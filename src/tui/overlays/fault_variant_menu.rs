@@ -11,8 +11,8 @@ use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::drawing::wipe;
-use crate::tui::widgets::paragraphs::split;
+use crate::tui::widgets::drawing::clear_area;
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row;
 use crate::tui::widgets::styled_row::{Row, clip, first_fit};
 use crate::tui::widgets::theme::StyleRole;
@@ -28,7 +28,7 @@ enum Layout {
     /// The descriptions are aligned in a column of their own.
     Table,
     /// Each description directly follows its title and wraps across the whole width.
-    RunOn,
+    Inline,
     /// The descriptions are omitted, and only the titles are shown.
     Titles,
 }
@@ -48,12 +48,12 @@ pub(crate) fn draw(
     // the cluster stays visible. The run-on layout may fill the screen. Titles alone are the last
     // resort.
     let layouts =
-        [(Layout::Table, height * 2 / 3), (Layout::RunOn, height), (Layout::Titles, usize::MAX)];
+        [(Layout::Table, height * 2 / 3), (Layout::Inline, height), (Layout::Titles, usize::MAX)];
     let mut layouts =
         layouts.into_iter().map(|(layout, most)| (rows(context, digit, width, layout), most));
     let Some((rows, _)) = layouts.find(|(rows, most)| rows.len() <= *most) else { return };
-    let place = split(area, area.height.saturating_sub(rows.len() as u16 + 2)).1;
-    wipe(context.theme, place, buf);
+    let place = split_top(area, area.height.saturating_sub(rows.len() as u16 + 2)).1;
+    clear_area(context.theme, place, buf);
     let Some(class) = action::classes(digit).next() else { return };
     let has_target = class.variants.iter().any(|variant| variant.takes != [TargetKind::Clients]);
     let lab = context.lab.filter(|_| has_target);
@@ -88,7 +88,7 @@ fn rows<'a>(
     layout: Layout,
 ) -> Vec<(Option<usize>, Row<'a>)> {
     let theme = context.theme;
-    let offered = || action::offered(digit, context.lab.map(|lab| lab.session().scenario()));
+    let offered = || action::menu_variants(digit, context.lab.map(|lab| lab.session().scenario()));
     let names = offered().map(|(_, variant)| variant.title().width());
     let column = MARGIN + names.max().unwrap_or(0) + 2;
     let (mut rows, mut index) = (Vec::new(), 0);

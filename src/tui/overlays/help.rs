@@ -6,8 +6,8 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::tui::input::action::{ACTIONS, Entry, Group, TALK_ACTIONS};
 use crate::tui::screen::Context;
-use crate::tui::widgets::drawing::{boxed, put};
-use crate::tui::widgets::paragraphs::{hidden_rows, wrapped};
+use crate::tui::widgets::drawing::{draw_centred_box, put};
+use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -75,7 +75,7 @@ fn section(
         let keys = context.keymap.keys(entry.action).join(" ");
         let unbound = if entry.action.is_for_talks() { "(no key)" } else { "(search)" };
         let keys = if keys.is_empty() { unbound.to_owned() } else { format!("{keys} ") };
-        let is_available = entry.action.unavailable_in(context).is_none();
+        let is_available = entry.action.unavailable_reason(context).is_none();
         let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
         let says = format!("{}: {}", entry.name, entry.says);
         let room = KEYS_WIDTH.max(keys.width() + 2);
@@ -95,7 +95,7 @@ fn size(context: &Context<'_>) -> (u16, u16) {
 }
 
 /// Returns the maximum scroll offset, in rows.
-pub(crate) fn last_scroll(context: &Context<'_>) -> usize {
+pub(crate) fn max_scroll(context: &Context<'_>) -> usize {
     let (width, height) = size(context);
     let lines = text(context, usize::from(width.saturating_sub(2)));
     lines.len().saturating_sub(usize::from(height.saturating_sub(2)))
@@ -103,11 +103,12 @@ pub(crate) fn last_scroll(context: &Context<'_>) -> usize {
 
 /// Draws the help overlay, scrolled down by `scroll` rows.
 pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut Buffer) {
-    let inner = boxed(context.theme, area, WIDTH_MAX, area.height, " Help (Esc closes) ", buf);
+    let inner =
+        draw_centred_box(context.theme, area, WIDTH_MAX, area.height, " Help (Esc closes) ", buf);
     let lines = text(context, usize::from(inner.width));
     let scroll = scroll.min(lines.len().saturating_sub(usize::from(inner.height)));
     let hidden =
-        hidden_rows(scroll, lines.len().saturating_sub(scroll + usize::from(inner.height)));
+        scroll_hint(scroll, lines.len().saturating_sub(scroll + usize::from(inner.height)));
     if !hidden.is_empty() {
         let border = Rect { y: inner.bottom(), height: 1, ..inner };
         Row::new(context.theme)

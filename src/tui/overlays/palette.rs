@@ -14,8 +14,8 @@ use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::screen::startup_options::EntryKind;
 use crate::tui::screen::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::drawing::{boxed, put};
-use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
+use crate::tui::widgets::drawing::{draw_centred_box, put};
+use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
 use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, THEMES};
 
@@ -26,7 +26,7 @@ const WIDTH_MAX: u16 = 120;
 /// Maximum height of the palette, in rows.
 const HEIGHT_MAX: u16 = 28;
 /// Minimum number of rows for the description of the selected item.
-const ABOUT_ROWS: u16 = 6;
+const DESCRIPTION_ROWS: u16 = 6;
 /// Minimum palette width at which each search result also shows a one-line summary.
 const SUMMARY_WIDTH_MIN: u16 = 92;
 pub(crate) const NO_MATCH: &str = "No matches.";
@@ -69,7 +69,7 @@ impl Palette {
     }
 
     /// Handles a key press in the palette, and returns what the application should do.
-    pub(crate) fn key(&mut self, key: Key) -> Request {
+    pub(crate) fn handle_key(&mut self, key: Key) -> Request {
         let last = self.found.len().saturating_sub(1);
         let control = key.held.control;
         match key.code {
@@ -123,22 +123,22 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         action: entry.action,
         name: entry.name.to_owned(),
         key: context.keymap.key(entry.action),
-        reason: entry.action.unavailable_in(context),
+        reason: entry.action.unavailable_reason(context),
     });
     let scenario = context.lab.map(|lab| lab.session().scenario());
     let variants = ('1'..='9').flat_map(|digit| {
-        action::offered(digit, scenario).map(|(class, variant)| {
+        action::menu_variants(digit, scenario).map(|(class, variant)| {
             let action = Action::Inject(class.digit, variant.letter);
             let digit = context.keymap.key(Action::Class(class.digit));
             Item {
                 action,
                 name: format!("{}: {}", class.title(), variant.title()),
                 key: format!("{digit} {}", variant.letter),
-                reason: action.unavailable_in(context),
+                reason: action.unavailable_reason(context),
             }
         })
     });
-    let listed = context.listed.iter().enumerate();
+    let listed = context.home_entries.iter().enumerate();
     let listed =
         listed.filter(|(_, listed)| listed.room != EntryKind::Replay).map(|(place, listed)| {
             let named =
@@ -205,8 +205,8 @@ pub(crate) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let inner =
-        boxed(context.theme, area, WIDTH_MAX, HEIGHT_MAX, " Search ", buf).inner(Margin::new(1, 0));
+    let inner = draw_centred_box(context.theme, area, WIDTH_MAX, HEIGHT_MAX, " Search ", buf)
+        .inner(Margin::new(1, 0));
     if inner.height < 2 || inner.width < 4 {
         return;
     }
@@ -223,12 +223,12 @@ pub(crate) fn draw(
     }
     let cursor = palette.input.visual_cursor().saturating_sub(scroll).min(width) as u16;
     drawn.cursor = Some(Position::new(line.x + cursor, line.y));
-    let body = split(inner, 1).1;
+    let body = split_top(inner, 1).1;
     let Some(selected) = palette.found.get(palette.selected) else {
         return put(buf, body, 0, NO_MATCH, theme.ink(StyleRole::Muted));
     };
-    let about = about(context, selected, body.width);
-    let room = body.height.saturating_sub(about.height().max(ABOUT_ROWS) + 1).max(1);
+    let about = item_details(context, selected, body.width);
+    let room = body.height.saturating_sub(about.height().max(DESCRIPTION_ROWS) + 1).max(1);
     let room = usize::from(room).min(palette.found.len());
     let first = first_visible(palette.selected, palette.found.len(), room);
     for (y, (place, item)) in
@@ -238,9 +238,9 @@ pub(crate) fn draw(
         draw_item(context, item, place == palette.selected, row, buf);
         drawn.rows.push((row, place));
     }
-    let (rule, below) = split(split(body, room as u16).1, 1);
+    let (rule, below) = split_top(split_top(body, room as u16).1, 1);
     put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.ink(StyleRole::Border));
-    let hidden = hidden_rows(first, palette.found.len() - first - room);
+    let hidden = scroll_hint(first, palette.found.len() - first - room);
     if !hidden.is_empty() {
         Row::new(theme).say(StyleRole::Muted, format!(" {hidden}")).draw_right(rule, 0, buf);
     }
@@ -251,7 +251,7 @@ pub(crate) fn draw(
 fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, buf: &mut Buffer) {
     let kind = match item.action {
         Action::Term(_) => "term",
-        Action::Listed(place) => match context.listed.get(place) {
+        Action::Listed(place) => match context.home_entries.get(place) {
             Some(listed) if listed.room == EntryKind::Lesson => "lesson",
             _ => "scenario",
         },
@@ -272,20 +272,20 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
 
 /// Lays out the text shown below the results for the selected item: its description and, if it is
 /// unavailable, why.
-fn about<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a> {
+fn item_details<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a> {
     let mut prose = Prose::new(context.theme, width);
-    prose.text(0, StyleRole::Text, summary(context, item));
+    prose.add_paragraph(0, StyleRole::Text, summary(context, item));
     if let Some(reason) = item.reason {
-        prose.text(0, StyleRole::Muted, &format!("Unavailable: {reason}"));
+        prose.add_paragraph(0, StyleRole::Muted, &format!("Unavailable: {reason}"));
     }
     if let Some(term) = item.term() {
         if !term.aliases.is_empty() {
-            prose.text(2, StyleRole::Muted, &format!("Also: {}", term.aliases.join(", ")));
+            prose.add_paragraph(2, StyleRole::Muted, &format!("Also: {}", term.aliases.join(", ")));
         }
-        prose.text(
+        prose.add_paragraph(
             1,
             StyleRole::Accent,
-            &format!("Enter opens {}", builtin_content::see_label(&term.see)),
+            &format!("Enter opens {}", builtin_content::example_label(&term.see)),
         );
     }
     prose
@@ -296,7 +296,7 @@ fn summary<'a>(context: &Context<'a>, item: &Item) -> &'a str {
     match item.action {
         Action::Term(_) => item.term().map_or("", |term| &term.definition),
         Action::Listed(place) => {
-            let listed = context.listed.get(place);
+            let listed = context.home_entries.get(place);
             listed.map_or("", |listed| &listed.line)
         }
         Action::Inject(digit, letter) => {

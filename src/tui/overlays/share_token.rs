@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::tui::screen::Context;
 use crate::tui::screen::startup_options::Shared;
-use crate::tui::widgets::drawing::{put, wipe};
+use crate::tui::widgets::drawing::{clear_area, put};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -36,7 +36,7 @@ pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut
     }
     let height = (notes.len() + rows.len() + 1).min(usize::from(area.height)) as u16;
     let area = Rect { y: area.bottom() - height, height, ..area };
-    wipe(context.theme, area, buf);
+    clear_area(context.theme, area, buf);
     put(buf, area, 0, &"─".repeat(width), context.theme.ink(StyleRole::Border));
     let note_rows = notes.iter().map(|line| (line, StyleRole::Text));
     let token_rows = rows.iter().map(|line| (line, StyleRole::Accent));

@@ -10,7 +10,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::headline::Headline;
-use super::summary::error_and_failure::{Diagnosis, Error, Failure, Symptom};
+use super::summary::error_and_failure::{Diagnosis, Error, Failure, FaultEffect};
 use super::summary::{RunSummary, ShownFault};
 use crate::causes::Confirmed;
 use crate::faults;
@@ -19,19 +19,19 @@ use crate::lab::text::fault_descriptions;
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::display_names::FailureClass;
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Severity, Subject, display_names as errors};
 
 use crate::sim::{Address, CrashDurability, FaultId, Instant, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{exact, planned, span};
+use crate::tui::widgets::event_glyphs::{format_exact, planned, span};
 use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const HEIGHT: u16 = 3;
 /// Name of the on/off setting that enables client retries.
-const RETRY: &str = "retry";
+const RETRY_SWITCH: &str = "retry";
 
 /// The content of the fault, error or failure column. `name` and `detail` each list alternative
 /// texts, longest first; the first that fits is drawn.
@@ -70,13 +70,13 @@ pub(super) fn draw(
         (
             format!("FAULT{}", id.unwrap_or_default()),
             StyleRole::Active,
-            fault(summary, shown, step - 2),
+            fault_column(summary, shown, step - 2),
         ),
-        ("ERROR".to_owned(), StyleRole::Error, error(summary, diagnosis)),
+        ("ERROR".to_owned(), StyleRole::Error, error_column(summary, diagnosis)),
         (
             "FAILURE for clients".to_owned(),
             StyleRole::Failure,
-            failure(summary, diagnosis, verdict),
+            failure_column(summary, diagnosis, verdict),
         ),
     ];
     let mut canvas = Canvas { buf, theme: options.theme, area };
@@ -104,7 +104,7 @@ fn targets<'a>(summary: &RunSummary<'a>, fault: Option<&ShownFault<'_>>) -> &'a 
     fault.and_then(targets).unwrap_or_default()
 }
 
-fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -> Column {
+fn fault_column(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -> Column {
     let session = summary.moment.session;
     let Some(shown_fault) = shown else {
         let next = planned(session).map(|at| format!("first one at {}", summary.when(at)));
@@ -129,7 +129,7 @@ fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -
     };
     let others = match summary.moment.faults.iter().filter(is_other).count() {
         0 => String::new(),
-        others => format!("+{}", counted(others, "fault")),
+        others => format!("+{}", format_count(others, "fault")),
     };
     let state = fault_state(summary, shown_fault);
     let join = |parts: &[&str]| {
@@ -157,7 +157,7 @@ fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -
 fn fault_state(summary: &RunSummary<'_>, shown_fault: &ShownFault<'_>) -> String {
     let blamed = summary.moment.chains.iter().flat_map(|chain| &chain.faults);
     let mut confirmed = blamed.filter(|named| named.confirmed == Confirmed::ButFor);
-    let restarts = Symptom::from_fault(&shown_fault.fault.spec) == Symptom::NodesDown;
+    let restarts = FaultEffect::from_fault(&shown_fault.fault.spec) == FaultEffect::NodesDown;
     let lasts = fault_descriptions::lasts(&shown_fault.fault.spec);
     let left = lasts.and_then(|lasts| lasts.0.checked_sub(summary.ago(shown_fault.at).0)).map(Span);
     match (shown_fault.stage, shown_fault.healed, left) {
@@ -187,7 +187,7 @@ pub(in crate::tui) struct ShownError {
 impl ShownError {
     pub(in crate::tui) fn from_run(run: &RunView<'_>) -> Option<ShownError> {
         let summary = RunSummary::read(run);
-        let column = error(&summary, &Diagnosis::from_summary(&summary));
+        let column = error_column(&summary, &Diagnosis::from_summary(&summary));
         let name = column.error?;
         let text = format!("{} ({})", column.name.first()?, column.detail.first()?);
         Some(ShownError {
@@ -198,7 +198,7 @@ impl ShownError {
     }
 }
 
-fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
+fn error_column(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
     let fault = summary.fault.as_ref();
     let named = |name: &'static str, detail: &str| Column {
         error: Some(name),
@@ -212,7 +212,7 @@ fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
             Column::new(false, &["None so far"], &["fault not activated yet"])
         }
         None => Column::new(false, &["None"], &[]),
-        Some(Error::Found { finding, until }) => finding_column(summary, finding, until),
+        Some(Error::Detected { finding, until }) => finding_column(summary, finding, until),
         Some(Error::Backlog { node, queued }) => {
             named(errors::BACKLOG, &format!("{queued} messages at {node}"))
         }
@@ -221,7 +221,7 @@ fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
             let is_over = fault.is_some_and(|fault| fault.stage == FaultStatus::Healed);
             named(name, if is_over { "now over" } else { &detail })
         }
-        Some(Error::Earlier) => Column::new(true, &["From an earlier fault"], &[]),
+        Some(Error::FromEarlierFault) => Column::new(true, &["From an earlier fault"], &[]),
         Some(Error::Background) => {
             let detail = ["without an injected fault", "no fault involved"];
             Column::new(true, &["Delays or lost messages"], &detail)
@@ -246,10 +246,10 @@ fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Str
     match (diagnosis.failure, diagnosis.error) {
         _ if !is_wiped => None,
         (Some(Failure::Violation(_)), _) => Some(format!("at {who}, not repaired")),
-        (_, Some(Error::Direct(Symptom::UnsyncedWrites))) if is_lacking => {
+        (_, Some(Error::Direct(FaultEffect::UnsyncedWrites))) if is_lacking => {
             Some(format!("{who} lacks writes"))
         }
-        (_, Some(Error::Direct(Symptom::UnsyncedWrites))) => {
+        (_, Some(Error::Direct(FaultEffect::UnsyncedWrites))) => {
             Some(format!("at {who}, now repaired"))
         }
         _ => None,
@@ -259,7 +259,7 @@ fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Str
 /// Returns a long and a short label for a property violation. The long one names the affected node
 /// or key.
 pub(super) fn violation(property: &'static str, subject: Subject) -> Vec<String> {
-    let name = errors::as_error(property);
+    let name = errors::error_name(property);
     let full = match (property, subject) {
         ("false suspicion", Subject::Pair(_, node)) => format!("{name} of {node}"),
         ("two leaders", Subject::Pair(one, other)) => format!("{name}: {one}, {other}"),
@@ -273,7 +273,7 @@ pub(super) fn violation(property: &'static str, subject: Subject) -> Vec<String>
 fn finding_column(summary: &RunSummary<'_>, finding: &Finding, until: Option<Instant>) -> Column {
     let versions = summary.stories.as_ref().filter(|_| summary.is_forked());
     let detail = match (until, versions) {
-        (_, Some(versions)) => format!("log entry {} differs", versions.number),
+        (_, Some(versions)) => format!("log entry {} differs", versions.sequence_number),
         _ if finding.grade == Severity::Breach => format!("at {}", summary.when(finding.at)),
         (Some(end), _) => format!("for {}, now over", span(end.since(finding.at))),
         (None, _) if summary.ago(finding.at) < Span::millis(1) => "just began".to_owned(),
@@ -285,17 +285,17 @@ fn finding_column(summary: &RunSummary<'_>, finding: &Finding, until: Option<Ins
     };
     Column {
         reached: true,
-        error: Some(errors::as_error(property)),
+        error: Some(errors::error_name(property)),
         name: violation(property, subject).iter().map(|form| capitalised(form)).collect(),
         detail: vec![detail],
         target: Selection::Record(finding.event),
     }
 }
 
-fn symptom_text(summary: &RunSummary<'_>, symptom: Symptom) -> (&'static str, String) {
+fn symptom_text(summary: &RunSummary<'_>, symptom: FaultEffect) -> (&'static str, String) {
     let who = names(targets(summary, summary.fault.as_ref()), 2);
     match symptom {
-        Symptom::NodesDown => {
+        FaultEffect::NodesDown => {
             let targets = targets(summary, summary.fault.as_ref());
             let mut services = summary.flow.iter().flat_map(|flow| &flow.layout.parts);
             match services.find(|part| part.copies().all(|who| targets.contains(&who))) {
@@ -306,40 +306,46 @@ fn symptom_text(summary: &RunSummary<'_>, symptom: Symptom) -> (&'static str, St
                 ),
             }
         }
-        Symptom::Paused => ("unprocessed messages", format!("queued at {who}")),
-        Symptom::LostOutbound => ("lost messages", format!("sent by {who}")),
-        Symptom::LostInbound => ("lost messages", format!("sent to {who}")),
-        Symptom::LostBothWays => ("lost messages", format!("to and from {who}")),
-        Symptom::DelayedMessages => (errors::DELAYED_MESSAGE, format!("from {who}")),
-        Symptom::WrongClock => (errors::CLOCK_SKEW, format!("on {who}")),
-        Symptom::PendingWrites => (errors::BLOCKED_ON_DISK, summary.unwritten()),
-        Symptom::UnsyncedWrites => ("writes not durable", format!("on {who}")),
-        Symptom::DroppedRequests if summary.flow.is_some() => {
+        FaultEffect::Paused => ("unprocessed messages", format!("queued at {who}")),
+        FaultEffect::LostOutbound => ("lost messages", format!("sent by {who}")),
+        FaultEffect::LostInbound => ("lost messages", format!("sent to {who}")),
+        FaultEffect::LostBothWays => ("lost messages", format!("to and from {who}")),
+        FaultEffect::DelayedMessages => (errors::DELAYED_MESSAGE, format!("from {who}")),
+        FaultEffect::WrongClock => (errors::CLOCK_SKEW, format!("on {who}")),
+        FaultEffect::PendingWrites => (errors::BLOCKED_ON_DISK, summary.unwritten()),
+        FaultEffect::UnsyncedWrites => ("writes not durable", format!("on {who}")),
+        FaultEffect::DroppedRequests if summary.flow.is_some() => {
             ("failed requests", format!("at {who}"))
         }
-        Symptom::DroppedRequests if summary.moment.scene.switches.contains(&(RETRY, true)) => {
+        FaultEffect::DroppedRequests
+            if summary.moment.scene.switches.contains(&(RETRY_SWITCH, true)) =>
+        {
             ("dropped client requests", format!("at {who}; clients retry"))
         }
-        Symptom::DroppedRequests => ("dropped client requests", format!("at {who}")),
-        Symptom::DelayedRequests => (errors::SLOW_PROCESSING, format!("at {who}")),
-        Symptom::StaleData => (errors::STALE_REPLICA, format!("on {who}")),
-        Symptom::CorruptData => (errors::CORRUPTION, format!("on {who}")),
-        Symptom::FalseMessages => match &summary.stories {
+        FaultEffect::DroppedRequests => ("dropped client requests", format!("at {who}")),
+        FaultEffect::DelayedRequests => (errors::SLOW_PROCESSING, format!("at {who}")),
+        FaultEffect::StaleData => (errors::STALE_REPLICA, format!("on {who}")),
+        FaultEffect::CorruptData => (errors::CORRUPTION, format!("on {who}")),
+        FaultEffect::FalseMessages => match &summary.stories {
             Some(versions) => {
-                (errors::CONFLICTING_MESSAGES, format!("about entry {}", versions.number))
+                (errors::CONFLICTING_MESSAGES, format!("about entry {}", versions.sequence_number))
             }
             None => ("false messages", format!("from {who}")),
         },
-        Symptom::ExtraLoad => {
-            ("excess load", format!("{} open", counted(summary.open(), "request")))
+        FaultEffect::ExtraLoad => {
+            ("excess load", format!("{} open", format_count(summary.open(), "request")))
         }
-        Symptom::WrongSettings => ("wrong settings in use", format!("on {who}")),
+        FaultEffect::WrongSettings => ("wrong settings in use", format!("on {who}")),
     }
 }
 
-fn failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, verdict: &Headline) -> Column {
+fn failure_column(
+    summary: &RunSummary<'_>,
+    diagnosis: &Diagnosis<'_>,
+    verdict: &Headline,
+) -> Column {
     let Diagnosis { counts, overdue, .. } = *diagnosis;
-    let slo = diagnosis.slo.map(exact).unwrap_or_default();
+    let slo = diagnosis.slo.map(format_exact).unwrap_or_default();
     let Some(failure) = diagnosis.failure else { return no_failure(summary, diagnosis, &slo) };
     let (mut target, all) = (Selection::Nothing, counts.total());
     let detail = match failure {
@@ -355,8 +361,8 @@ fn failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, verdict: &Headli
         Failure::TimedOut => {
             let failed = summary.timeout_label();
             vec![
-                format!("{} of {} {failed}", counts.failed, counted(all, "request")),
-                format!("{} {failed}", counted(counts.failed, "request")),
+                format!("{} of {} {failed}", counts.failed, format_count(all, "request")),
+                format!("{} {failed}", format_count(counts.failed, "request")),
                 format!("{} {failed}", counts.failed),
             ]
         }
@@ -364,7 +370,7 @@ fn failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, verdict: &Headli
         Failure::Degraded(_) => vec!["partial responses".to_owned()],
         Failure::MissedSlo(_) => vec!["the SLO is missed".to_owned()],
         Failure::Slow if counts.slow == 0 => vec![
-            format!("{} waiting for over {slo}", counted(overdue, "request")),
+            format!("{} waiting for over {slo}", format_count(overdue, "request")),
             format!("{overdue} waiting over {slo}"),
         ],
         Failure::Slow if overdue > 0 => vec![
@@ -373,7 +379,7 @@ fn failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, verdict: &Headli
             format!("{} slow, {overdue} waiting", counts.slow),
         ],
         Failure::Slow => {
-            let slow = counted(counts.slow, "request");
+            let slow = format_count(counts.slow, "request");
             vec![
                 format!("{slow} over the {slo} SLO"),
                 format!("{slow} over {slo}"),
@@ -394,7 +400,7 @@ fn no_failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, slo: &str) ->
     let detail = match waits.filter(|_| is_active && summary.calls.waiters > 0) {
         _ if summary.moment.scene.clients == 0 => vec!["this run has no clients".to_owned()],
         Some(_) => {
-            let waiting = format!("{} waiting", counted(summary.open(), "request"));
+            let waiting = format!("{} waiting", format_count(summary.open(), "request"));
             let bound =
                 diagnosis.slo.map(|_| format!("{waiting}; after {slo} it is a timing failure"));
             let short = diagnosis.slo.map(|_| format!("{waiting}; the SLO is {slo}"));

@@ -12,7 +12,7 @@ use crate::lab::session::request_log::{Counts, Status};
 use crate::sim::{Instant, Span};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{exact, format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum chart width for showing axis labels, which take up `GUTTER` columns.
@@ -22,7 +22,7 @@ const GUTTER: u16 = 11;
 /// cannot hide it.
 const NARROW_GUTTER: u16 = 4;
 /// Candidate bucket sizes, in milliseconds. Each column of the chart shows one bucket.
-const BUCKETS: [u64; 10] = [20, 25, 50, 100, 200, 250, 500, 1_000, 2_000, 5_000];
+const BUCKET_SIZES_MS: [u64; 10] = [20, 25, 50, 100, 200, 250, 500, 1_000, 2_000, 5_000];
 /// The (minimum, maximum) length of simulated time that the chart covers, before it is rounded up
 /// to a whole bucket size.
 const PERIOD: (Span, Span) = (Span::millis(4_250), Span::secs(60));
@@ -57,7 +57,7 @@ pub(super) fn gutter(width: u16, has_slo: bool) -> u16 {
 #[derive(Debug)]
 struct Series {
     start: Instant,
-    step: Span,
+    bucket_size: Span,
     /// Whether fault markers are labelled with ids such as `F1`. False in lessons, which do not
     /// explain those ids.
     has_ids: bool,
@@ -69,17 +69,21 @@ impl Series {
         let (session, now) = (summary.moment.session, summary.moment.scene.now);
         let columns = u64::from(columns.max(1));
         let period = (session.scenario().until.0 / 5).clamp(PERIOD.0.0, PERIOD.1.0);
-        let step = BUCKETS.into_iter().map(Span::millis).find(|step| step.0 * columns >= period);
-        let step = step.unwrap_or(Span::secs(10));
-        // Start the time buckets at multiples of `step`, so that a bar keeps its height as the
+        let bucket_size = BUCKET_SIZES_MS
+            .into_iter()
+            .map(Span::millis)
+            .find(|bucket_size| bucket_size.0 * columns >= period);
+        let bucket_size = bucket_size.unwrap_or(Span::secs(10));
+        // Start the time buckets at multiples of `bucket_size`, so that a bar keeps its height as the
         // chart scrolls.
-        let start = Instant((now.0 / step.0 + 1).saturating_sub(columns) * step.0);
-        let (start, step) = fixed.map_or((start, step), |Axes { start, end, .. }| {
-            (start, Span::millis(end.since(start).0 / 1_000 / columns + 1))
-        });
+        let start = Instant((now.0 / bucket_size.0 + 1).saturating_sub(columns) * bucket_size.0);
+        let (start, bucket_size) =
+            fixed.map_or((start, bucket_size), |Axes { start, end, .. }| {
+                (start, Span::millis(end.since(start).0 / 1_000 / columns + 1))
+            });
         let mut series = Series {
             start,
-            step,
+            bucket_size,
             has_ids: fixed.is_none(),
             buckets: vec![Bucket::default(); columns as usize],
         };
@@ -102,7 +106,7 @@ impl Series {
     }
 
     fn column(&self, at: Instant) -> Option<u16> {
-        let column = at.0.checked_sub(self.start.0)? / self.step.0;
+        let column = at.0.checked_sub(self.start.0)? / self.bucket_size.0;
         (column < self.buckets.len() as u64).then_some(column as u16)
     }
 
@@ -166,7 +170,7 @@ pub(super) fn draw_period(
     Sparkline::default().data(bars).max(top).render(plot, buf);
     let mut canvas = Canvas { buf, theme: options.theme, area };
     if let (Some(slo), Some(row)) = (diagnosis.slo, slo_row) {
-        slo_line(slo, plot, plot.bottom() - 1 - row, &mut canvas);
+        draw_slo_line(slo, plot, plot.bottom() - 1 - row, &mut canvas);
     }
     for (x, _) in (plot.x..).zip(&series.buckets).filter(|(_, bucket)| bucket.timed_out) {
         canvas.glyph(x, plot.y, '✗', StyleRole::Failure);
@@ -175,7 +179,7 @@ pub(super) fn draw_period(
         .slo
         .map_or_else(|| span(series.peak()), |slo| format_over_bound(series.peak(), slo));
     if is_wide && axes.is_none() {
-        title(summary, diagnosis.counts, &series, &peak, &mut canvas);
+        draw_title(summary, diagnosis.counts, &series, &peak, &mut canvas);
     } else {
         let x = canvas.put(area.x, area.y, "LATENCY ", StyleRole::Title);
         let at = Rect { x, width: area.right() - x, ..area };
@@ -187,11 +191,17 @@ pub(super) fn draw_period(
             canvas.put_first_fit(at, &wordings, StyleRole::Muted);
         }
     }
-    axis(summary, &series, Rect { y: plot.bottom(), height: 1, ..plot }, is_wide, &mut canvas);
+    draw_time_axis(
+        summary,
+        &series,
+        Rect { y: plot.bottom(), height: 1, ..plot },
+        is_wide,
+        &mut canvas,
+    );
 }
 
-fn slo_line(slo: Span, plot: Rect, y: u16, canvas: &mut Canvas<'_>) {
-    let label = format!("{} SLO", exact(slo));
+fn draw_slo_line(slo: Span, plot: Rect, y: u16, canvas: &mut Canvas<'_>) {
+    let label = format!("{} SLO", format_exact(slo));
     let mut from = plot.x;
     if let Some(x) = plot.x.checked_sub(label.width() as u16 + 1).filter(|x| *x >= canvas.area.x) {
         canvas.put(x, y, &label, StyleRole::Muted);
@@ -207,14 +217,14 @@ fn slo_line(slo: Span, plot: Rect, y: u16, canvas: &mut Canvas<'_>) {
 
 /// Formats the number of timeouts. If there are any, includes the symbol that marks them in the
 /// chart.
-pub(super) fn timed_out(counts: Counts) -> String {
+pub(super) fn timeout_count_text(counts: Counts) -> String {
     match counts.failed {
         0 => "no timeouts".to_owned(),
         failed => format!("{failed} timed out ✗"),
     }
 }
 
-fn title(
+fn draw_title(
     summary: &RunSummary<'_>,
     counts: Counts,
     series: &Series,
@@ -227,16 +237,16 @@ fn title(
         if counts.rejected > 0 { format!("{} rejected, ", counts.rejected) } else { String::new() };
     let totals = format!(
         "{}: {} ok, {} slow, {rejected}{}",
-        summary.period(),
+        summary.period_label(),
         counts.ok,
         counts.slow,
-        timed_out(counts)
+        timeout_count_text(counts)
     );
     let end = area.right().saturating_sub(totals.width() as u16).max(x);
     let style = if counts.slow + counts.failed > 0 { StyleRole::Failure } else { StyleRole::Muted };
     canvas.put(end, area.y, &totals, style);
     let max = format!("max {peak}");
-    let wordings = [format!("slowest in each {}, {max}", exact(series.step)), max];
+    let wordings = [format!("slowest in each {}, {max}", format_exact(series.bucket_size)), max];
     if series.peak() > Span::ZERO {
         canvas.put_first_fit(
             Rect { x, width: end.saturating_sub(x + 2), ..area },
@@ -247,7 +257,7 @@ fn title(
 }
 
 /// Draws the time axis: a marker for each injected fault and, on a wide chart, time labels.
-fn axis(
+fn draw_time_axis(
     summary: &RunSummary<'_>,
     series: &Series,
     row: Rect,
@@ -280,7 +290,7 @@ fn axis(
         });
     }
     if is_wide {
-        let every = (series.step.0 * 16).div_ceil(1_000_000).max(1);
+        let every = (series.bucket_size.0 * 16).div_ceil(1_000_000).max(1);
         let first = series.start.0.div_ceil(every * 1_000_000);
         for seconds in (first..).map(|tick| tick * every) {
             let Some(column) = series.column(Instant(seconds * 1_000_000)) else { break };

@@ -44,7 +44,7 @@ use super::widgets::theme::StyleRole;
 pub use crate::compat::modules::tui_overview::*;
 use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Incident};
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::sim::{Address, EventId};
 use crate::tui::views::cluster_title;
 use crate::tui::widgets::paragraphs::wrapped;
@@ -129,22 +129,22 @@ pub fn draw(
     let summary = RunSummary::read(run);
     let diagnosis = Diagnosis::from_summary(&summary);
     let verdict = Headline::from_diagnosis(&summary, &diagnosis);
-    let size = size(area);
+    let size = headline_size(area);
     // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let gap = u16::from(area.height >= SPACED_MIN_HEIGHT);
-    let mut rows = Rows { remaining: area };
-    header(&summary, options, controls, rows.top(1), buf);
+    let mut rows = RowAllocator { remaining: area };
+    draw_header(&summary, options, controls, rows.top(1), buf);
     // Hide the headline while a lesson question is unanswered, because it could give away the
     // answer.
     if !options.asks {
-        headline(&verdict, size, options, rows.top(size.rows()), buf);
+        draw_headline(&verdict, size, options, rows.top(size.rows()), buf);
     }
     if let Some(card) = &controls.card {
         slide::caption::draw(card, options, &mut rows, buf);
     }
     rows.top(u16::from(size != Size::Small));
-    footer(&summary, options, controls, &mut rows, buf);
+    draw_footer(&summary, options, controls, &mut rows, buf);
     rows.bottom(gap);
     let levels = summary.levels.as_ref().filter(|_| controls.picture == Picture::ServiceLevels);
     // Draw the fault → error → failure strip, unless a question is open or the service level table
@@ -160,20 +160,20 @@ pub fn draw(
     } else if let Some(levels) = levels {
         service_levels::draw(levels, run.session.scenario().until, options, rows.remaining, buf);
     } else if summary.flow.is_some() {
-        services_body(&summary, &diagnosis, options, controls, rows.remaining, buf, hits);
+        draw_services_body(&summary, &diagnosis, options, controls, rows.remaining, buf, hits);
     } else {
-        body(&summary, &diagnosis, options, controls, rows.remaining, buf, hits);
+        draw_body(&summary, &diagnosis, options, controls, rows.remaining, buf, hits);
     }
     options.theme.finish(buf.area, buf);
 }
 
 /// Draws the footer: a status message or suggested next action, the failure class bar and the key
 /// hints.
-fn footer(
+fn draw_footer(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
-    rows: &mut Rows,
+    rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) {
     let width = usize::from(rows.remaining.width);
@@ -182,9 +182,9 @@ fn footer(
     let is_long =
         controls.said.as_ref().is_some_and(|said| options.theme.tell(said).width() > width);
     if !is_long {
-        keys(controls, options, rows.bottom(1), buf);
+        draw_key_hints(controls, options, rows.bottom(1), buf);
     }
-    classes(summary.moment.faults, options, controls, rows, buf);
+    draw_class_bar(summary.moment.faults, options, controls, rows, buf);
     if controls.card.is_none() || controls.said.is_some() {
         let next = footer::next_step_hint::read(summary, &controls.aim, &|action| {
             controls.keymap.key(action)
@@ -201,11 +201,11 @@ fn footer(
 
 /// Draws the bar of failure classes and their keys, unless a talk or a lesson question is handling
 /// key presses.
-fn classes(
+fn draw_class_bar(
     faults: &[(Fault, FaultStatus)],
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
-    rows: &mut Rows,
+    rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) {
     if controls.card.is_none()
@@ -219,7 +219,7 @@ fn classes(
 }
 
 /// Draws the main area of the overview: the cluster diagram, the sidebar and the latency chart.
-fn body(
+fn draw_body(
     summary: &RunSummary<'_>,
     diagnosis: &Diagnosis<'_>,
     options: &ViewOptions<'_>,
@@ -228,7 +228,7 @@ fn body(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let (run, mut rows) = (summary.moment, Rows { remaining: area });
+    let (run, mut rows) = (summary.moment, RowAllocator { remaining: area });
     let has_chart = run.scene.clients > 0;
     let is_chart_wide = has_chart && area.height >= WIDE_CHART_MIN_HEIGHT;
     if is_chart_wide {
@@ -255,14 +255,14 @@ fn body(
         sidebar::draw(summary, diagnosis, options, contents, at, buf, hits);
         rows.remaining.width -= width + 2;
     } else {
-        sidebar::client_status::row(summary, options, rows.bottom(1), buf, hits);
+        sidebar::client_status::draw_row(summary, options, rows.bottom(1), buf, hits);
     }
     draw_topology(summary, options, controls.target_node(), rows.remaining, buf, hits);
 }
 
 /// Draws the main area for a service graph scenario. The graph has priority; the service level
 /// table and the sidebar appear only if there is space left.
-fn services_body(
+fn draw_services_body(
     summary: &RunSummary<'_>,
     diagnosis: &Diagnosis<'_>,
     options: &ViewOptions<'_>,
@@ -287,8 +287,9 @@ fn services_body(
         let at = graph(choice);
         (Rect { width: at.width.saturating_sub(choice.1), ..at }, choice.2)
     });
-    let choice = service_graph::first_fit(summary, &areas).map_or((1, 0, 0), |it| choices[it]);
-    let (at, mut rows) = (graph(choice), Rows { remaining: area });
+    let choice =
+        service_graph::first_fitting_area(summary, &areas).map_or((1, 0, 0), |it| choices[it]);
+    let (at, mut rows) = (graph(choice), RowAllocator { remaining: area });
     match levels {
         Some(levels) if choice.0 > 1 => {
             let until = summary.moment.session.scenario().until;
@@ -296,9 +297,15 @@ fn services_body(
         }
         Some(levels) => {
             let key = controls.card.is_none().then(|| controls.keymap.key(Action::ServiceLevels));
-            service_levels::summary(levels, &key.unwrap_or_default(), options, rows.bottom(1), buf);
+            service_levels::draw_summary(
+                levels,
+                &key.unwrap_or_default(),
+                options,
+                rows.bottom(1),
+                buf,
+            );
         }
-        None => sidebar::client_status::row(summary, options, rows.bottom(1), buf, hits),
+        None => sidebar::client_status::draw_row(summary, options, rows.bottom(1), buf, hits),
     }
     if choice.1 > 0 {
         let contents = sidebar::Contents { chart: false, legend: false };
@@ -309,7 +316,7 @@ fn services_body(
 }
 
 /// Returns the largest block letter size for the headline that a screen of this size allows.
-fn size(area: Rect) -> Size {
+fn headline_size(area: Rect) -> Size {
     let has = |least: (u16, u16)| area.width >= least.0 && area.height >= least.1;
     match (has(HUGE_MIN_SIZE), has(TALL_MIN_SIZE)) {
         (true, _) => Size::Huge,
@@ -340,11 +347,11 @@ fn draw_topology(
 }
 
 /// Allocates rows from the top and bottom of an area.
-pub(crate) struct Rows {
+pub(crate) struct RowAllocator {
     remaining: Rect,
 }
 
-impl Rows {
+impl RowAllocator {
     fn top(&mut self, height: u16) -> Rect {
         let height = height.min(self.remaining.height);
         let taken = Rect { height, ..self.remaining };
@@ -371,13 +378,13 @@ fn subtitle(run: &RunView<'_>, picture: Picture) -> Vec<String> {
     let scenario = run.session.scenario();
     let deciders = scenario.deciders(&run.scene.nodes);
     let (all, spare) = (deciders.nodes.len(), deciders.spare);
-    if !summary::quorum_counts::has_quorum(run) || spare == 0 {
+    if !summary::quorum_counts::uses_single_quorum(run) || spare == 0 {
         return Vec::new();
     }
     let tolerates = match (scenario.bound().liars, spare) {
         (0, 1) => "1 crash".to_owned(),
         (0, crashes) => format!("{crashes} crashes"),
-        (byzantine, _) => counted(usize::from(byzantine), "Byzantine node"),
+        (byzantine, _) => format_count(usize::from(byzantine), "Byzantine node"),
     };
     let quorum = format!("quorum {}", all - spare);
     let full = format!("{quorum}, tolerates {tolerates}");
@@ -386,7 +393,7 @@ fn subtitle(run: &RunView<'_>, picture: Picture) -> Vec<String> {
     legend.into_iter().chain([full, quorum]).collect()
 }
 
-fn header(
+fn draw_header(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
@@ -437,7 +444,7 @@ fn header(
 }
 
 /// Draws the headline in block letters, with its explanation beside it.
-fn headline(
+fn draw_headline(
     verdict: &Headline,
     size: Size,
     options: &ViewOptions<'_>,
@@ -530,7 +537,12 @@ fn draw_prompt(
 }
 
 /// Draws a row of key hints, omitting those that do not fit.
-fn keys(controls: &Controls<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_key_hints(
+    controls: &Controls<'_>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let mut x = area.x;
     for (key, word) in &controls.keys {

@@ -10,7 +10,7 @@ use super::footer::next_step_hint::Next;
 use super::side_by_side::{Lane, put_fitting};
 use super::sidebar::client_status;
 use super::summary::RunSummary;
-use super::{Controls, Rows, draw_prompt, header, keys};
+use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_observer_view::*;
 use crate::lab::query::received_messages;
@@ -24,9 +24,9 @@ use crate::tui::widgets::theme::StyleRole;
 /// Minimum width per run for drawing runs side by side. With less width, they are stacked.
 const LANE_MIN: u16 = 34;
 /// Width of the column of node names.
-const NAMES: u16 = 11;
+const NAME_COLUMN_WIDTH: u16 = 11;
 /// A node that is silent for longer than this (a few heartbeats) is highlighted.
-const SILENCE: Span = Span::millis(150);
+const SILENCE_THRESHOLD: Span = Span::millis(150);
 
 /// A set of observers that pool their knowledge, with a caption for the view.
 #[derive(Clone, Debug)]
@@ -70,13 +70,13 @@ pub fn side_by_side(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let mut rows = Rows { remaining: area };
-    header(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
+    let mut rows = RowAllocator { remaining: area };
+    draw_header(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
     rows.top(1);
-    keys(controls, options, rows.bottom(1), buf);
+    draw_key_hints(controls, options, rows.bottom(1), buf);
     // Draw the bar of failure classes with an empty list of faults. Highlighting the injected
     // fault's class would reveal something that the observers cannot know.
-    super::classes(&[], options, controls, &mut rows, buf);
+    super::draw_class_bar(&[], options, controls, &mut rows, buf);
     let notice =
         controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(&observers.told);
     draw_prompt(Some(notice), &Next::default(), options, rows.bottom(2), buf);
@@ -135,7 +135,7 @@ pub(super) fn draw(
             (style, vec![format!("{word} for {}", span(scene.now.since(*at)))])
         } else if let Some(word) = words.get(&who) {
             let silent = scene.now.since(word.at);
-            let style = if silent > SILENCE { StyleRole::Error } else { StyleRole::Text };
+            let style = if silent > SILENCE_THRESHOLD { StyleRole::Error } else { StyleRole::Text };
             let (says, ago) = (&word.says, ago(scene.now, word.at));
             let wordings = [
                 format!("last message: {says}, {ago}"),
@@ -146,7 +146,7 @@ pub(super) fn draw(
         } else {
             (StyleRole::Muted, silence_text(session))
         };
-        put_fitting(&mut canvas, (area.x + NAMES.min(area.width / 6), y), text, style);
+        put_fitting(&mut canvas, (area.x + NAME_COLUMN_WIDTH.min(area.width / 6), y), text, style);
         y += 1;
     }
     // Add a status row for each observer that is a client or a monitor. Skip a monitor that is the
@@ -161,7 +161,7 @@ pub(super) fn draw(
             canvas.put(area.x, y, &status.client.to_string(), StyleRole::Title);
             put_fitting(
                 &mut canvas,
-                (area.x + NAMES.min(area.width / 6), y),
+                (area.x + NAME_COLUMN_WIDTH.min(area.width / 6), y),
                 [&status.text],
                 status.style,
             );
@@ -174,7 +174,7 @@ pub(super) fn draw(
 /// Returns alternative labels for a node from which the observers have received nothing. If only
 /// recent records were searched, the labels say so, as in "no recent message".
 fn silence_text(session: &Session) -> Vec<String> {
-    let Some(since) = received_messages::horizon(session) else {
+    let Some(since) = received_messages::earliest_scanned(session) else {
         return vec!["?  no message received".to_owned()];
     };
     let period = span(session.clock().since(since));

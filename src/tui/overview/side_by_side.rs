@@ -12,7 +12,8 @@ use super::sidebar::client_status;
 use super::slide::{Page, caption};
 use super::summary::RunSummary;
 use super::{
-    Controls, Picture, Rows, draw_prompt, draw_topology, header, headline, keys, wrap_explanation,
+    Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_prompt,
+    draw_topology, wrap_explanation,
 };
 use crate::lab::{ComparisonRun, Incident, Session};
 use crate::sim::{EventId, Span};
@@ -25,7 +26,7 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{big_text, styled_row};
 
 /// Minimum width per run for showing diagrams side by side.
-const LANE_MIN: u16 = 38;
+const RUN_WIDTH_MIN: u16 = 38;
 /// Number of rows reserved for the explanation below each run's headline.
 const EXPLANATION_ROWS: u16 = 3;
 /// How far the comparison run must lag behind the main run before it is reported as catching up. A
@@ -92,17 +93,17 @@ pub fn draw(
     let summaries: Vec<RunSummary<'_>> =
         lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
     let Some(first) = summaries.first() else { return };
-    let mut rows = Rows { remaining: area };
-    header(first, options, controls, rows.top(1), buf);
-    keys(controls, options, rows.bottom(1), buf);
-    super::classes(first.moment.faults, options, controls, &mut rows, buf);
+    let mut rows = RowAllocator { remaining: area };
+    draw_header(first, options, controls, rows.top(1), buf);
+    draw_key_hints(controls, options, rows.bottom(1), buf);
+    super::draw_class_bar(first.moment.faults, options, controls, &mut rows, buf);
     let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
     draw_prompt(Some(notice), &next_step_hint::Next::default(), options, rows.bottom(2), buf);
-    draw_lanes(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
+    draw_runs(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
 }
 
 /// Draws runs side by side below the caption of a talk.
-pub(crate) fn captioned(
+pub(crate) fn draw_with_caption(
     lanes: &[Lane<'_>],
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
@@ -115,10 +116,11 @@ pub(crate) fn captioned(
     let summaries: Vec<RunSummary<'_>> =
         lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
     let Some((first, card)) = summaries.first().zip(controls.card.as_ref()) else { return };
-    let mut rows =
-        Rows { remaining: Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area } };
-    header(first, options, controls, rows.top(1), buf);
-    keys(controls, options, rows.bottom(1), buf);
+    let mut rows = RowAllocator {
+        remaining: Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area },
+    };
+    draw_header(first, options, controls, rows.top(1), buf);
+    draw_key_hints(controls, options, rows.bottom(1), buf);
     if controls.said.is_some() {
         draw_prompt(
             controls.said.as_deref(),
@@ -132,11 +134,11 @@ pub(crate) fn captioned(
     rows.top(1);
     // Hide the runs' headlines while the slide asks a question, since they would reveal the answer.
     let options = ViewOptions { asks: card.page == Some(Page::Asks), ..options.clone() };
-    draw_lanes(lanes, &summaries, &options, controls.picture, rows.remaining, buf, hits);
+    draw_runs(lanes, &summaries, &options, controls.picture, rows.remaining, buf, hits);
 }
 
 /// Draws runs in columns, or as a list of summaries if the columns would be too narrow.
-fn draw_lanes(
+fn draw_runs(
     lanes: &[Lane<'_>],
     summaries: &[RunSummary<'_>],
     options: &ViewOptions<'_>,
@@ -145,10 +147,10 @@ fn draw_lanes(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let mut rows = Rows { remaining: area };
+    let mut rows = RowAllocator { remaining: area };
     let count = lanes.len() as u16;
     let wide = (area.width + 1) / count - 1;
-    if wide < LANE_MIN.min(area.width) {
+    if wide < RUN_WIDTH_MIN.min(area.width) {
         for (lane, summary) in lanes.iter().zip(summaries) {
             draw_compact(lane.name, summary, options, rows.top(SUMMARY_ROWS), buf);
         }
@@ -182,11 +184,11 @@ pub fn alone(
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let summary = RunSummary::read(run);
     let verdict = Headline::read(&summary);
-    let mut rows = Rows { remaining: area };
+    let mut rows = RowAllocator { remaining: area };
     if options.asks {
         rows.top(1);
     } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
-        headline(&verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
+        draw_headline(&verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
     } else {
         let line = rows.top(1);
         let mut canvas = Canvas { buf, theme: options.theme, area: line };
@@ -194,7 +196,7 @@ pub fn alone(
         put_fitting(&mut canvas, (x + 2, line.y), [&verdict.says[0]], StyleRole::Text);
     }
     if area.height >= CLIENT_ROW_MIN_HEIGHT {
-        client_status::row(&summary, options, rows.bottom(1), buf, hits);
+        client_status::draw_row(&summary, options, rows.bottom(1), buf, hits);
     }
     draw_diagram(&summary, options, picture, rows.remaining, buf, hits);
     options.theme.finish(buf.area, buf);
@@ -230,7 +232,7 @@ fn draw_column(
     hits: &mut Vec<Hit>,
 ) {
     let verdict = Headline::read(summary);
-    let mut rows = Rows { remaining: area };
+    let mut rows = RowAllocator { remaining: area };
     let title = rows.top(1);
     let calls = rows.bottom(1);
     let mut canvas = Canvas { buf, theme: options.theme, area };
@@ -238,14 +240,14 @@ fn draw_column(
     let (style, text) = request_totals(summary);
     put_fitting(&mut canvas, (calls.x, calls.y), text, style);
     if !options.asks {
-        draw_headline(&verdict, options, rows.top(Size::Small.rows() + EXPLANATION_ROWS), buf);
+        draw_run_headline(&verdict, options, rows.top(Size::Small.rows() + EXPLANATION_ROWS), buf);
     }
     draw_diagram(summary, options, picture, rows.remaining, buf, hits);
 }
 
 /// Draws a run's headline and its explanation.
-fn draw_headline(verdict: &Headline, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
-    let mut rows = Rows { remaining: area };
+fn draw_run_headline(verdict: &Headline, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+    let mut rows = RowAllocator { remaining: area };
     let (letters, says) = (rows.top(Size::Small.rows()), rows.remaining);
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let is_big = !options.theme.ascii && big_text::width(&verdict.word, Size::Small) <= area.width;

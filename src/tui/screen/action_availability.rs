@@ -7,10 +7,10 @@ use crate::tui::views::view_inputs::{Pane, Selection};
 
 impl Action {
     /// Returns why the action is unavailable, or `None` if it is available.
-    pub(crate) fn unavailable_in(self, context: &Context<'_>) -> Option<&'static str> {
+    pub(crate) fn unavailable_reason(self, context: &Context<'_>) -> Option<&'static str> {
         match self {
             Action::Open => {
-                let lab = context.lab.filter(|_| context.place == OpenScreen::Lab);
+                let lab = context.lab.filter(|_| context.open_screen == OpenScreen::Lab);
                 let held = lab.and_then(|lab| self.held_by_lesson(lab));
                 held.or_else(|| context.nothing_to_open())
             }
@@ -33,10 +33,10 @@ impl Action {
             | Action::Quit => None,
             Action::Talk(_) => context.presenter.is_none().then_some("No talk is in progress."),
             Action::Home => {
-                (context.place == OpenScreen::Home).then_some("This is the home screen.")
+                (context.open_screen == OpenScreen::Home).then_some("This is the home screen.")
             }
-            Action::Beginning | Action::Frontier if context.place == OpenScreen::Home => None,
-            _ if context.place == OpenScreen::Home => {
+            Action::Beginning | Action::Frontier if context.open_screen == OpenScreen::Home => None,
+            _ if context.open_screen == OpenScreen::Home => {
                 Some("This works only in the lab. Open the lab first.")
             }
             _ => self.unavailable_in_lab(context),
@@ -132,7 +132,7 @@ impl Action {
 impl Context<'_> {
     /// Returns why Enter has nothing to open, or `None` if it has something.
     fn nothing_to_open(&self) -> Option<&'static str> {
-        let lab = self.lab.filter(|_| self.place == OpenScreen::Lab)?;
+        let lab = self.lab.filter(|_| self.open_screen == OpenScreen::Lab)?;
         let picks_events = matches!(lab.focus, Pane::Events | Pane::Chain | Pane::Timeline);
         (picks_events && lab.event.is_none())
             .then_some("Select an event with the arrow keys first.")

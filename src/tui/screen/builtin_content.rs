@@ -16,11 +16,11 @@ use crate::tui::widgets::styled_row::count;
 use crate::{lessons, talks};
 
 /// The name of the home screen entry that starts a review of the lesson questions that are due.
-pub(crate) const REVIEW: &str = "review";
+pub(crate) const REVIEW_ENTRY: &str = "review";
 
 /// The user's progress in a lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Status {
+pub(crate) enum LessonStatus {
     Done,
     Started,
     /// The lesson is the first one in the course that the user has not started.
@@ -28,35 +28,35 @@ pub(crate) enum Status {
     Open,
 }
 
-impl Status {
+impl LessonStatus {
     /// Returns the string that encodes this status in a home screen entry. It is stored in
     /// [`HomeEntry::protocol`], which lessons do not otherwise use.
     const fn id(self) -> &'static str {
         match self {
-            Status::Done => "done",
-            Status::Started => "started",
-            Status::Next => "next",
-            Status::Open => "",
+            LessonStatus::Done => "done",
+            LessonStatus::Started => "started",
+            LessonStatus::Next => "next",
+            LessonStatus::Open => "",
         }
     }
 
     /// Builds the home screen entry of a built-in lesson, marked with this progress status.
-    fn listed(self, name: &str, text: &str) -> Option<HomeEntry> {
+    fn home_entry(self, name: &str, text: &str) -> Option<HomeEntry> {
         let (question, minutes) = lessons::heading(text)?;
         let status = match self {
-            Status::Done => ", done",
-            Status::Started => ", started",
-            Status::Next => ", up next",
-            Status::Open => "",
+            LessonStatus::Done => ", done",
+            LessonStatus::Started => ", started",
+            LessonStatus::Next => ", up next",
+            LessonStatus::Open => "",
         };
         let line = format!("{question} ({minutes} min{status})");
         Some(HomeEntry { protocol: self.id(), ..lesson_entry(name, line) })
     }
 
     /// Reads the user's progress status from a lesson's home screen entry.
-    pub(crate) fn of(listed: &HomeEntry) -> Status {
-        let mut all = [Status::Done, Status::Started, Status::Next].into_iter();
-        all.find(|status| status.id() == listed.protocol).unwrap_or(Status::Open)
+    pub(crate) fn from_entry(listed: &HomeEntry) -> LessonStatus {
+        let mut all = [LessonStatus::Done, LessonStatus::Started, LessonStatus::Next].into_iter();
+        all.find(|status| status.id() == listed.protocol).unwrap_or(LessonStatus::Open)
     }
 }
 
@@ -69,22 +69,23 @@ pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<HomeE
     let mut is_next = true;
     let lessons = LESSONS.iter().filter_map(|(name, text)| {
         let status = match known.get(*name) {
-            Some(kept) if kept.finished > 0 => Status::Done,
-            Some(kept) if kept.reached > 0 => Status::Started,
-            _ if std::mem::take(&mut is_next) => Status::Next,
-            _ => Status::Open,
+            Some(kept) if kept.finished > 0 => LessonStatus::Done,
+            Some(kept) if kept.reached > 0 => LessonStatus::Started,
+            _ if std::mem::take(&mut is_next) => LessonStatus::Next,
+            _ => LessonStatus::Open,
         };
-        status.listed(name, text)
+        status.home_entry(name, text)
     });
     let due = crate::lessons::tutor::spaced_review::due(known, today)
         .len()
         .min(crate::lessons::tutor::spaced_review::CARDS_MAX);
-    let review = (due > 0).then(|| lesson_entry(REVIEW, format!("{} due", count(due, "question"))));
+    let review =
+        (due > 0).then(|| lesson_entry(REVIEW_ENTRY, format!("{} due", count(due, "question"))));
     review.into_iter().chain(lessons).collect()
 }
 
 /// Returns the display name of the lesson or scenario that demonstrates a glossary term.
-pub(crate) fn see_label(see: &See) -> String {
+pub(crate) fn example_label(see: &See) -> String {
     match see {
         See::Lesson(name) => lessons::label(name),
         See::Scenario(name) => format!("scenario {name}"),
@@ -92,7 +93,7 @@ pub(crate) fn see_label(see: &See) -> String {
 }
 
 /// Opens the lesson or scenario that demonstrates a glossary term.
-pub(crate) fn see(see: &See) -> Result<Start, String> {
+pub(crate) fn open_example(see: &See) -> Result<Start, String> {
     match see {
         See::Lesson(name) => Ok(Start::Lesson(name.clone())),
         See::Scenario(name) => named(name),
@@ -100,7 +101,7 @@ pub(crate) fn see(see: &See) -> Result<Start, String> {
 }
 
 /// Opens a built-in incident, with the seed that matches its documented timeline.
-pub(crate) fn incident(name: &str) -> Result<Start, String> {
+pub(crate) fn open_incident(name: &str) -> Result<Start, String> {
     let incident =
         incidents::find(name).ok_or_else(|| format!("There is no incident `{name}`."))?;
     Ok(Start::lab(incident.scenario().clone(), incident.seed, name))
@@ -125,7 +126,7 @@ pub(crate) fn capitalized(text: &str) -> String {
 }
 
 /// Opens a built-in talk at its start.
-pub(crate) fn talk(name: &str) -> Result<Start, String> {
+pub(crate) fn open_talk(name: &str) -> Result<Start, String> {
     let talk = talks::find(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
     let talk = talk.map_err(|report| report.to_string())?;
     Ok(Start::Talk(Box::new(Presenter::new(name.to_owned(), talk))))
@@ -143,7 +144,8 @@ pub fn scenarios() -> Vec<HomeEntry> {
 /// Returns what to open for a home screen entry that is a lesson or the review of due questions.
 /// Returns `None` for other kinds of entry.
 pub fn lesson(room: EntryKind, name: &str) -> Option<Start> {
-    let start = || if name == REVIEW { Start::Review } else { Start::Lesson(name.to_owned()) };
+    let start =
+        || if name == REVIEW_ENTRY { Start::Review } else { Start::Lesson(name.to_owned()) };
     (room == EntryKind::Lesson).then(start)
 }
 

@@ -5,7 +5,7 @@ use crate::sim::Span;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lab::overview_controls::{KEYS, key_hint, target};
+use crate::tui::lab::overview_controls::{KEYS, key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};
 use crate::tui::screen::Context;
 
@@ -17,22 +17,22 @@ const COMPARISON_KEYS: [(&[Action], &str); 3] = [
 ];
 
 /// The key hints that apply only to service graph scenarios.
-const SERVICES: [(&[Action], &str); 1] = [(&[Action::ServiceLevels], "service levels")];
+const SERVICE_GRAPH_KEYS: [(&[Action], &str); 1] = [(&[Action::ServiceLevels], "service levels")];
 
 /// Collects the controls shown with a run: the key hints, the fault target, the playback status and
 /// any notice or caption.
-pub(crate) fn of<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
+pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
     let selected = lab.aimed().map_or(Target::Leader, Target::Node);
     let lesson = lab.guide.as_deref().filter(|lesson| lesson.leads());
     let mut keys = Vec::new();
-    if Action::Class('1').unavailable_in(context).is_none() {
-        keys.push(target(context.keymap, &selected));
+    if Action::Class('1').unavailable_reason(context).is_none() {
+        keys.push(target_key_hint(context.keymap, &selected));
     }
     let beside: &[(&[Action], &str)] = if lab.other.is_some() { &COMPARISON_KEYS } else { &[] };
     let is_listed = |actions: &[Action]| beside.iter().any(|(known, _)| *known == actions);
     let usual = KEYS.iter().filter(|(actions, _)| !is_listed(actions));
-    for (actions, label) in beside.iter().chain(&SERVICES).chain(usual).copied() {
-        let works = |action: &&Action| action.unavailable_in(context).is_none();
+    for (actions, label) in beside.iter().chain(&SERVICE_GRAPH_KEYS).chain(usual).copied() {
+        let works = |action: &&Action| action.unavailable_reason(context).is_none();
         let names = actions.iter().filter(works).map(|action| context.keymap.key(*action));
         let label = match actions[0] {
             Action::Run if lab.running => "pause",
@@ -43,7 +43,7 @@ pub(crate) fn of<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
         keys.extend(key_hint(names, label));
     }
     if crate::tui::incident::is_shown(lab) {
-        let offered = crate::tui::incident::keys(lab).into_iter();
+        let offered = crate::tui::incident::footer_actions(lab).into_iter();
         let name = |(actions, label): (&[Action], &str)| {
             key_hint(actions.iter().map(|action| context.keymap.key(*action)), label)
         };

@@ -62,13 +62,13 @@ pub enum OpenScreen {
 /// The parts of the application that a screen may read.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
-    pub place: OpenScreen,
+    pub open_screen: OpenScreen,
     /// The open run. It stays open while the home screen is shown.
     pub lab: Option<&'a Lab>,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.
-    pub listed: &'a [HomeEntry],
+    pub home_entries: &'a [HomeEntry],
     /// The message currently shown to the user.
     pub toast: Option<&'a str>,
     pub options: &'a Options,

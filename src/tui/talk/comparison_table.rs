@@ -1,11 +1,11 @@
 //! A table that compares the outcomes of several runs, one row each.
 
-use crate::lab::incidents::Day;
+use crate::lab::incidents::IncidentRun;
 use crate::lab::session::request_log::Status;
 use crate::lab::{Incident, Session, incidents};
 use crate::oracles::Severity;
 use crate::sim::Instant;
-use crate::sim::display_names::thousands;
+use crate::sim::display_names::format_thousands;
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::slide::Row;
 use crate::tui::overview::summary::RunSummary;
@@ -83,8 +83,8 @@ fn incident_cells(session: &Session) -> Row {
     let Some((summary, incident)) = Incident::of(scenario).zip(incidents::of(scenario)) else {
         return Vec::new();
     };
-    let day = Day::from_session(incident, session);
-    let headline = day.case(&incident.headlines).map(|case| day.fill(&case.says));
+    let day = IncidentRun::from_session(incident, session);
+    let headline = day.case(&incident.headlines).map(|case| day.fill_template(&case.says));
     let time = format!("{} UTC", summary.clock(session.clock()));
     vec![(StyleRole::Accent, time), (StyleRole::Text, headline.unwrap_or_default())]
 }
@@ -96,7 +96,11 @@ fn request_cells(session: &Session) -> [(StyleRole, String); 2] {
     let counts = requests.counts(Instant::ZERO, next);
     let failed = counts.failed + counts.rejected;
     let style = if failed == 0 { StyleRole::Healthy } else { StyleRole::Failure };
-    let share = format!("{} of {}", thousands(failed.into()), thousands(counts.total().into()));
+    let share = format!(
+        "{} of {}",
+        format_thousands(failed.into()),
+        format_thousands(counts.total().into())
+    );
     let succeeded =
         requests.newest(next).filter(|it| matches!(it.status, Status::Ok | Status::Slow));
     let slowest = succeeded.map(|request| request.latency).max();

@@ -20,6 +20,6 @@ pub(crate) fn parse(command: &str) -> Option<TalkAction> {
 
 /// Returns the text command that triggers `action`. `Vote` has none, because the notes window sends
 /// the vote counts themselves.
-pub(crate) fn of(action: TalkAction) -> Option<&'static str> {
+pub(crate) fn command_for(action: TalkAction) -> Option<&'static str> {
     COMMANDS.iter().find(|(known, _)| *known == action).map(|(_, command)| *command)
 }

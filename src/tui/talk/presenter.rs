@@ -27,7 +27,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Definitions of fault, error and failure for the title slide. These terms appear below each
 /// diagram of a talk.
-const CHAIN: [(&str, &str); 3] = [
+const CHAIN_DEFINITIONS: [(&str, &str); 3] = [
     ("FAULT", "the cause: a defect or event, such as a crash or a partition"),
     ("ERROR", "the incorrect internal state that results, which may go unnoticed"),
     ("FAILURE", "the effect on clients: a late response, a wrong one, or none"),
@@ -50,9 +50,9 @@ pub struct Presenter {
     pub(crate) shows_votes: bool,
     pub(crate) votes: BTreeMap<String, Votes>,
     /// Cached state of the scripted run at each position in the talk that has been reached so far.
-    reached: BTreeMap<TalkPosition, Session>,
+    session_cache: BTreeMap<TalkPosition, Session>,
     /// Rows of the table that compares several runs in the talk's current step.
-    compared: Vec<Row>,
+    comparison_rows: Vec<Row>,
     variants: VariantRuns,
 }
 
@@ -60,7 +60,8 @@ impl Presenter {
     /// Creates a presenter at the start of the talk.
     pub fn new(name: String, talk: Talk) -> Presenter {
         let stop = talk.stops().next().unwrap_or(TalkPosition::stands(0));
-        let (votes, reached, compared) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let (votes, session_cache, comparison_rows) =
+            (BTreeMap::new(), BTreeMap::new(), Vec::new());
         Presenter {
             name,
             talk,
@@ -69,8 +70,8 @@ impl Presenter {
             is_experimenting: false,
             shows_votes: false,
             votes,
-            reached,
-            compared,
+            session_cache,
+            comparison_rows,
             variants: VariantRuns::default(),
         }
     }
@@ -102,14 +103,14 @@ impl Presenter {
 
     /// Returns the state of the scripted run at a position in the talk. The result is cached.
     pub fn run_at(&mut self, stop: TalkPosition) -> Session {
-        if let Some(known) = self.reached.get(&stop) {
+        if let Some(known) = self.session_cache.get(&stop) {
             return known.clone();
         }
         let steps = &self.talk.beats;
         let same_run = |before: &TalkPosition| steps[before.beat].run == steps[stop.beat].run;
-        let before = self.reached.range(..stop).rfind(|(before, _)| same_run(before));
+        let before = self.session_cache.range(..stop).rfind(|(before, _)| same_run(before));
         let session = self.talk.reach(stop, before.map(|(_, session)| session.clone()));
-        self.reached.insert(stop, session.clone());
+        self.session_cache.insert(stop, session.clone());
         session
     }
 
@@ -123,7 +124,7 @@ impl Presenter {
         let named: Vec<(usize, String)> = named.collect();
         let run = |(step, name): (usize, String)| (name, self.run_at(TalkPosition::stands(step)));
         let runs: Vec<(String, Session)> = named.into_iter().map(run).collect();
-        self.compared = table(&runs);
+        self.comparison_rows = table(&runs);
     }
 
     /// Moves the talk to the position `stop`, and returns a `Lab` that shows `session` with the
@@ -141,7 +142,7 @@ impl Presenter {
         let mut lab = Lab::new(session, self.talk.title.clone());
         let run = self.talk.run(&self.talk.beats[stop.beat].run);
         if let Some(incident) = run.and_then(|run| run.scenario.incident()) {
-            lab.show_as(incident);
+            lab.show_as_incident(incident);
         }
         lab.variants = self.variants.at(&self.talk, stop, cue.until.is_some());
         lab.label.clone_from(&self.talk.beats[stop.beat].run);
@@ -169,27 +170,27 @@ impl Presenter {
     }
 
     /// Caches the state of the run for the current position in the talk.
-    pub(crate) fn remember(&mut self, session: &Session) {
-        self.reached.entry(self.stop).or_insert_with(|| session.clone());
+    pub(crate) fn cache_session(&mut self, session: &Session) {
+        self.session_cache.entry(self.stop).or_insert_with(|| session.clone());
     }
 
     /// Returns the number of answer options in the talk's current question, or 0 if there is no
     /// question.
-    pub(crate) fn answers(&self) -> usize {
+    pub(crate) fn answer_count(&self) -> usize {
         let question = self.talk.beats[self.stop.beat].asks.as_ref();
         question.filter(|_| self.stop.phase != Phase::Opens).map_or(0, |asks| asks.answers.len())
     }
 
     /// Returns the votes on the current step's question, if any have been counted.
     pub(crate) fn votes(&self) -> Option<&Votes> {
-        self.votes.get(&self.talk.beats[self.stop.beat].name).filter(|_| self.answers() > 0)
+        self.votes.get(&self.talk.beats[self.stop.beat].name).filter(|_| self.answer_count() > 0)
     }
 
     /// Records one round of audience votes, parsed from `text`. After the second round, the results
     /// of both are shown.
     pub(crate) fn count_votes(&mut self, text: &str) -> Result<(), String> {
         let mut votes = self.votes().cloned().unwrap_or_default();
-        votes.count(text, self.answers())?;
+        votes.count(text, self.answer_count())?;
         self.shows_votes = votes.are_both_in();
         self.votes.insert(self.talk.beats[self.stop.beat].name.clone(), votes);
         Ok(())
@@ -198,10 +199,10 @@ impl Presenter {
     /// Returns whether the run still follows the talk's script: it is in the state that the current
     /// position prescribes, or is playing towards it.
     pub fn has_put(&self, lab: &Lab) -> bool {
-        let place = |run: &Session| (run.position(), run.clock(), run.acts().len());
+        let place = |run: &Session| (run.position(), run.clock(), run.commands().len());
         let stands = |run: &Session| place(run) == place(lab.session());
         let is_playing_to_stop = lab.cue.is_some_and(|cue| cue.until.is_some());
-        let is_there = lab.cue.is_some() && self.reached.get(&self.stop).is_some_and(stands);
+        let is_there = lab.cue.is_some() && self.session_cache.get(&self.stop).is_some_and(stands);
         !self.is_experimenting && (is_playing_to_stop || is_there)
     }
 
@@ -218,7 +219,7 @@ impl Presenter {
         let step = &self.talk.beats[stop.beat];
         let is_shown = stop.phase == Phase::Stands && !is_playing;
         if stop.phase == Phase::Opens {
-            return self.title();
+            return self.title_card();
         }
         let question = step.asks.as_ref();
         let says = match question {
@@ -242,18 +243,20 @@ impl Presenter {
             // Until the answer is revealed, use the question slide. It omits the run's status
             // headline, because that would give the answer away.
             _ if question.is_some() && !is_shown => (self.run_title(stop), Some(Page::Asks)),
-            _ if is_shown && !step.compares.is_empty() => {
-                (String::new(), Some(Page::Table(self.compared.clone(), self.table_footnote(stop))))
-            }
+            _ if is_shown && !step.compares.is_empty() => (
+                String::new(),
+                Some(Page::Table(self.comparison_rows.clone(), self.table_footnote(stop))),
+            ),
             _ => (self.run_title(stop), None),
         };
         Card { run, says: says.to_owned(), answers: answers.collect(), page }
     }
 
     /// Builds the title slide.
-    fn title(&self) -> Card {
+    fn title_card(&self) -> Card {
         let inks = [StyleRole::Active, StyleRole::Error, StyleRole::Failure];
-        let chain = CHAIN.iter().zip(inks).map(|((word, means), style)| (style, *word, *means));
+        let chain =
+            CHAIN_DEFINITIONS.iter().zip(inks).map(|((word, means), style)| (style, *word, *means));
         let terms = self.talk.words.iter();
         let terms = terms.map(|(word, means)| (StyleRole::Title, word.as_str(), means.as_str()));
         let row = |(style, word, means): (StyleRole, &str, &str)| {

@@ -32,17 +32,17 @@ use super::app;
 use super::app::draw;
 use super::app::state::{Overlay, State};
 use super::input::action::Action;
-use super::input::paste_detection::{self, Arrival};
+use super::input::paste_detection::{self, InputItem};
 use super::input::{Code, Event, Input, Mouse};
 use super::screen::startup_options::{Options, Start};
 use crate::tui::app::screens;
-use crate::tui::input::restore_terminal::{HUNG_UP, IS_RAW_MODE, leave};
+use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, IS_RAW_MODE, restore};
 use crate::tui::screen::OpenScreen;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
-const FRAME: Duration = Duration::from_millis(33);
+const FRAME_DURATION: Duration = Duration::from_millis(33);
 /// Compute budget per frame, so that a key press always takes effect in the next frame.
-const WORK_MAX: Duration = Duration::from_millis(8);
+const FRAME_BUDGET: Duration = Duration::from_millis(8);
 /// Compute budget per frame while simulated time is paused and only an analysis is running.
 const ANALYSIS_WORK_MAX: Duration = Duration::from_millis(24);
 /// Polling interval for changes to the user's own lesson files.
@@ -50,7 +50,7 @@ const LESSON_POLL: Duration = Duration::from_secs(1);
 /// Polling interval for commands from a talk's speaker notes window.
 const NOTES_POLL: Duration = Duration::from_millis(100);
 /// Exit code for invalid input or a missing terminal.
-const BAD_INPUT: u8 = 2;
+const EXIT_BAD_INPUT: u8 = 2;
 
 /// The terminal to draw on. It is never dropped, because ratatui shows the cursor on drop and
 /// panics if the terminal has been closed.
@@ -67,42 +67,42 @@ pub fn run(start: Start, options: Options) -> Result<ExitCode> {
         eprintln!(
             "faultlab: the lab needs a terminal; without one, use `faultlab run SCENARIO.ron`"
         );
-        return Ok(ExitCode::from(BAD_INPUT));
+        return Ok(ExitCode::from(EXIT_BAD_INPUT));
     }
     install_logger();
     let mut state = State::new(start, options)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let previous = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
-        leave();
+        restore();
         previous(info);
     }));
-    let guard = Guard;
+    let guard = TerminalGuard;
     let ended = runtime.block_on(event_loop(&mut state));
     drop(guard);
     match ended {
         // If the terminal was closed, a write can fail before the hangup signal arrives. Exit as
         // for a hangup instead of reporting an I/O error.
-        Err(_) if !io::stdout().is_terminal() => Ok(ExitCode::from(HUNG_UP)),
+        Err(_) if !io::stdout().is_terminal() => Ok(ExitCode::from(HANGUP_EXIT_CODE)),
         ended => Ok(ExitCode::from(ended?)),
     }
 }
 
 /// Restores the terminal on drop.
-pub(crate) struct Guard;
+pub(crate) struct TerminalGuard;
 
-impl Drop for Guard {
+impl Drop for TerminalGuard {
     fn drop(&mut self) {
-        leave();
+        restore();
     }
 }
 
 /// Enables mouse reporting for clicks and drags only. crossterm's own command also reports every
 /// movement, which is not needed.
 #[cfg(unix)]
-const MOUSE: Print<&str> = Print("\x1b[?1000h\x1b[?1002h\x1b[?1015h\x1b[?1006h");
+const ENABLE_MOUSE: Print<&str> = Print("\x1b[?1000h\x1b[?1002h\x1b[?1015h\x1b[?1006h");
 #[cfg(not(unix))]
-const MOUSE: EnableMouseCapture = EnableMouseCapture;
+const ENABLE_MOUSE: EnableMouseCapture = EnableMouseCapture;
 
 /// Sets up the terminal for the UI, and captures the mouse if `mouse` is set.
 pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
@@ -118,7 +118,11 @@ pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
 
 /// Captures the mouse, or releases it so that the terminal can select text.
 fn set_mouse_capture(mouse: bool) -> io::Result<()> {
-    if mouse { execute!(io::stdout(), MOUSE) } else { execute!(io::stdout(), DisableMouseCapture) }
+    if mouse {
+        execute!(io::stdout(), ENABLE_MOUSE)
+    } else {
+        execute!(io::stdout(), DisableMouseCapture)
+    }
 }
 
 /// Sets up the terminal again after another program used it, and forces a full redraw.
@@ -165,11 +169,11 @@ async fn event_loop(state: &mut State) -> Result<u8> {
     let mut input = Input::open(&state.keymap)?;
     draw(&mut screen, state)?;
     // Load the home screen's entries only now, so that file reads do not delay the first frame.
-    if list_home(state) {
+    if load_home_entries(state) {
         draw(&mut screen, state)?;
     }
     let [mut frames, mut lesson_polls, mut notes_polls] =
-        [FRAME, LESSON_POLL, NOTES_POLL].map(every);
+        [FRAME_DURATION, LESSON_POLL, NOTES_POLL].map(skipping_interval);
     let mut batch = Vec::new();
     let mut ticked: Option<Instant> = None;
     log::info!(target: "program", "ready");
@@ -187,15 +191,15 @@ async fn event_loop(state: &mut State) -> Result<u8> {
             },
             read = input.next(&mut batch) => {
                 if read == 0 {
-                    return Ok(HUNG_UP);
+                    return Ok(HANGUP_EXIT_CODE);
                 }
-                dirty |= apply_events(state, paste_detection::gather(&mut input, &mut batch).await);
+                dirty |= apply_events(state, paste_detection::detect_pastes(&mut input, &mut batch).await);
             }
             _ = frames.tick(), if state.is_busy() => {
                 let now = Instant::now();
-                let real = ticked.map_or(FRAME, |before| now - before);
+                let real = ticked.map_or(FRAME_DURATION, |before| now - before);
                 ticked = Some(now);
-                let work = if state.only_asks() { ANALYSIS_WORK_MAX } else { WORK_MAX };
+                let work = if state.only_asks() { ANALYSIS_WORK_MAX } else { FRAME_BUDGET };
                 app::tick(state, real.as_micros() as u64, &mut || now.elapsed() >= work);
                 dirty = true;
             }
@@ -222,14 +226,14 @@ async fn event_loop(state: &mut State) -> Result<u8> {
             }
             dirty = true;
         }
-        if dirty | list_home(state) {
+        if dirty | load_home_entries(state) {
             draw(&mut screen, state)?;
         }
     }
 }
 
 /// Creates an interval timer that skips missed ticks.
-fn every(period: Duration) -> Interval {
+fn skipping_interval(period: Duration) -> Interval {
     let mut ticks = interval(period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     ticks
@@ -246,7 +250,7 @@ async fn suspend(
         state.say("cannot suspend: there is no shell with job control to resume the lab");
         return Ok(None);
     }
-    leave();
+    restore();
     signals.stop_the_group().await?;
     // Before taking the terminal back, check for a pending termination signal. A shell that kills a
     // stopped job also resumes it with `SIGCONT`, but does not hand over the terminal.
@@ -263,7 +267,7 @@ async fn suspend(
 
 /// Loads the entries of the home screen and the palette, if either is shown and they are not loaded
 /// yet. Returns whether it did.
-fn list_home(state: &mut State) -> bool {
+fn load_home_entries(state: &mut State) -> bool {
     let is_shown =
         state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Palette(_)));
     let wanted = is_shown && state.home.listed.is_none();
@@ -275,14 +279,16 @@ fn list_home(state: &mut State) -> bool {
 
 /// Applies a batch of input events, keeping only the last of consecutive resizes or drags. Returns
 /// whether a redraw is needed.
-fn apply_events(state: &mut State, batch: Vec<Arrival>) -> bool {
+fn apply_events(state: &mut State, batch: Vec<InputItem>) -> bool {
     let mut dirty = false;
     let mut batch = batch.into_iter().peekable();
     while let Some(arrival) = batch.next() {
         dirty |= match (arrival, batch.peek()) {
-            (Arrival::Burst(text), _) => apply_burst(state, &text),
-            (Arrival::Event(this), Some(Arrival::Event(next))) if supersedes(next, &this) => false,
-            (Arrival::Event(event), _) => app::input(state, event),
+            (InputItem::Burst(text), _) => apply_burst(state, &text),
+            (InputItem::Event(this), Some(InputItem::Event(next))) if supersedes(next, &this) => {
+                false
+            }
+            (InputItem::Event(event), _) => app::input(state, event),
         };
     }
     dirty

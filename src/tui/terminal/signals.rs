@@ -39,7 +39,7 @@ mod unix {
         interrupt: Signal,
         quit: Signal,
         stop: Signal,
-        proceed: Signal,
+        resume: Signal,
     }
 
     impl Signals {
@@ -54,7 +54,7 @@ mod unix {
                 interrupt: signal(SignalKind::interrupt())?,
                 quit: signal(SignalKind::quit())?,
                 stop: signal(SignalKind::from_raw(Number::SIGTSTP as i32))?,
-                proceed: signal(SignalKind::from_raw(Number::SIGCONT as i32))?,
+                resume: signal(SignalKind::from_raw(Number::SIGCONT as i32))?,
             })
         }
 
@@ -69,7 +69,7 @@ mod unix {
                 _ = self.interrupt.recv() => number(Number::SIGINT),
                 _ = self.quit.recv() => number(Number::SIGQUIT),
                 _ = self.stop.recv() => Caught::Stop,
-                _ = self.proceed.recv() => Caught::Continue,
+                _ = self.resume.recv() => Caught::Continue,
             }
         }
 
@@ -82,7 +82,7 @@ mod unix {
         /// Fails if the signal cannot be sent.
         pub async fn stop_the_group(&mut self) -> io::Result<()> {
             kill(Pid::from_raw(0), Number::SIGSTOP)?;
-            self.proceed.recv().await;
+            self.resume.recv().await;
             Ok(())
         }
     }

@@ -11,14 +11,14 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// Number of recent requests that count towards a client's success rate.
-pub(super) const RECENT: usize = 8;
+pub(super) const RECENT_REQUESTS: usize = 8;
 
 /// Minimum row width for writing a client's success count as "7 of 8 completed" instead of "7 of
 /// 8".
 const COMPLETED_LABEL_MIN_WIDTH: usize = 90;
 /// A request that has been pending for at least this long is listed first in its client's row,
 /// ahead of the last finished request.
-const LONG: Span = Span::millis(250);
+const LONG_PENDING: Span = Span::millis(250);
 
 /// The pane that lists the clients.
 #[derive(Debug)]
@@ -43,9 +43,9 @@ pub(super) struct Call {
     /// The requested operation, if the request's start or end is among the trace records scanned.
     pub op: Option<Op>,
     /// When the request was sent, if its start is among the trace records scanned.
-    pub began: Option<Instant>,
+    pub sent_at: Option<Instant>,
     /// The time of the newest trace record about this request.
-    pub last: Instant,
+    pub updated_at: Instant,
 }
 
 /// The recent requests of one client, newest first.
@@ -74,14 +74,14 @@ impl View for Clients {
             return;
         }
         let number = usize::from(run.scene.clients);
-        let inner = monitors(run, options, inner, buf, hits);
+        let inner = draw_monitors(run, options, inner, buf, hits);
         if number == 0 {
             Row::new(options.theme)
                 .say(StyleRole::Muted, " this scenario has no clients")
                 .draw(inner, buf);
             return;
         }
-        let calls = recent(run);
+        let calls = recent_requests(run);
         let height = usize::from(inner.height);
         let skipped = if options.focus == Pane::Clients { options.scroll } else { 0 };
         let skipped = skipped.min(number.saturating_sub(height));
@@ -103,7 +103,7 @@ impl View for Clients {
 
 /// Draws one row per health monitor at the top of the pane, using at most half of its height.
 /// Returns the remaining area.
-fn monitors(
+fn draw_monitors(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
     area: Rect,
@@ -127,7 +127,7 @@ fn monitors(
 }
 
 /// Collects each client's recent requests from the newest records, in client order.
-pub(super) fn recent(run: &RunView<'_>) -> Vec<Calls> {
+pub(super) fn recent_requests(run: &RunView<'_>) -> Vec<Calls> {
     let mut clients: Vec<Calls> = vec![Vec::new(); usize::from(run.scene.clients)];
     for record in run.session.newest_records().take(RECORDS_READ_MAX) {
         if let EventKind::Client(note) = &record.what {
@@ -154,15 +154,15 @@ fn merge_report(clients: &mut [Calls], record: &Record, note: &ClientReport) {
     };
     let Address::Client(_) = call.client else { return };
     let Some(calls) = clients.get_mut(call.client.index()) else { return };
-    let began = matches!(note, ClientReport::Called { .. }).then_some(record.at);
-    let room = calls.len() <= RECENT * 2;
+    let sent_at = matches!(note, ClientReport::Called { .. }).then_some(record.at);
+    let room = calls.len() <= RECENT_REQUESTS * 2;
     match calls.iter_mut().find(|existing| existing.id.serial == call.serial) {
         Some(existing) => {
-            existing.began = existing.began.or(began);
+            existing.sent_at = existing.sent_at.or(sent_at);
             existing.op = existing.op.or(op);
         }
         None if room => {
-            calls.push(Call { id: call, state, op, began, last: record.at });
+            calls.push(Call { id: call, state, op, sent_at, updated_at: record.at });
         }
         None => {}
     }
@@ -177,10 +177,10 @@ fn row<'a>(
     let now = run.scene.now;
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {client} "));
     row.tab(5);
-    let waits = calls.iter().filter(|call| call.state == State::Pending && call.began.is_some());
-    let oldest = waits.min_by_key(|call| call.began);
+    let waits = calls.iter().filter(|call| call.state == State::Pending && call.sent_at.is_some());
+    let oldest = waits.min_by_key(|call| call.sent_at);
     let ended = calls.iter().find(|call| call.state != State::Pending);
-    let long = |call: &&Call| call.began.is_some_and(|began| now.since(began) >= LONG);
+    let long = |call: &&Call| call.sent_at.is_some_and(|began| now.since(began) >= LONG_PENDING);
     match (ended, oldest) {
         (None, None) => row.add(StyleRole::Muted, "no recent requests"),
         (Some(call), None) => append_outcome(&mut row, call, run),
@@ -203,7 +203,7 @@ fn row<'a>(
 /// Appends the outcome and latency of a finished request to `row`.
 pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
     let op = call.op.map_or_else(|| call.id.to_string(), |op| op.to_string());
-    let latency = call.began.map(|began| event_glyphs::span(call.last.since(began)));
+    let latency = call.sent_at.map(|began| event_glyphs::span(call.updated_at.since(began)));
     match call.state {
         State::Pending => {}
         State::Completed(outcome) => {
@@ -217,7 +217,7 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) 
             );
         }
         State::TimedOut => {
-            row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up(run.words())));
+            row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up_label(run.words())));
             row.add(
                 StyleRole::Text,
                 latency.map_or_else(String::new, |latency| format!(" after {latency}")),
@@ -229,7 +229,7 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) 
 
 /// Appends how long an open request has been pending.
 pub(super) fn append_pending(row: &mut Row<'_>, call: &Call, now: Instant) {
-    let began = call.began.unwrap_or(call.last);
+    let began = call.sent_at.unwrap_or(call.updated_at);
     row.add(
         StyleRole::Candidate,
         format!("… pending for {}", event_glyphs::span(now.since(began))),
@@ -242,7 +242,7 @@ pub(super) fn append_pending(row: &mut Row<'_>, call: &Call, now: Instant) {
 /// Builds a row with a `✓` or `✖` for each recent request, oldest first, and the number that got a
 /// response.
 fn success_strip<'a>(calls: &Calls, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-    let ended = calls.iter().filter(|call| call.state != State::Pending).take(RECENT);
+    let ended = calls.iter().filter(|call| call.state != State::Pending).take(RECENT_REQUESTS);
     let ended: Vec<bool> = ended.map(|call| call.state != State::TimedOut).collect();
     let mut row = Row::new(options.theme);
     for answered in ended.iter().rev() {

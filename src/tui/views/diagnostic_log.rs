@@ -37,12 +37,12 @@ impl View for Log {
         if inner.is_empty() {
             return;
         }
-        lines(options, inner, buf);
+        draw_lines(options, inner, buf);
     }
 }
 
 #[cfg(feature = "terminal")]
-fn lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     use ratatui::widgets::Widget;
     use tui_logger::{TuiLoggerLevelOutput, TuiLoggerWidget};
 
@@ -63,7 +63,7 @@ fn lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
 
 /// Draws a notice in place of the log, because the web build has no logger.
 #[cfg(not(feature = "terminal"))]
-fn lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let text = "The log is only available in a terminal.";
     crate::tui::widgets::drawing::put(buf, area, 0, text, options.ink(StyleRole::Muted));
 }

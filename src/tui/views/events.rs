@@ -32,7 +32,7 @@ enum Line<'a> {
     /// A notable record, which gets its own row.
     Notable(&'a Record),
     /// An error or failure that an oracle found, with the id of the trace record that raised it.
-    Found(EventId, &'a Milestone),
+    Finding(EventId, &'a Milestone),
     /// Consecutive routine records, collapsed into one row of counts.
     Routine(RoutineCounts),
 }
@@ -86,7 +86,7 @@ impl View for Events {
         let height = usize::from(inner.height);
         let scroll = if options.focus == Pane::Events { options.scroll } else { 0 };
         let lines = lines(run.session, options.event, scroll + height);
-        let first = first_shown(&lines, options.event, scroll, height);
+        let first = scroll_offset(&lines, options.event, scroll, height);
         let shown: Vec<&Line<'_>> = lines.iter().skip(first).take(height).collect();
         for (line, place) in shown.iter().rev().zip(rows(inner)) {
             line.row(run.words(), options).draw(place, buf);
@@ -100,7 +100,12 @@ impl View for Events {
 }
 
 /// Returns the number of newest rows to skip so that the selected row is visible.
-fn first_shown(lines: &[Line<'_>], event: Option<EventId>, scroll: usize, height: usize) -> usize {
+fn scroll_offset(
+    lines: &[Line<'_>],
+    event: Option<EventId>,
+    scroll: usize,
+    height: usize,
+) -> usize {
     let last_page = lines.len().saturating_sub(height);
     let selected = event.and_then(|id| {
         lines.iter().position(|line| !matches!(line, Line::Routine(_)) && line.id() == id)
@@ -128,13 +133,13 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
     for record in records.take(RECORDS_READ_MAX) {
         let is_selected = selected == Some(record.id);
         seen |= is_selected;
-        let findings = found_at(&mut found, record.id);
+        let findings = take_findings_at(&mut found, record.id);
         if findings.is_empty() && !is_selected && !is_notable(record) {
             quiet.add(record);
             continue;
         }
         quiet.flush(&mut lines);
-        lines.extend(findings.into_iter().map(|milestone| Line::Found(record.id, milestone)));
+        lines.extend(findings.into_iter().map(|milestone| Line::Finding(record.id, milestone)));
         lines.push(Line::Notable(record));
         if seen && lines.len() > enough {
             break;
@@ -143,20 +148,20 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
     quiet.flush(&mut lines);
     if lines.len() <= enough {
         let oldest = EventId(from.saturating_sub(RECORDS_READ_MAX as u32));
-        lines.extend(earlier(session, oldest).take(enough - lines.len()));
+        lines.extend(earlier_milestones(session, oldest).take(enough - lines.len()));
     }
     lines
 }
 
 /// Returns event list rows for the milestones (notable events) before the record `oldest`. Each
 /// frame reads only a limited number of trace records, so older history comes from milestones.
-fn earlier(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
+fn earlier_milestones(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
     let milestones =
         milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
     milestones.filter(|milestone| milestone.kind() != Kind::Commit).filter_map(|milestone| {
         match milestone.kind() {
             Kind::Error | Kind::Failure | Kind::Gray => {
-                Some(Line::Found(milestone.record, milestone))
+                Some(Line::Finding(milestone.record, milestone))
             }
             _ => session.record(milestone.record).map(Line::Notable),
         }
@@ -164,7 +169,7 @@ fn earlier(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>>
 }
 
 /// Removes the findings raised at `record` from the iterator and returns them.
-fn found_at<'a>(
+fn take_findings_at<'a>(
     found: &mut Peekable<impl Iterator<Item = (EventId, &'a Milestone)>>,
     record: EventId,
 ) -> Vec<&'a Milestone> {
@@ -320,7 +325,7 @@ impl Line<'_> {
     fn id(&self) -> EventId {
         match self {
             Line::Notable(record) => record.id,
-            Line::Found(id, _) => *id,
+            Line::Finding(id, _) => *id,
             Line::Routine(quiet) => quiet.newest,
         }
     }
@@ -329,7 +334,7 @@ impl Line<'_> {
         let row = Row::new(options.theme);
         match self {
             Line::Routine(quiet) => quiet.row(options),
-            Line::Found(_, milestone) => {
+            Line::Finding(_, milestone) => {
                 let is_classified =
                     matches!(milestone.what, MilestoneEvent::Found(_, Severity::Failure, _));
                 let (style, word) = match milestone.kind() {

@@ -10,7 +10,7 @@ use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{draw_pane_border, is_selected, milestones_so_far};
 use crate::causes::{Confirmed, Containment, Named};
 use crate::lab::session::outage_or_gray_failure;
-use crate::lab::text::fault_descriptions::{mark, with_status};
+use crate::lab::text::fault_descriptions::{describe_with_status, mark};
 use crate::lab::{Fault, FaultStatus, MilestoneEvent};
 use crate::oracles::{Finding, Severity, Signal, Subject, display_names};
 use crate::sim::{EventId, FaultId};
@@ -81,7 +81,7 @@ impl Entry {
 }
 
 /// The contents of the pane's three columns (faults, errors and failures), each from top to bottom.
-type Lanes = [Vec<Entry>; 3];
+type ChainColumns = [Vec<Entry>; 3];
 
 impl View for Chain {
     fn pane(&self) -> Pane {
@@ -105,7 +105,7 @@ impl View for Chain {
             return;
         }
         let widths = [inner.width * 9 / 25, inner.width * 17 / 50];
-        let lanes = lanes(run);
+        let lanes = chain_columns(run);
         if lanes.iter().all(Vec::is_empty) {
             let text = "No faults yet. Press 1-9 to inject one.";
             Row::new(options.theme)
@@ -125,14 +125,14 @@ impl View for Chain {
             return;
         }
         if inner.width < LANES_MIN_WIDTH {
-            one_lane(&lanes, options, inner, buf, hits);
+            draw_single_column(&lanes, options, inner, buf, hits);
             return;
         }
         let widths = [widths[0], widths[1], inner.width - widths[0] - widths[1]];
         let mut x = inner.x;
         for (lane, (entries, name)) in lanes.iter().zip(["FAULT", "ERROR", "FAILURE"]).enumerate() {
             let place = Rect { x, width: widths[lane], ..inner };
-            draw_lane(name, lane, entries, options, place, buf, hits);
+            draw_column(name, lane, entries, options, place, buf, hits);
             x = place.right();
         }
     }
@@ -149,7 +149,7 @@ pub(super) const fn status_style(status: FaultStatus) -> StyleRole {
 
 /// Draws one column of the pane (faults, errors or failures), with its name on the pane's top
 /// border.
-fn draw_lane(
+fn draw_column(
     name: &str,
     lane: usize,
     entries: &[Entry],
@@ -217,12 +217,12 @@ fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>) -> Row<'a> {
         let found: Vec<&Finding> = active.iter().filter(of_lane).copied().collect();
         match found.last() {
             Some(finding) => {
-                let (glyph, style) = grade_mark(finding.grade);
+                let (glyph, style) = severity_glyph(finding.grade);
                 let more =
                     if found.len() > 1 { format!(" +{}", found.len() - 1) } else { String::new() };
                 row.add(
                     style,
-                    format!("{glyph} {}{more}", display_names::as_error(finding.property)),
+                    format!("{glyph} {}{more}", display_names::error_name(finding.property)),
                 );
             }
             None => row.add(StyleRole::Muted, none),
@@ -233,8 +233,8 @@ fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>) -> Row<'a> {
 
 /// Draws the narrow layout: a single list of failures, errors and faults, with each row labelled by
 /// its kind.
-fn one_lane(
-    lanes: &Lanes,
+fn draw_single_column(
+    lanes: &ChainColumns,
     options: &ViewOptions<'_>,
     area: Rect,
     buf: &mut Buffer,
@@ -256,16 +256,16 @@ fn one_lane(
 /// partitioned.
 fn active_findings<'a>(run: &RunView<'a>) -> Vec<&'a Finding> {
     let all = run.standing.iter().copied();
-    all.filter(|finding| !outage_or_gray_failure::explains(run.session, finding)).collect()
+    all.filter(|finding| !outage_or_gray_failure::is_plain_outage(run.session, finding)).collect()
 }
 
 /// Builds the fault, error and failure columns: first the analysed causal chains, then the
 /// remaining faults and active findings.
-fn lanes(run: &RunView<'_>) -> Lanes {
+fn chain_columns(run: &RunView<'_>) -> ChainColumns {
     let names = FaultContext::read(run);
-    let mut lanes = Lanes::default();
+    let mut lanes = ChainColumns::default();
     for chain in run.chains {
-        explained(&names, chain, &mut lanes);
+        append_chain(&names, chain, &mut lanes);
     }
     let in_chain = |id| run.chains.iter().any(|c| c.faults.iter().any(|named| named.fault == id));
     let newest_first = run.faults.iter().rev().filter(|(fault, _)| !in_chain(fault.id));
@@ -285,7 +285,7 @@ fn lanes(run: &RunView<'_>) -> Lanes {
     for (lane, is_failure_lane) in [(1, false), (2, true)] {
         let of_lane = |finding: &&&Finding| is_failure(finding.grade) == is_failure_lane;
         let found: Vec<&Finding> = open.iter().filter(of_lane).copied().collect();
-        unexplained(&found, &faults, &mut lanes[lane]);
+        append_unexplained(&found, &faults, &mut lanes[lane]);
     }
     let is_empty = |lane: &[Entry]| lane.iter().all(Entry::is_blank);
     if is_empty(&lanes[1]) && !is_empty(&lanes[2]) {
@@ -307,7 +307,7 @@ fn past_error(run: &RunView<'_>) -> Entry {
     let raised = session.signals_before(session.next_record()).filter_map(Signal::raised);
     let error = raised.take(FINDINGS_MAX).find(|found| {
         !is_failure(found.grade)
-            && !outage_or_gray_failure::explains_at(
+            && !outage_or_gray_failure::was_plain_outage(
                 session,
                 found.property,
                 found.subject,
@@ -315,7 +315,7 @@ fn past_error(run: &RunView<'_>) -> Entry {
             )
     });
     let Some(error) = error else { return note("  press w to trace it") };
-    let name = format!("◇ {} (ended)", display_names::as_error(error.property));
+    let name = format!("◇ {} (ended)", display_names::error_name(error.property));
     Entry::new(StyleRole::Muted, [name], Selection::Record(error.event))
 }
 
@@ -325,7 +325,11 @@ fn note(text: &str) -> Entry {
 
 /// Appends to `lane` (the error or failure column) the findings that no causal chain explains. They
 /// are aligned with the rows of `faults`, so that a finding never appears beside a later fault.
-fn unexplained(findings: &[&Finding], faults: &[&(Fault, FaultStatus)], lane: &mut Vec<Entry>) {
+fn append_unexplained(
+    findings: &[&Finding],
+    faults: &[&(Fault, FaultStatus)],
+    lane: &mut Vec<Entry>,
+) {
     let is_later = |fault: &Fault, finding: &Finding| fault.at > finding.at;
     // Group the findings by the number of faults injected after them. Each group thus lies between
     // two consecutive faults, and the newest group comes first.
@@ -352,10 +356,10 @@ const fn is_failure(grade: Severity) -> bool {
 
 /// Appends one causal chain to the fault, error and failure columns, then pads them to equal length
 /// so that the next chain starts below it.
-fn explained(names: &FaultContext<'_>, chain: &causes::Chain, lanes: &mut Lanes) {
+fn append_chain(names: &FaultContext<'_>, chain: &causes::Chain, lanes: &mut ChainColumns) {
     lanes[0].extend(chain.faults.iter().flat_map(|named| cause_entries(names, *named)));
     let is_mislabel = |error: &&Finding| {
-        outage_or_gray_failure::explains_at(
+        outage_or_gray_failure::was_plain_outage(
             names.run.session,
             error.property,
             error.subject,
@@ -376,17 +380,17 @@ fn explained(names: &FaultContext<'_>, chain: &causes::Chain, lanes: &mut Lanes)
 }
 
 fn fault_now(names: &FaultContext<'_>, fault: &Fault, status: FaultStatus) -> [Entry; FAULT_ROWS] {
-    let target = names.injected.get(&fault.id).map(|id| Selection::Record(*id));
+    let target = names.injection_events.get(&fault.id).map(|id| Selection::Record(*id));
     let target = target.unwrap_or_default();
     let name = format!(" {} {} {}", fault.id, status.glyph(), faults::class(&fault.spec).title());
     let detail = vec![format!(" ({})", status.title())];
     let head = Entry { detail, ..Entry::new(status_style(status), [name], target) };
-    [head, variant(names, fault, status, target)]
+    [head, subtype_entry(names, fault, status, target)]
 }
 
 /// Returns a row with a fault's subtype, followed by its description or, if that does not fit, its
 /// target.
-fn variant(
+fn subtype_entry(
     names: &FaultContext<'_>,
     fault: &Fault,
     status: FaultStatus,
@@ -395,7 +399,7 @@ fn variant(
     let session = names.run.session;
     let targets = session.targets_of(fault.id).filter(|nodes| !nodes.is_empty());
     let nodes = targets.map(|nodes| event_glyphs::group(nodes.iter().copied(), 2));
-    let detail = std::iter::once(with_status(session, fault, status)).chain(nodes);
+    let detail = std::iter::once(describe_with_status(session, fault, status)).chain(nodes);
     let wordings = [faults::variant(&fault.spec).title(), mark(&fault.spec)];
     Entry {
         detail: detail.map(|detail| format!(": {detail}")).collect(),
@@ -408,7 +412,7 @@ fn variant(
 struct FaultContext<'a> {
     run: &'a RunView<'a>,
     /// The id of the trace event at which each fault was injected.
-    injected: BTreeMap<FaultId, EventId>,
+    injection_events: BTreeMap<FaultId, EventId>,
 }
 
 impl<'a> FaultContext<'a> {
@@ -417,8 +421,8 @@ impl<'a> FaultContext<'a> {
             let MilestoneEvent::Injected(fault) = milestone.what else { return None };
             Some((fault, milestone.record))
         });
-        let injected = injections.take(FAULTS_MAX).collect();
-        FaultContext { run: run, injected }
+        let injection_events = injections.take(FAULTS_MAX).collect();
+        FaultContext { run: run, injection_events }
     }
 }
 
@@ -438,9 +442,9 @@ fn cause_entries(names: &FaultContext<'_>, cause: Named) -> Vec<Entry> {
     };
     let (id, target) = (cause.fault, Selection::Record(cause.via));
     let wordings = [format!(" {glyph} {id} {word}: {class}"), format!(" {glyph} {id} {class}")];
-    let variant = known.map(|(fault, status)| variant(names, fault, *status, target));
+    let variant = known.map(|(fault, status)| subtype_entry(names, fault, *status, target));
     let entries = [Entry::new(style, wordings, target)].into_iter().chain(variant);
-    entries.chain([rerun(proof, target)]).collect()
+    entries.chain([rerun_entry(proof, target)]).collect()
 }
 
 fn contained(stop: &Containment) -> [Entry; 2] {
@@ -451,12 +455,12 @@ fn contained(stop: &Containment) -> [Entry; 2] {
     };
     let name = format!("▣ contained by {}{glyph}", mechanisms::title(stop.by));
     let target = Selection::Record(stop.at);
-    [Entry::new(StyleRole::Contained, [name], target), rerun(proof, target)]
+    [Entry::new(StyleRole::Contained, [name], target), rerun_entry(proof, target)]
 }
 
 /// Returns an indented row with the result of rerunning the scenario with one thing changed, such
 /// as "passes without it".
-fn rerun(wordings: [&str; 2], target: Selection) -> Entry {
+fn rerun_entry(wordings: [&str; 2], target: Selection) -> Entry {
     Entry::new(StyleRole::Muted, wordings.map(|form| format!("   {form}")), target)
 }
 
@@ -478,7 +482,7 @@ fn by_property(findings: &[&Finding]) -> Vec<Entry> {
     }
     properties.sort_by_key(|(finding, _)| std::cmp::Reverse((finding.grade, finding.at)));
     let entry = |(finding, number): (&Finding, usize)| {
-        let (glyph, style) = grade_mark(finding.grade);
+        let (glyph, style) = severity_glyph(finding.grade);
         let times = if number > 1 { format!(" ×{number}") } else { String::new() };
         let target = Selection::Record(finding.event);
         let subject = match finding.subject {
@@ -499,7 +503,7 @@ fn by_property(findings: &[&Finding]) -> Vec<Entry> {
 }
 
 /// Returns the glyph and style role for a severity.
-pub(super) const fn grade_mark(grade: Severity) -> (char, StyleRole) {
+pub(super) const fn severity_glyph(grade: Severity) -> (char, StyleRole) {
     match grade {
         Severity::Deviation | Severity::Breach => ('◆', StyleRole::Error),
         Severity::Failure => ('✖', StyleRole::Failure),
@@ -534,7 +538,7 @@ mod tests {
             faults: &faults,
             chains: &[],
         };
-        let [causes, _, failures] = lanes(&run);
+        let [causes, _, failures] = chain_columns(&run);
         assert_eq!(causes.len(), 2 * FAULT_ROWS);
         assert!(failures[0].is_blank(), "F2 has just begun");
         assert!(!failures[FAULT_ROWS].is_blank(), "what failed came after F1");

@@ -4,7 +4,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
-use super::fault_chain::grade_mark;
+use super::fault_chain::severity_glyph;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{clients, draw_pane_border, node_health};
 use crate::lab::Session;
@@ -22,10 +22,10 @@ use crate::{faults, mechanisms};
 /// Number of log entries requested from a node, which is more than fit on screen.
 const LOG_ROWS: usize = 64;
 /// The screen column at which the value starts in a "name value" row.
-const VALUES: usize = 15;
+const VALUE_COLUMN: usize = 15;
 
 /// The screen column at which a check's result, such as "held", starts in its row.
-const VERDICTS: usize = 27;
+const VERDICT_COLUMN: usize = 27;
 
 /// The pane that shows details of the selection.
 #[derive(Debug)]
@@ -109,14 +109,14 @@ fn lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> (Strin
 }
 
 /// Builds a row with a name and a value aligned to the value column.
-fn pair<'a>(
+fn name_value_row<'a>(
     options: &ViewOptions<'a>,
     name: &str,
     style: StyleRole,
     value: impl Into<String>,
 ) -> Row<'a> {
     let mut row = Row::new(options.theme).say(StyleRole::Muted, format!(" {name}"));
-    row.tab(VALUES);
+    row.tab(VALUE_COLUMN);
     row.say(style, value.into())
 }
 
@@ -138,13 +138,18 @@ fn node_rows<'a>(
         ProcessState::Up => format!("{glyph} {}", run.words().role(role)),
         life => format!("{glyph} {}, was {}", life.word(), run.words().role(role)),
     };
-    let mut lines = vec![pair(options, "state", style, state)];
+    let mut lines = vec![name_value_row(options, "state", style, state)];
     for id in &scene.faults {
         if let Some((fault, stage)) = run.faults.iter().find(|(fault, _)| fault.id == *id) {
             let (class, variant) = (faults::class(&fault.spec), faults::variant(&fault.spec));
             let (glyph, state) = (stage.glyph(), stage.title());
             let text = format!("{id} {glyph} {state}: {}, {}", class.title(), variant.title());
-            lines.push(pair(options, "fault", super::fault_chain::status_style(*stage), text));
+            lines.push(name_value_row(
+                options,
+                "fault",
+                super::fault_chain::status_style(*stage),
+                text,
+            ));
         }
     }
     lines.extend(node_health::node_rows(run, options, scene.address, size));
@@ -154,7 +159,7 @@ fn node_rows<'a>(
     // Add a row for each field that the protocol reports about the node. The term is one of those
     // fields, so it needs no row of its own.
     for (name, value) in &node.report.rows {
-        lines.push(pair(options, name, StyleRole::Text, value.clone()));
+        lines.push(name_value_row(options, name, StyleRole::Text, value.clone()));
     }
     for (name, due) in &node.timers {
         let (name, left) = (timer_title(name), due.since(run.scene.now));
@@ -162,7 +167,7 @@ fn node_rows<'a>(
             ProcessState::Paused => format!("{name}, paused"),
             _ => format!("{name} in {}", event_glyphs::span(left)),
         };
-        lines.push(pair(options, "timer", StyleRole::Text, text));
+        lines.push(name_value_row(options, "timer", StyleRole::Text, text));
     }
     lines.extend(super::has_disk(run, scene).then(|| disk_row(options, node)));
     lines.push(clock_row(options, node));
@@ -170,7 +175,12 @@ fn node_rows<'a>(
     lines.extend(log_rows(run, options, node));
     if !node.report.store.is_empty() {
         let pairs = node.report.store.iter().take(16).map(|(key, value)| format!("k{key}={value}"));
-        lines.push(pair(options, "store", StyleRole::Text, pairs.collect::<Vec<_>>().join(" ")));
+        lines.push(name_value_row(
+            options,
+            "store",
+            StyleRole::Text,
+            pairs.collect::<Vec<_>>().join(" "),
+        ));
     }
     lines
 }
@@ -180,18 +190,23 @@ fn disk_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Row<'a> {
         0 => "all synced".to_owned(),
         writes => format!("{writes} not synced yet"),
     };
-    pair(options, "disk", StyleRole::Text, format!("{}, {unsynced}", node.node.mood.word()))
+    name_value_row(
+        options,
+        "disk",
+        StyleRole::Text,
+        format!("{}, {unsynced}", node.node.mood.word()),
+    )
 }
 
 fn clock_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Row<'a> {
     let (offset, drift) = (node.node.clock_offset_us, node.node.clock_drift_ppm);
     if (offset, drift) == (0, 0) {
-        return pair(options, "clock", StyleRole::Text, "accurate");
+        return name_value_row(options, "clock", StyleRole::Text, "accurate");
     }
     let sign = if offset < 0 { "behind" } else { "ahead" };
     let off = event_glyphs::span(Span(offset.unsigned_abs()));
     let drift = if drift == 0 { String::new() } else { format!(", drifts {drift:+} ppm") };
-    pair(options, "clock", StyleRole::Active, format!("{off} {sign}{drift}"))
+    name_value_row(options, "clock", StyleRole::Active, format!("{off} {sign}{drift}"))
 }
 
 fn work_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Option<Row<'a>> {
@@ -203,7 +218,7 @@ fn work_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Option<Row<'a>>
         Span::ZERO => String::new(),
         time => format!(", each event takes {}", event_glyphs::span(time)),
     };
-    Some(pair(options, "inbox", StyleRole::Active, format!("{inbox} queued{slow}")))
+    Some(name_value_row(options, "inbox", StyleRole::Active, format!("{inbox} queued{slow}")))
 }
 
 /// Lists a node's log, newest first. A glyph and a word mark whether each entry is committed.
@@ -222,13 +237,13 @@ fn log_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &Inspection)
         };
         let epoch = letter.map_or_else(String::new, |letter| format!("{letter}{} ", entry.epoch));
         let text = format!("{glyph} {:>4} {epoch}{:<18}", entry.slot, entry.text);
-        lines.push(pair(options, name, style, text).say(StyleRole::Muted, word));
+        lines.push(name_value_row(options, name, style, text).say(StyleRole::Muted, word));
     }
     lines
 }
 
 fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, who: Address) -> Vec<Row<'a>> {
-    let recent = clients::recent(run);
+    let recent = clients::recent_requests(run);
     let calls = recent.get(who.index()).map(Vec::as_slice).unwrap_or_default();
     let mut lines = vec![heading(options, "requests, newest first")];
     for call in calls {
@@ -258,7 +273,7 @@ fn link_rows<'a>(
         let (glyph, what) = if link.cut { ('⊘', "blocked") } else { ('≈', "degraded") };
         let known = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
         let spec = known.map_or_else(String::new, |(fault, _)| format!(", {}", fault.spec));
-        lines.push(pair(
+        lines.push(name_value_row(
             options,
             "fault",
             StyleRole::Active,
@@ -266,13 +281,13 @@ fn link_rows<'a>(
         ));
     }
     if lines.is_empty() {
-        lines.push(pair(options, "fault", StyleRole::Text, "none"));
+        lines.push(name_value_row(options, "fault", StyleRole::Text, "none"));
     }
     let flights = run.scene.flights.iter();
     for flight in flights.filter(|flight| (flight.from, flight.to) == (from, to)).take(32) {
         let left = event_glyphs::span(flight.due.since(run.scene.now));
         let text = format!("{} {}, arrives in {left}", flight.detail.kind.glyph, flight.detail);
-        lines.push(pair(options, "in flight", StyleRole::Message, text));
+        lines.push(name_value_row(options, "in flight", StyleRole::Message, text));
     }
     let newest = run.session.newest_records().take(super::RECORDS_READ_MAX);
     let lost = newest.filter_map(|record| match record.what {
@@ -287,10 +302,10 @@ fn link_rows<'a>(
         let ago = event_glyphs::ago(run.scene.now, at);
         let text = format!(
             "✖ {} {ago}: {}",
-            message_label::without_value(&detail, None),
+            message_label::name_without_value(&detail, None),
             event_glyphs::withheld(why)
         );
-        lines.push(pair(options, "dropped", StyleRole::Lost, text));
+        lines.push(name_value_row(options, "dropped", StyleRole::Lost, text));
     }
     lines
 }
@@ -307,7 +322,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
     let when = format!("{}, {}", record.at, event_glyphs::ago(run.scene.now, record.at));
     let mut lines = vec![
         (
-            pair(
+            name_value_row(
                 options,
                 "event",
                 style,
@@ -315,7 +330,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
             ),
             Selection::Nothing,
         ),
-        (pair(options, "time", StyleRole::Text, when), Selection::Nothing),
+        (name_value_row(options, "time", StyleRole::Text, when), Selection::Nothing),
     ];
     for cause in &record.because {
         let name = match cause {
@@ -327,25 +342,27 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
             || "no longer recorded".to_owned(),
             |cause| event_glyphs::describe(cause, named),
         );
-        let row = pair(options, name, StyleRole::Text, format!("{} ", cause.id()))
+        let row = name_value_row(options, name, StyleRole::Text, format!("{} ", cause.id()))
             .say(StyleRole::Text, text);
         lines.push((row, Selection::Record(cause.id())));
     }
     if record.because.is_empty() {
         lines.push((
-            pair(options, "caused by", StyleRole::Muted, "no earlier event"),
+            name_value_row(options, "caused by", StyleRole::Muted, "no earlier event"),
             Selection::Nothing,
         ));
     }
     let found = run.standing.iter().filter(|finding| finding.event == id);
-    for finding in found.filter(|finding| !outage_or_gray_failure::explains(run.session, finding)) {
-        let (glyph, style) = grade_mark(finding.grade);
+    for finding in
+        found.filter(|finding| !outage_or_gray_failure::is_plain_outage(run.session, finding))
+    {
+        let (glyph, style) = severity_glyph(finding.grade);
         let text = format!(
             "{glyph} {}: {}",
             display_names::for_property(finding.property).violation,
             finding.text
         );
-        lines.push((pair(options, "violation", style, text), Selection::Nothing));
+        lines.push((name_value_row(options, "violation", style, text), Selection::Nothing));
     }
     lines
 }
@@ -358,10 +375,10 @@ fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec
     verdicts.sort_by_key(|verdict| verdict.state == State::Held);
     let mut lines = Vec::new();
     for verdict in &verdicts {
-        let (glyph, style) = grade_mark(verdict.grade);
+        let (glyph, style) = severity_glyph(verdict.grade);
         let times = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
         let first = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));
-        let room = usize::from(size.width).saturating_sub(VERDICTS);
+        let room = usize::from(size.width).saturating_sub(VERDICT_COLUMN);
         let fit = |head: String| first_fit([format!("{head}{times}{first}"), head + &times], room);
         // A check of severity `Deviation` looks for an anomaly instead of checking a guarantee.
         // Report it as "seen" or "not seen", since "held" would make no sense.
@@ -380,7 +397,7 @@ fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec
         let text = if *on { "on" } else { "off" };
         lines.push(verdict_row(
             options,
-            &mechanisms::switch_title(switch),
+            &mechanisms::setting_title(switch),
             StyleRole::Muted,
             text.to_owned(),
         ));
@@ -394,7 +411,12 @@ fn is_only_outages(session: &Session, verdict: &Verdict) -> bool {
     let mut raised = raised.filter(|found| found.property == verdict.property);
     verdict.state == State::Violated
         && raised.all(|found| {
-            outage_or_gray_failure::explains_at(session, found.property, found.subject, found.at)
+            outage_or_gray_failure::was_plain_outage(
+                session,
+                found.property,
+                found.subject,
+                found.at,
+            )
         })
 }
 
@@ -405,6 +427,6 @@ fn verdict_row<'a>(
     text: String,
 ) -> Row<'a> {
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
-    row.tab(VERDICTS);
+    row.tab(VERDICT_COLUMN);
     row.say(style, text)
 }

@@ -16,16 +16,16 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// How long a dropped message stays listed, in simulated time.
-const LOST_SHOWN: Span = Span::millis(400);
+const LOSS_DISPLAY_TIME: Span = Span::millis(400);
 /// In a cluster with more nodes than this, in-flight messages with the same sender and kind share a
 /// row.
 const MERGE_ABOVE_NODES: usize = 12;
 /// Maximum number of rows of dropped messages collected per frame, after merging duplicates.
 const LOSSES_MAX: usize = 64;
 /// Minimum length, in cells, of the line drawn from a message's sender to its receiver.
-const TRACK_MIN: usize = 5;
+const ARROW_LENGTH_MIN: usize = 5;
 /// Maximum length, in cells, of the line drawn from a message's sender to its receiver.
-const TRACK_MAX: usize = 16;
+const ARROW_LENGTH_MAX: usize = 16;
 
 /// Messages of one kind that were dropped on one link for the same reason.
 #[derive(Clone, Copy, Debug)]
@@ -33,10 +33,10 @@ struct Loss {
     from: Address,
     to: Address,
     detail: MessageSummary,
-    why: DropReason,
+    reason: DropReason,
     /// The record of the most recent drop.
     newest: EventId,
-    number: usize,
+    count: usize,
 }
 
 /// Draws the recently dropped messages, followed by those in flight.
@@ -50,7 +50,7 @@ pub(super) fn draw(
     if area.is_empty() {
         return;
     }
-    let losses = lost(run);
+    let losses = recent_losses(run);
     let height = usize::from(area.height);
     let mut places = rows(area);
     for loss in losses.iter().take(height.div_ceil(2)) {
@@ -130,21 +130,24 @@ const fn weight(class: MessageClass) -> u8 {
 }
 
 /// Collects recently dropped messages, newest first, and counts duplicates.
-fn lost(run: &RunView<'_>) -> Vec<Loss> {
+fn recent_losses(run: &RunView<'_>) -> Vec<Loss> {
     let mut losses: Vec<Loss> = Vec::new();
     let now = run.scene.now;
     let newest = run.session.newest_records().take(RECORDS_READ_MAX);
-    for record in newest.take_while(|record| now.since(record.at) <= LOST_SHOWN) {
+    for record in newest.take_while(|record| now.since(record.at) <= LOSS_DISPLAY_TIME) {
         let EventKind::Withheld { from, detail, why } = record.what else { continue };
         let Some(to) = record.who else { continue };
         let same = |loss: &&mut Loss| {
-            loss.from == from && loss.to == to && loss.detail.kind == detail.kind && loss.why == why
+            loss.from == from
+                && loss.to == to
+                && loss.detail.kind == detail.kind
+                && loss.reason == why
         };
         let room = losses.len() < LOSSES_MAX;
         match losses.iter_mut().find(same) {
-            Some(loss) => loss.number += 1,
+            Some(loss) => loss.count += 1,
             None if room => {
-                losses.push(Loss { from, to, detail, why, newest: record.id, number: 1 });
+                losses.push(Loss { from, to, detail, reason: why, newest: record.id, count: 1 });
             }
             None => break,
         }
@@ -153,24 +156,24 @@ fn lost(run: &RunView<'_>) -> Vec<Loss> {
 }
 
 /// Returns the length of the line drawn from sender to receiver, for a row of this width.
-fn track(width: usize) -> usize {
-    (width / 6).clamp(TRACK_MIN, TRACK_MAX)
+fn arrow_length(width: usize) -> usize {
+    (width / 6).clamp(ARROW_LENGTH_MIN, ARROW_LENGTH_MAX)
 }
 
 fn loss_row<'a>(loss: &Loss, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-    let half = "─".repeat(track(width) / 2);
+    let half = "─".repeat(arrow_length(width) / 2);
     let mut row = Row::new(options.theme)
         .say(StyleRole::Text, format!("{:>4} ", loss.from))
         .say(StyleRole::Lost, format!("{half}✖{half}"))
         .say(StyleRole::Text, format!(" {} ", loss.to));
-    row.tab(track(width) + 11);
-    let times = if loss.number > 1 { format!(" ×{}", loss.number) } else { String::new() };
+    row.tab(arrow_length(width) + 11);
+    let times = if loss.count > 1 { format!(" ×{}", loss.count) } else { String::new() };
     row.add(
         StyleRole::Lost,
         format!(
             "{}{times} dropped: {}",
-            message_label::without_value(&loss.detail, None),
-            event_glyphs::withheld(loss.why)
+            message_label::name_without_value(&loss.detail, None),
+            event_glyphs::withheld(loss.reason)
         ),
     );
     row
@@ -183,7 +186,7 @@ fn flight_row<'a>(
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
-    let track = track(width) / 2 * 2 + 1;
+    let track = arrow_length(width) / 2 * 2 + 1;
     let whole = flight.due.since(flight.sent_at).0.max(1);
     let gone = now.since(flight.sent_at).0.min(whole);
     // Convert the elapsed share of the flight time to a position on the line. The multiplication

@@ -30,7 +30,7 @@ use super::widgets::theme::{StyleRole, Theme};
 pub use crate::compat::modules::tui_views::*;
 use crate::lab::session::recent_calls::Phase;
 use crate::lab::{Kind, Milestone, Origin, Session};
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::sim::EventId;
 use crate::sim::{CrashDurability, NodeSnapshot};
 use crate::tui::widgets::styled_row::capitalised;
@@ -75,7 +75,7 @@ pub fn draw(
         too_small(options.theme, area, buf);
         return;
     }
-    title(run, options, pane_layout::title(area), buf);
+    draw_title_bar(run, options, pane_layout::title(area), buf);
     for (pane, place) in pane_layout::panes(area, options.focus) {
         hits.push(Hit { area: place, pane, target: Selection::Nothing });
         view(pane).render(run, options, place, buf, hits);
@@ -98,7 +98,7 @@ pub fn draw_one(
         return;
     }
     buf.set_style(area, options.ink(StyleRole::Text));
-    title(run, options, pane_layout::title(area), buf);
+    draw_title_bar(run, options, pane_layout::title(area), buf);
     let place = Rect { y: area.y + 1, height: area.height - 1, ..area };
     hits.push(Hit { area: place, pane, target: Selection::Nothing });
     view(pane).render(run, options, place, buf, hits);
@@ -115,7 +115,7 @@ pub fn too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
 }
 
 /// Draws the title bar: the scenario, branch, seed and playback state.
-fn title(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_title_bar(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let session = run.session;
     // The scenario's title describes its scripted faults, so once the user injects another fault,
     // show the protocol and cluster size instead.
@@ -205,13 +205,17 @@ pub(super) fn cluster_title(run: &RunView<'_>) -> String {
     if let Some(services) = scenario.services() {
         let is_wanted = |node: &&NodeSnapshot| phase(run, node) != Phase::Standby;
         let instances = run.scene.nodes.iter().filter(is_wanted).count();
-        return format!("{}, {}", counted(services, "service"), counted(instances, "instance"));
+        return format!(
+            "{}, {}",
+            format_count(services, "service"),
+            format_count(instances, "instance")
+        );
     }
     let name = capitalised(match run.session.custom_protocol() {
         Some(custom) => custom.name(),
         None => scenario.protocol.entry().display_name(),
     });
-    format!("{name}, {}", counted(nodes, "node"))
+    format!("{name}, {}", format_count(nodes, "node"))
 }
 
 /// Returns whether a node's process is running, starting or on standby.

@@ -22,17 +22,17 @@ use crate::tui::widgets::styled_row::{Row, count, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width at which the health table includes the columns of durations.
-const WIDE: u16 = 79;
+const WIDE_TABLE_WIDTH: u16 = 79;
 /// Width of the status column in the wide form of the health table.
-const STATUS: usize = 24;
-const TIME: usize = 8;
+const STATUS_WIDTH: usize = 24;
+const DURATION_WIDTH: usize = 8;
 /// Headings of the health table's four duration columns, in the order of `Cell::ALL`. Each says who
 /// saw a problem with the node during that time.
-const HEADS: [&str; 4] = ["neither", "monitor", "clients", "both"];
+const DURATION_HEADINGS: [&str; 4] = ["neither", "monitor", "clients", "both"];
 
 /// Returns each node's health as observed by clients and monitors.
-pub(super) fn views<'a>(run: &'a RunView<'_>) -> &'a ObservedHealth {
-    run.session.panel().truth().views()
+pub(super) fn observed_health<'a>(run: &'a RunView<'_>) -> &'a ObservedHealth {
+    run.session.panel().truth().observed_health()
 }
 
 /// Returns the glyph and style that show who sees a problem with a node: the clients, the monitor,
@@ -85,7 +85,7 @@ impl Status {
             let truth = run.session.panel().truth();
             truth.held_within(node, run.scene.now, LATELY)
         };
-        match (outage_or_gray_failure::of(run.session, node), cell) {
+        match (outage_or_gray_failure::current_outage(run.session, node), cell) {
             (None | Some(Outage::Recovering), Cell::Well) => Status::Healthy,
             (Some(Outage::Recovering), _) => Status::Recovering,
             (Some(_), Cell::Alarm) | (_, Cell::Detected) => Status::Detected,
@@ -134,13 +134,13 @@ pub(super) fn most_divergent_monitor(
 
 /// Describes a node's health in one row, using the longest form that fits. Returns `None` if no
 /// monitor watches the node.
-pub(super) fn brief<'a>(
+pub(super) fn summary_row<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     node: Address,
     width: usize,
 ) -> Option<(Status, Row<'a>)> {
-    let (observer, active) = most_divergent_monitor(views(run), node)?;
+    let (observer, active) = most_divergent_monitor(observed_health(run), node)?;
     let monitor = observer.monitor;
     let status = Status::classify(run, node, monitor, active.cell);
     let (word, (glyph, style)) = (status.label(), status.mark());
@@ -166,13 +166,13 @@ pub(super) fn node_rows<'a>(
     node: Address,
     size: Size,
 ) -> Vec<Row<'a>> {
-    let views = views(run);
+    let views = observed_health(run);
     if views.monitors().is_empty() {
         return Vec::new();
     }
     let users = views.users(node);
     let style = if users.find_ill() { StyleRole::Failure } else { StyleRole::Text };
-    let lately = event_glyphs::exact(LATELY);
+    let lately = event_glyphs::format_exact(LATELY);
     let text = match users.all {
         0 => format!("no attempts in the last {lately}"),
         all => format!("{} of {} failed ({lately})", users.bad, count(all as usize, "attempt")),
@@ -184,7 +184,7 @@ pub(super) fn node_rows<'a>(
     for (observer, active) in views.of(node) {
         let name = format!("{} {}", observer.monitor, observer.probe);
         let status = Status::classify(run, node, observer.monitor, active.cell);
-        lines.push(entry(options, &name, (active, status), run.scene.now, size));
+        lines.push(table_row(options, &name, (active, status), run.scene.now, size));
     }
     lines
 }
@@ -210,11 +210,11 @@ pub(super) fn monitor_rows<'a>(
     if let Some((switch, _)) = run.scene.switches.iter().find(is_off) {
         lines.push(pair(
             "disabled",
-            format!("{}: pings only", crate::mechanisms::switch_title(switch)),
+            format!("{}: pings only", crate::mechanisms::setting_title(switch)),
         ));
     }
     lines.push(heading(options, "failed/all", size));
-    let views = views(run);
+    let views = observed_health(run);
     let nodes = run.scene.nodes.iter().map(|node| node.address);
     let of_mine = |node| views.of(node).find(|(observer, _)| observer.monitor == monitor);
     let mut found: Vec<_> = nodes.filter_map(|node| Some((node, of_mine(node)?.1))).collect();
@@ -223,7 +223,7 @@ pub(super) fn monitor_rows<'a>(
         let users = views.users(node);
         let name = format!("{:<4} {}/{}", node.to_string(), users.bad, users.all);
         let status = Status::classify(run, node, monitor, active.cell);
-        lines.push(entry(options, &name, (active, status), run.scene.now, size));
+        lines.push(table_row(options, &name, (active, status), run.scene.now, size));
     }
     lines.push(pair("interval", format!("{every}, timeout {timeout}")));
     let (misses, within) = (spec.misses, event_glyphs::span(spec.within()));
@@ -244,10 +244,10 @@ fn heading<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Row<'a> {
     let mut row = Row::new(options.theme).say(StyleRole::Title, format!(" {name}"));
     row.tab(PROBE_COLUMN);
     row.add(StyleRole::Title, "probe status");
-    if size.width >= WIDE {
+    if size.width >= WIDE_TABLE_WIDTH {
         row.add(StyleRole::Muted, " / seconds seen by");
-        for (cell, head) in Cell::ALL.into_iter().zip(HEADS) {
-            row.add(mark(cell).1, format!("{head:>TIME$}"));
+        for (cell, head) in Cell::ALL.into_iter().zip(DURATION_HEADINGS) {
+            row.add(mark(cell).1, format!("{head:>DURATION_WIDTH$}"));
         }
     }
     row
@@ -256,7 +256,7 @@ fn heading<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Row<'a> {
 /// Builds a row of the health table: a monitor's probe result and the node's status. A wide table
 /// adds four durations: how long a problem was seen by nobody, only the monitor, only the clients,
 /// and both.
-fn entry<'a>(
+fn table_row<'a>(
     options: &ViewOptions<'a>,
     name: &str,
     (active, status): (&NodeHealth, Status),
@@ -269,10 +269,10 @@ fn entry<'a>(
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(PROBE_COLUMN);
     row.add(text, format!("{judged:<6}"));
-    row.add(style, format!("{:<STATUS$}", format!("{glyph} {}", status.label())));
-    for cell in Cell::ALL.into_iter().filter(|_| size.width >= WIDE) {
+    row.add(style, format!("{:<STATUS_WIDTH$}", format!("{glyph} {}", status.label())));
+    for cell in Cell::ALL.into_iter().filter(|_| size.width >= WIDE_TABLE_WIDTH) {
         let style = if cell == active.cell { StyleRole::Text } else { StyleRole::Muted };
-        row.add(style, format!("{:>TIME$}", seconds(active.time_in(cell, now))));
+        row.add(style, format!("{:>DURATION_WIDTH$}", seconds(active.time_in(cell, now))));
     }
     row
 }
@@ -288,7 +288,7 @@ fn seconds(span: Span) -> String {
 
 /// The statuses that a monitor's summary row lists, in display order. Each comes with the words
 /// that follow the probe's name, as in "<probe> passes, client requests fail".
-const REPORTS: [(Status, &str); 6] = [
+const SUMMARY_STATUSES: [(Status, &str); 6] = [
     (Status::Gray, "passes, client requests fail"),
     (Status::Undetected, "has not raised an alarm"),
     (Status::FalseAlarm, "fails, clients are served"),
@@ -302,7 +302,7 @@ pub(super) fn monitor_summaries<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
 ) -> Vec<(Address, Row<'a>)> {
-    let views = views(run);
+    let views = observed_health(run);
     let nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
     let mut rows = Vec::new();
     for observer in views.monitors() {
@@ -314,7 +314,7 @@ pub(super) fn monitor_summaries<'a>(
         let statuses: Vec<(Address, Status)> = nodes.iter().filter_map(status).collect();
         let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" monitor {monitor} "));
         let begins = row.width();
-        for (status, reason) in REPORTS {
+        for (status, reason) in SUMMARY_STATUSES {
             let those = statuses.iter().filter(|(_, other)| *other == status);
             let those: Vec<Address> = those.map(|(node, _)| *node).collect();
             if those.is_empty() {

@@ -11,9 +11,9 @@ pub const WIDTH_MIN: u16 = 40;
 /// Minimum usable height of the lab, in rows.
 pub const HEIGHT_MIN: u16 = 10;
 /// Minimum width for two columns of panes.
-const WIDE: u16 = 110;
+const TWO_COLUMN_WIDTH: u16 = 110;
 /// Minimum height for two columns of panes.
-const TALL: u16 = 30;
+const TWO_COLUMN_HEIGHT: u16 = 30;
 
 /// Returns whether an area is below the minimum usable size.
 pub fn too_small(area: Rect) -> bool {
@@ -33,18 +33,22 @@ pub fn panes(area: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
         return Vec::new();
     }
     let body = Rect { y: area.y + 1, height: area.height - 1, ..area };
-    if area.width >= WIDE && area.height >= TALL { wide(body) } else { narrow(body, focus) }
+    if area.width >= TWO_COLUMN_WIDTH && area.height >= TWO_COLUMN_HEIGHT {
+        two_column_layout(body)
+    } else {
+        one_column_layout(body, focus)
+    }
 }
 
 /// Splits `height` rows off the bottom, and returns (top, bottom).
-fn cut_bottom(area: Rect, height: u16) -> (Rect, Rect) {
+fn split_bottom(area: Rect, height: u16) -> (Rect, Rect) {
     let height = height.min(area.height);
     let top = Rect { height: area.height - height, ..area };
     (top, Rect { y: top.bottom(), height, ..area })
 }
 
 /// Splits `width` columns off the left, with a one-column gap, and returns (left, right).
-fn cut_left(area: Rect, width: u16) -> (Rect, Rect) {
+fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
     let left = Rect { width: width.min(area.width), ..area };
     let x = (left.right() + 1).min(area.right());
     (left, Rect { x, width: area.right() - x, ..area })
@@ -52,7 +56,7 @@ fn cut_left(area: Rect, width: u16) -> (Rect, Rect) {
 
 /// The one-column layout, from top to bottom: the cluster pane, one pane chosen by `focus`, the
 /// fault → error → failure chain and the timeline.
-fn narrow(body: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
+fn one_column_layout(body: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     let timeline = if body.height >= 14 { 2 } else { 1 };
     let strip = match body.height {
         26.. => 6,
@@ -60,9 +64,9 @@ fn narrow(body: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
         14.. => 3,
         _ => 2,
     };
-    let (rest, timeline) = cut_bottom(body, timeline);
-    let (rest, chain) = cut_bottom(rest, strip);
-    let (grid, switched) = cut_bottom(rest, rest.height * 2 / 5);
+    let (rest, timeline) = split_bottom(body, timeline);
+    let (rest, chain) = split_bottom(rest, strip);
+    let (grid, switched) = split_bottom(rest, rest.height * 2 / 5);
     let shown = match focus {
         Pane::Grid | Pane::Chain | Pane::Timeline => Pane::Events,
         other => other,
@@ -72,14 +76,14 @@ fn narrow(body: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
 
 /// The two-column layout: the cluster, chain and clients panes on the left, the inspector, events
 /// and log on the right, and the timeline below.
-fn wide(body: Rect) -> Vec<(Pane, Rect)> {
+fn two_column_layout(body: Rect) -> Vec<(Pane, Rect)> {
     let timeline = if body.height >= 50 { 3 } else { 2 };
-    let (rest, timeline) = cut_bottom(body, timeline);
-    let (left, right) = cut_left(rest, body.width * 3 / 5);
-    let (left, clients) = cut_bottom(left, (rest.height / 6).clamp(5, 9));
-    let (grid, chain) = cut_bottom(left, (rest.height / 4).clamp(7, 14));
-    let (right, log) = cut_bottom(right, (rest.height / 8).clamp(4, 8));
-    let (inspector, events) = cut_bottom(right, right.height / 2);
+    let (rest, timeline) = split_bottom(body, timeline);
+    let (left, right) = split_left(rest, body.width * 3 / 5);
+    let (left, clients) = split_bottom(left, (rest.height / 6).clamp(5, 9));
+    let (grid, chain) = split_bottom(left, (rest.height / 4).clamp(7, 14));
+    let (right, log) = split_bottom(right, (rest.height / 8).clamp(4, 8));
+    let (inspector, events) = split_bottom(right, right.height / 2);
     vec![
         (Pane::Grid, grid),
         (Pane::Chain, chain),

@@ -12,9 +12,9 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// The shortest period that the axis shows.
-const SHOWN_MIN: Span = Span::secs(10);
+const AXIS_SPAN_MIN: Span = Span::secs(10);
 /// The longest period that the axis shows. Longer runs scroll.
-const SHOWN_MAX: Span = Span::secs(60);
+const AXIS_SPAN_MAX: Span = Span::secs(60);
 
 /// The pane that shows the timeline.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub struct Timeline;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Axis {
     from: Instant,
-    shown: Span,
+    duration: Span,
     width: u16,
 }
 
@@ -37,23 +37,23 @@ impl Axis {
         // Round the end of the axis up to a multiple of five seconds, so that the event markers do
         // not shift on every frame.
         let whole = Span::secs(end.0 / 5_000_000 * 5 + 5);
-        let shown = whole.clamp(SHOWN_MIN, SHOWN_MAX);
-        let last = Instant(whole.0.saturating_sub(shown.0));
-        let step = shown.0 / 4;
-        let around = clock.0.saturating_sub(shown.0 * 3 / 4).div_ceil(step) * step;
-        Axis { from: last.min(Instant(around)), shown, width }
+        let duration = whole.clamp(AXIS_SPAN_MIN, AXIS_SPAN_MAX);
+        let last = Instant(whole.0.saturating_sub(duration.0));
+        let step = duration.0 / 4;
+        let around = clock.0.saturating_sub(duration.0 * 3 / 4).div_ceil(step) * step;
+        Axis { from: last.min(Instant(around)), duration, width }
     }
 
     /// Returns the zero-based column of an instant, or `None` if it is outside the axis.
     fn column(self, at: Instant) -> Option<u16> {
         let past = at.0.checked_sub(self.from.0)?;
-        let column = past.saturating_mul(u64::from(self.width)) / self.shown.0.max(1);
+        let column = past.saturating_mul(u64::from(self.width)) / self.duration.0.max(1);
         (column < u64::from(self.width)).then_some(column as u16)
     }
 
     /// Returns the instant at which a column begins.
     fn instant(self, column: u16) -> Instant {
-        self.from + Span(self.shown.0 * u64::from(column) / u64::from(self.width.max(1)))
+        self.from + Span(self.duration.0 * u64::from(column) / u64::from(self.width.max(1)))
     }
 }
 
@@ -90,17 +90,17 @@ impl View for Timeline {
         let row = |k: u16| Rect { y: area.y + k, height: 1, ..area };
         draw_axis(run, options, axis, row(0), buf);
         if area.height >= 2 {
-            label(run, options, row(1), buf);
+            draw_status(run, options, row(1), buf);
         }
         if area.height >= 3 {
-            scale(run, options, axis, row(2), buf);
+            draw_legend(run, options, axis, row(2), buf);
         }
     }
 }
 
 /// Returns the priority of an event marker on the timeline. If several fall in the same column, the
 /// highest is drawn.
-const fn weight(kind: Kind) -> u8 {
+const fn marker_priority(kind: Kind) -> u8 {
     match kind {
         Kind::Commit => 1,
         Kind::Suspicion => 2,
@@ -152,10 +152,10 @@ fn draw_axis(
         let Some(column) = axis.column(milestone.at) else { continue };
         let kind = milestone.kind();
         let place = &mut heaviest[usize::from(column)];
-        if weight(kind) <= *place || milestone.is_explained_by_outage(session) {
+        if marker_priority(kind) <= *place || milestone.is_explained_by_outage(session) {
             continue;
         }
-        *place = weight(kind);
+        *place = marker_priority(kind);
         let ahead = milestone.record >= session.next_record();
         let style = if ahead { StyleRole::Future } else { marker_style(kind) };
         styled_row::glyph((area.x + column, area.y), kind.glyph(), style, options.theme, buf);
@@ -181,7 +181,7 @@ fn mark_selected(
 }
 
 /// Draws the current simulated time, the latest milestone and the playback speed.
-fn label(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_status(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let session = run.session;
     let mark = if options.focus == Pane::Timeline { "▸" } else { " " };
     let mut row = Row::new(options.theme)
@@ -212,7 +212,13 @@ fn label(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buf
 }
 
 /// Draws the legend for the markers, and the time range of the axis.
-fn scale(run: &RunView<'_>, options: &ViewOptions<'_>, axis: Axis, area: Rect, buf: &mut Buffer) {
+fn draw_legend(
+    run: &RunView<'_>,
+    options: &ViewOptions<'_>,
+    axis: Axis,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let mut legend = Row::new(options.theme).say(StyleRole::Muted, " ");
     let kinds = [
         (Kind::Input, "fault or repair"),
@@ -230,7 +236,7 @@ fn scale(run: &RunView<'_>, options: &ViewOptions<'_>, axis: Axis, area: Rect, b
         legend.add(StyleRole::Muted, format!(" {word}   "));
     }
     legend.draw(area, buf);
-    let ends = format!("{} to {} ", axis.from, axis.from + axis.shown);
+    let ends = format!("{} to {} ", axis.from, axis.from + axis.duration);
     Row::new(options.theme).say(StyleRole::Muted, ends).draw_right(area, legend.width(), buf);
 }
 
@@ -240,7 +246,7 @@ mod tests {
 
     #[test]
     fn column_and_instant_round_trip() {
-        let axis = Axis { from: Instant(5_000_000), shown: Span::secs(10), width: 80 };
+        let axis = Axis { from: Instant(5_000_000), duration: Span::secs(10), width: 80 };
         for column in 0..80 {
             assert_eq!(axis.column(axis.instant(column)), Some(column));
         }

@@ -8,7 +8,7 @@
 use unicode_width::UnicodeWidthStr;
 
 /// A font: each character with its pixel rows, separated by `/`.
-type Alphabet = [(char, &'static str); 37];
+type Font = [(char, &'static str); 37];
 
 /// The size of block letters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum Size {
 }
 
 #[rustfmt::skip]
-static SMALL: Alphabet = [
+static SMALL: Font = [
     ('A', ".XX./X..X/XXXX/X..X/X..X"),
     ('B', "XXX./X..X/XXX./X..X/XXX."),
     ('C', ".XXX/X.../X.../X.../.XXX"),
@@ -63,7 +63,7 @@ static SMALL: Alphabet = [
 ];
 
 #[rustfmt::skip]
-static TALL: Alphabet = [
+static TALL: Font = [
     ('A', ".XXX./XX.XX/XX.XX/XXXXX/XX.XX/XX.XX/XX.XX"),
     ('B', "XXXX./XX.XX/XX.XX/XXXX./XX.XX/XX.XX/XXXX."),
     ('C', ".XXXX/XX.../XX.../XX.../XX.../XX.../.XXXX"),

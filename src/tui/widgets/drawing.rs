@@ -8,13 +8,13 @@ use ratatui::widgets::{Block, Clear, Widget};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Clears an area and fills it with the theme's background.
-pub(crate) fn wipe(theme: &Theme, area: Rect, buf: &mut Buffer) {
+pub(crate) fn clear_area(theme: &Theme, area: Rect, buf: &mut Buffer) {
     Clear.render(area, buf);
     buf.set_style(area, theme.ink(StyleRole::Text));
 }
 
 /// Draws an empty box centred in `area` and returns its inner area.
-pub(crate) fn boxed(
+pub(crate) fn draw_centred_box(
     theme: &Theme,
     area: Rect,
     width: u16,
@@ -24,7 +24,7 @@ pub(crate) fn boxed(
 ) -> Rect {
     let width = Constraint::Length(width.min(area.width));
     let area = area.centered(width, Constraint::Length(height.min(area.height)));
-    wipe(theme, area, buf);
+    clear_area(theme, area, buf);
     let block = Block::bordered().title(title).border_style(theme.ink(StyleRole::Accent));
     let inner = block.inner(area);
     block.render(area, buf);
@@ -33,11 +33,17 @@ pub(crate) fn boxed(
 
 /// Writes text to a row of `area`, clipped to its width.
 pub(crate) fn put(buf: &mut Buffer, area: Rect, row: u16, text: &str, style: Style) {
-    show(buf, area, row, text, style);
+    put_measured(buf, area, row, text, style);
 }
 
 /// Writes text to a row of `area` and returns the number of columns used.
-pub(crate) fn show(buf: &mut Buffer, area: Rect, row: u16, text: &str, style: Style) -> u16 {
+pub(crate) fn put_measured(
+    buf: &mut Buffer,
+    area: Rect,
+    row: u16,
+    text: &str,
+    style: Style,
+) -> u16 {
     let area = area.intersection(buf.area);
     if row >= area.height || area.width == 0 {
         return 0;

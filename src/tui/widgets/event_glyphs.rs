@@ -5,9 +5,9 @@ use super::theme::StyleRole;
 use crate::lab::Session;
 pub use crate::lab::text::durations::{ago, instant, of, span, waits};
 pub use crate::lab::text::fault_descriptions::{fault, group};
-pub(crate) use crate::lab::text::trace_record::gave_up;
+pub(crate) use crate::lab::text::trace_record::gave_up_label;
 pub use crate::lab::text::trace_record::{describe, message, plain, withheld};
-pub(crate) use crate::oracles::finding::{exact, format_over_bound};
+pub(crate) use crate::oracles::finding::{format_exact, format_over_bound};
 use crate::sim::{
     ClientReport, EventKind, Instant, NodeSnapshot, ProcessState, ProtocolEvent, Record, Role,
 };

@@ -23,17 +23,17 @@ impl<'a> Prose<'a> {
     }
 
     /// Adds a paragraph. If space is short, paragraphs with a higher `rank` are omitted first.
-    pub(crate) fn text(&mut self, rank: u8, style: StyleRole, text: &str) {
-        self.hanging(rank, (style, ""), 0, (style, text));
+    pub(crate) fn add_paragraph(&mut self, rank: u8, style: StyleRole, text: &str) {
+        self.add_hanging(rank, (style, ""), 0, (style, text));
     }
 
     /// Adds an empty row. As with paragraphs, a higher `rank` is omitted first if space is short.
-    pub(crate) fn gap(&mut self, rank: u8) {
-        self.text(rank, StyleRole::Text, "");
+    pub(crate) fn add_blank_row(&mut self, rank: u8) {
+        self.add_paragraph(rank, StyleRole::Text, "");
     }
 
     /// Adds a paragraph that is indented by `indent` columns, with a label in the margin.
-    pub(crate) fn hanging(
+    pub(crate) fn add_hanging(
         &mut self,
         rank: u8,
         label: (StyleRole, &str),
@@ -75,7 +75,7 @@ impl<'a> Prose<'a> {
 }
 
 /// Splits an area into its first `rows` rows and the rest.
-pub(crate) fn split(area: Rect, rows: u16) -> (Rect, Rect) {
+pub(crate) fn split_top(area: Rect, rows: u16) -> (Rect, Rect) {
     let rows = rows.min(area.height);
     (Rect { height: rows, ..area }, Rect { y: area.y + rows, height: area.height - rows, ..area })
 }
@@ -86,7 +86,7 @@ pub(crate) fn first_visible(selected: usize, count: usize, room: usize) -> usize
 }
 
 /// Describes the hidden rows of a scrolled list: `▲ 2 more above  ▼ 3 more below`.
-pub(crate) fn hidden_rows(above: usize, below: usize) -> String {
+pub(crate) fn scroll_hint(above: usize, below: usize) -> String {
     let above = (above > 0).then(|| format!("▲ {above} more above"));
     let below = (below > 0).then(|| format!("▼ {below} more below"));
     above.into_iter().chain(below).collect::<Vec<_>>().join("  ")
@@ -108,13 +108,13 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
         }
         text
     };
-    break_rows(pieces, measure, width, (0, 0)).into_iter().map(join).collect()
+    wrap_pieces(pieces, measure, width, (0, 0)).into_iter().map(join).collect()
 }
 
 /// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns (space
 /// before the piece, width of the piece). The first row is indented by `first` columns, and later
 /// rows by `others`.
-pub(crate) fn break_rows<T>(
+pub(crate) fn wrap_pieces<T>(
     pieces: impl Iterator<Item = T>,
     measure: impl Fn(&T) -> (usize, usize),
     width: usize,

@@ -7,7 +7,7 @@ use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
 /// Opening brackets and quotes, which must not be separated from the text that follows them.
-const OPENING: &str = "([{<“‘«（［｛〈《「『【〔";
+const OPENING_PUNCTUATION: &str = "([{<“‘«（［｛〈《「『【〔";
 /// The preferred places to break a URL, a path or an identifier are after these characters.
 const SEPARATORS: [char; 7] = [' ', '/', '\\', '-', '_', '&', '?'];
 
@@ -43,7 +43,9 @@ pub(super) fn wide_breaks(text: &str) -> impl Iterator<Item = usize> {
     let pairs = text.graphemes(true).zip(text.grapheme_indices(true).skip(1));
     pairs.filter_map(|(before, (at, after))| {
         let is_wide = before.width() > 1 || after.width() > 1;
-        let may_start = after.starts_with(char::is_alphanumeric) || OPENING.contains(after);
-        (is_wide && may_start && before != " " && !OPENING.contains(before)).then_some(at)
+        let may_start =
+            after.starts_with(char::is_alphanumeric) || OPENING_PUNCTUATION.contains(after);
+        (is_wide && may_start && before != " " && !OPENING_PUNCTUATION.contains(before))
+            .then_some(at)
     })
 }

@@ -209,7 +209,8 @@ impl Theme {
     #[must_use]
     pub fn with_few_colours(mut self) -> Theme {
         for style in &mut self.styles {
-            (style.fg, style.bg) = (style.fg.map(nearest), style.bg.map(nearest));
+            (style.fg, style.bg) =
+                (style.fg.map(nearest_xterm_colour), style.bg.map(nearest_xterm_colour));
         }
         self
     }
@@ -261,7 +262,7 @@ impl Theme {
 }
 
 /// Returns the nearest colour in xterm's colour cube and greyscale ramp.
-fn nearest(colour: Color) -> Color {
+fn nearest_xterm_colour(colour: Color) -> Color {
     let Color::Rgb(red, green, blue) = colour else { return colour };
     let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * i32::from(step) };
     let far = |r: i32, g: i32, b: i32| {

@@ -6,7 +6,7 @@ use crate::sim::{
 };
 
 /// Maximum number of unresponsive nodes reported for a request that was sent to all nodes.
-const MISSED_MAX: usize = 64;
+const UNRESPONSIVE_MAX: usize = 64;
 
 impl RegisterClient {
     /// Makes the client record the outcome of each attempt and send it to `monitors`. If `ejects`
@@ -20,7 +20,7 @@ impl RegisterClient {
 
     /// Selects a node for the request, and records in the trace any node that was skipped for being
     /// unhealthy.
-    pub(super) fn choose(&mut self, call: CallId, out: &mut ClientOutbox) -> Address {
+    pub(super) fn select_node(&mut self, call: CallId, out: &mut ClientOutbox) -> Address {
         let (asked, avoided) = self.rotation.choose(out.now());
         if let Some(node) = avoided {
             out.note(ClientReport::Avoided { call, node, by: "ejection" });
@@ -54,7 +54,8 @@ impl RegisterClient {
         out: &mut ClientOutbox,
     ) {
         let open = self.open.get(&call.serial);
-        if let Some(open) = open.filter(|open| open.awaits_response && open.attempt == call.attempt)
+        if let Some(open) =
+            open.filter(|open| open.awaits_response && open.transmission == call.attempt)
         {
             self.report_attempt(from, open.sent_at, outcome != Outcome::Busy, out);
         }
@@ -66,14 +67,14 @@ impl RegisterClient {
         if !open.awaits_response || out.now().since(open.sent_at) < self.timeout {
             return;
         }
-        if !self.is_broadcast(open.tried) {
+        if !self.is_broadcast(open.attempts_started) {
             return self.report_attempt(open.target, open.sent_at, false, out);
         }
         let responses = self.responses.get(&serial);
-        let nodes = (1..=self.nodes).map(Address::Node);
+        let nodes = (1..=self.node_count).map(Address::Node);
         let silent =
             nodes.filter(|node| responses.is_none_or(|responses| !responses.contains_key(node)));
-        for node in silent.take(MISSED_MAX) {
+        for node in silent.take(UNRESPONSIVE_MAX) {
             self.report_attempt(node, open.sent_at, false, out);
         }
     }

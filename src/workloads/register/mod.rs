@@ -41,13 +41,13 @@ pub const EXTRA_SERIALS: u32 = CallId::SERIES;
 const VALUE_BLOCK_SIZE: u64 = 1_000_000;
 /// Upper bound on client numbers when blocks of unique write values are assigned. A client that
 /// uses up its block continues this many blocks further on.
-const CLIENTS: u64 = 1_000;
+const CLIENTS_MAX: u64 = 1_000;
 
 /// Returns the value that a request writes. It is unique within the run and readable: `c2`'s 17th
 /// request writes 2,000,017.
 pub const fn value(client: u16, serial: u32) -> u64 {
     let (round, place) = (serial as u64 / VALUE_BLOCK_SIZE, serial as u64 % VALUE_BLOCK_SIZE);
-    (client as u64 + round * CLIENTS) * VALUE_BLOCK_SIZE + place
+    (client as u64 + round * CLIENTS_MAX) * VALUE_BLOCK_SIZE + place
 }
 
 /// A request that has neither completed nor been abandoned.
@@ -55,11 +55,11 @@ pub const fn value(client: u16, serial: u32) -> u64 {
 struct OpenRequest {
     op: Op,
     /// Number of the latest transmission, from 1. Every retry and redirect increments it.
-    attempt: u16,
+    transmission: u16,
     /// Number of attempts started. Following a redirect does not count.
-    tried: u16,
+    attempts_started: u16,
     /// How many redirects this attempt has followed.
-    hops: u8,
+    redirects: u8,
     /// Node to which the request was last sent.
     target: Address,
     /// Time of the latest transmission.
@@ -72,8 +72,8 @@ struct OpenRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RegisterClient {
     me: Address,
-    nodes: u16,
-    keys: u64,
+    node_count: u16,
+    key_count: u64,
     reads_percent: u8,
     deletes_percent: u8,
     timeout: Span,
@@ -81,13 +81,13 @@ pub struct RegisterClient {
     retry: Retry,
     breaker: Breaker,
     /// Whether each attempt has its own timeout, in addition to the request's deadline.
-    times_out: bool,
+    has_attempt_timeout: bool,
     /// Mean time between requests, or `None` if the rate is zero.
-    gap: Option<Span>,
+    mean_interval: Option<Span>,
     /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
-    surge_gap: Option<Span>,
+    surge_interval: Option<Span>,
     /// Number of extra requests that injected traffic surges and bursts have added so far.
-    extras: u32,
+    extra_requests: u32,
     /// Earliest time of the first request.
     start: Span,
     /// Serial number of the last request, not counting those added by traffic surges and bursts.
@@ -97,7 +97,7 @@ pub struct RegisterClient {
     /// Monitors that receive the outcome of each attempt, or `None` if monitoring is disabled.
     monitors: Option<Vec<Address>>,
     /// Which nodes a request is sent to, and how many matching responses it needs.
-    calls: Calls,
+    call_policy: Calls,
     open: LiteMap<u32, OpenRequest>,
     /// The responses received so far, by request serial number and node. Used only if a request
     /// needs several matching responses, as in BFT protocols.
@@ -105,29 +105,30 @@ pub struct RegisterClient {
 }
 
 impl RegisterClient {
-    /// Creates client `number` of a workload, for a cluster of `nodes` nodes.
-    pub fn new(number: u16, spec: &RegisterSpec, nodes: u16, with: With) -> RegisterClient {
+    /// Creates client `number` of a workload, for a cluster of `node_count` nodes.
+    pub fn new(number: u16, spec: &RegisterSpec, node_count: u16, with: With) -> RegisterClient {
         let all = u64::from(spec.clients) * 1_000_000;
-        let gap = all.checked_div(u64::from(spec.rate_per_second)).map(|us| Span(us.max(1)));
+        let mean_interval =
+            all.checked_div(u64::from(spec.rate_per_second)).map(|us| Span(us.max(1)));
         RegisterClient {
             me: Address::Client(number),
-            nodes,
-            keys: spec.keys,
+            node_count,
+            key_count: spec.keys,
             reads_percent: spec.reads_percent,
             deletes_percent: spec.deletes_percent,
             timeout: spec.timeout,
             deadline: spec.deadline,
             retry: Retry::new(spec.retry, spec.retry_budget_percent, (with.retry, with.budget)),
             breaker: Breaker::new(spec.breaker, with.breaker),
-            times_out: true,
-            gap,
-            surge_gap: None,
-            extras: 0,
+            has_attempt_timeout: true,
+            mean_interval,
+            surge_interval: None,
+            extra_requests: 0,
             start: spec.start,
             serial: 0,
-            rotation: Rotation::new(nodes, spec.pick, false),
+            rotation: Rotation::new(node_count, spec.pick, false),
             monitors: None,
-            calls: Calls::default(),
+            call_policy: Calls::default(),
             open: LiteMap::new(),
             responses: LiteMap::new(),
         }
@@ -137,7 +138,7 @@ impl RegisterClient {
     /// protocol requires.
     #[must_use]
     pub fn calling(mut self, calls: Calls) -> RegisterClient {
-        self.calls = calls;
+        self.call_policy = calls;
         self
     }
 
@@ -150,23 +151,23 @@ impl RegisterClient {
     /// earlier responses. So the timer is armed first, and the random values are drawn even if the
     /// request is then skipped.
     fn on_tick(&mut self, out: &mut ClientOutbox) {
-        let Some(gap) = self.gap else { return };
-        out.arm(ClientTimer::Next, jittered_gap(gap));
+        let Some(gap) = self.mean_interval else { return };
+        out.arm(ClientTimer::Next, jittered_interval(gap));
         // Serial numbers stay unique: a run ends long before 2^32 trace records, so this counter
         // never saturates.
         self.serial = self.serial.saturating_add(1);
-        self.begin(self.serial, out);
+        self.start_request(self.serial, out);
     }
 
     /// Starts an extra request for a traffic surge or burst. It uses a separate range of serial
     /// numbers, so that the scheduled requests stay the same.
     fn begin_extra_request(&mut self, out: &mut ClientOutbox) {
-        self.extras = self.extras.saturating_add(1);
-        self.begin(EXTRA_SERIALS.saturating_add(self.extras), out);
+        self.extra_requests = self.extra_requests.saturating_add(1);
+        self.start_request(EXTRA_SERIALS.saturating_add(self.extra_requests), out);
     }
 
-    fn begin(&mut self, serial: u32, out: &mut ClientOutbox) {
-        let key = out.draw(&(1..=self.keys.max(1)));
+    fn start_request(&mut self, serial: u32, out: &mut ClientOutbox) {
+        let key = out.draw(&(1..=self.key_count.max(1)));
         let reads = out.draw(&(1..=100)) <= u64::from(self.reads_percent);
         if self.open.len() >= OPEN_CALLS_MAX {
             return;
@@ -182,27 +183,27 @@ impl RegisterClient {
         let call = CallId { client: self.me, serial, attempt: 1 };
         out.note(ClientReport::Called { call, op });
         self.retry.called();
-        let (target, sent_at) = (self.choose(call, out), out.now());
+        let (target, sent_at) = (self.select_node(call, out), out.now());
         let open = OpenRequest {
             op,
-            attempt: 1,
-            tried: 1,
-            hops: 0,
+            transmission: 1,
+            attempts_started: 1,
+            redirects: 0,
             target,
             sent_at,
             awaits_response: true,
         };
         self.open.insert(serial, open);
-        self.attempt(call, out);
+        self.send_attempt(call, out);
         if self.open.contains_key(&serial) {
             out.arm(ClientTimer::Deadline { serial }, self.deadline..=self.deadline);
         }
     }
 
     /// Sends an attempt for an open request to a node that the circuit breaker allows.
-    fn attempt(&mut self, call: CallId, out: &mut ClientOutbox) {
+    fn send_attempt(&mut self, call: CallId, out: &mut ClientOutbox) {
         let Some(open) = self.open.get(&call.serial) else { return };
-        let (wanted, tried) = (open.target, open.tried);
+        let (wanted, tried) = (open.target, open.attempts_started);
         let Some(to) = self.first_allowed_node(wanted, tried, call, out) else {
             out.note(ClientReport::Spared { call, by: "circuit breaker" });
             return self.attempt_failed(call.serial, out);
@@ -214,7 +215,7 @@ impl RegisterClient {
             out.note(ClientReport::Retried { call, to });
         }
         self.send_request(to, tried, call, op, out);
-        if self.times_out {
+        if self.has_attempt_timeout {
             let serial = call.serial;
             out.arm(ClientTimer::Patience { serial }, self.timeout..=self.timeout);
         }
@@ -233,10 +234,10 @@ impl RegisterClient {
             return Some(wanted);
         }
         let mut to = wanted;
-        for _ in 0..self.nodes.max(1) {
+        for _ in 0..self.node_count.max(1) {
             let decision = self.breaker.asks(to, out.now());
             if decision == BreakerDecision::Refuses {
-                to = next_node(to, self.nodes);
+                to = next_node(to, self.node_count);
                 continue;
             }
             if to != wanted {
@@ -258,14 +259,14 @@ impl RegisterClient {
         if !self.is_broadcast(tried) {
             return out.call(to, call, op);
         }
-        for node in 1..=self.nodes {
+        for node in 1..=self.node_count {
             out.call(Address::Node(node), call, op);
         }
     }
 
     /// Returns whether an attempt goes to every node.
     fn is_broadcast(&self, tried: u16) -> bool {
-        match self.calls.asks {
+        match self.call_policy.asks {
             Asks::One => false,
             Asks::OneThenAll => tried > 1,
             Asks::All => true,
@@ -275,22 +276,22 @@ impl RegisterClient {
     /// Records a response and returns whether enough nodes agree with it. Only each node's latest
     /// response counts.
     fn has_matching_responses(&mut self, from: Address, serial: u32, outcome: Outcome) -> bool {
-        if self.calls.matching <= 1 {
+        if self.call_policy.matching <= 1 {
             return true;
         }
         let responses = self.responses.entry(serial).or_default();
         responses.insert(from, outcome);
         let same = responses.values().filter(|other| **other == outcome).count();
-        same >= usize::from(self.calls.matching)
+        same >= usize::from(self.call_policy.matching)
     }
 
     /// Resends an open request to `to`, after a redirect or for a retry.
     fn resend(&mut self, serial: u32, to: Address, out: &mut ClientOutbox) {
         let Some(open) = self.open.get_mut(&serial) else { return };
-        open.attempt = open.attempt.saturating_add(1);
+        open.transmission = open.transmission.saturating_add(1);
         (open.target, open.awaits_response, open.sent_at) = (to, true, out.now());
-        let call = CallId { client: self.me, serial, attempt: open.attempt };
-        self.attempt(call, out);
+        let call = CallId { client: self.me, serial, attempt: open.transmission };
+        self.send_attempt(call, out);
     }
 
     fn on_response(
@@ -302,13 +303,13 @@ impl RegisterClient {
     ) {
         let serial = call.serial;
         self.report_response(from, (call, outcome), out);
-        let Some(tried) = self.open.get(&serial).map(|open| open.tried) else { return };
+        let Some(tried) = self.open.get(&serial).map(|open| open.attempts_started) else { return };
         let one = !self.is_broadcast(tried);
         let Some(open) = self.open.get_mut(&serial) else { return };
         if outcome == Outcome::Busy {
             // Fail the current attempt if it went only to this busy node. If the attempt went to
             // all nodes, keep waiting, because the others may still respond.
-            if one && call.attempt == open.attempt && open.awaits_response {
+            if one && call.attempt == open.transmission && open.awaits_response {
                 self.record_breaker_failure(from, call, out);
                 self.attempt_failed(serial, out);
             }
@@ -327,18 +328,18 @@ impl RegisterClient {
             }
             // Send later requests to this node, unless the protocol needs several matching
             // responses. In that case, the last node to respond is no better than the others.
-            if self.calls.matching <= 1 {
+            if self.call_policy.matching <= 1 {
                 self.rotation.prefer(from);
             }
             self.close(serial, out);
             return out.note(ClientReport::Returned { call, op, outcome });
         };
-        if call.attempt != open.attempt || !open.awaits_response {
+        if call.attempt != open.transmission || !open.awaits_response {
             return; // a redirect that comes after the client has moved on
         }
         match to {
-            Some(to) if open.hops < HOPS_MAX => {
-                open.hops += 1;
+            Some(to) if open.redirects < HOPS_MAX => {
+                open.redirects += 1;
                 self.rotation.follow(to);
                 self.resend(serial, to, out);
             }
@@ -352,18 +353,18 @@ impl RegisterClient {
         let Some(open) = self.open.get_mut(&serial) else { return };
         open.awaits_response = false;
         self.rotation.leave(open.target);
-        let wait = match self.retry.again(open.tried) {
+        let wait = match self.retry.again(open.attempts_started) {
             Ok(wait) => wait,
             Err(no_more) => {
                 if no_more == NoMore::Budget {
-                    let call = CallId { client: self.me, serial, attempt: open.attempt };
+                    let call = CallId { client: self.me, serial, attempt: open.transmission };
                     out.note(ClientReport::Spared { call, by: "retry budget" });
                 }
                 return self.give_up(serial, out);
             }
         };
-        open.tried += 1;
-        open.hops = 0;
+        open.attempts_started += 1;
+        open.redirects = 0;
         out.disarm(ClientTimer::Patience { serial });
         out.arm(ClientTimer::Retry { serial }, wait);
     }
@@ -382,15 +383,15 @@ impl RegisterClient {
         let Some(open) = self.open.get(&serial).copied().filter(|open| open.awaits_response) else {
             return;
         };
-        let call = CallId { client: self.me, serial, attempt: open.attempt };
-        if !self.is_broadcast(open.tried) {
+        let call = CallId { client: self.me, serial, attempt: open.transmission };
+        if !self.is_broadcast(open.attempts_started) {
             self.record_breaker_failure(open.target, call, out);
         }
     }
 
     fn give_up(&mut self, serial: u32, out: &mut ClientOutbox) {
         if let Some(open) = self.close(serial, out) {
-            let call = CallId { client: self.me, serial, attempt: open.attempt };
+            let call = CallId { client: self.me, serial, attempt: open.transmission };
             out.note(ClientReport::GaveUp { call, op: open.op });
         }
     }
@@ -405,15 +406,15 @@ impl RegisterClient {
 }
 
 /// Returns the range for the time until the next request: 0.5 to 1.5 times the mean.
-fn jittered_gap(gap: Span) -> RangeInclusive<Span> {
+fn jittered_interval(gap: Span) -> RangeInclusive<Span> {
     Span(gap.0 / 2)..=Span(gap.0 + gap.0 / 2)
 }
 
 impl Client for RegisterClient {
     fn boot(&mut self, out: &mut ClientOutbox) {
-        let first = out.draw(&(1..=u64::from(self.nodes.max(1))));
+        let first = out.draw(&(1..=u64::from(self.node_count.max(1))));
         self.rotation.begin(Address::Node(first as u16));
-        if let Some(gap) = self.gap {
+        if let Some(gap) = self.mean_interval {
             // Start at a random offset in the first interval, so that clients are not synchronised.
             out.arm(ClientTimer::Next, self.start..=self.start + gap);
         }
@@ -423,8 +424,8 @@ impl Client for RegisterClient {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => self.on_tick(out),
             ClientEvent::Timeout(ClientTimer::Extra) => {
-                if let Some(gap) = self.surge_gap {
-                    out.arm(ClientTimer::Extra, jittered_gap(gap));
+                if let Some(gap) = self.surge_interval {
+                    out.arm(ClientTimer::Extra, jittered_interval(gap));
                     self.begin_extra_request(out);
                 }
             }
@@ -433,8 +434,8 @@ impl Client for RegisterClient {
                 self.attempt_failed(serial, out);
             }
             ClientEvent::Timeout(ClientTimer::Retry { serial }) => {
-                let attempt = self.open.get(&serial).map_or(1, |open| open.attempt + 1);
-                let to = self.choose(CallId { client: self.me, serial, attempt }, out);
+                let attempt = self.open.get(&serial).map_or(1, |open| open.transmission + 1);
+                let to = self.select_node(CallId { client: self.me, serial, attempt }, out);
                 self.resend(serial, to, out);
             }
             ClientEvent::Timeout(ClientTimer::Deadline { serial }) => {
@@ -455,7 +456,7 @@ impl Client for RegisterClient {
             BACKOFF => self.retry.backs_off = on,
             JITTER => self.retry.jitters = on,
             BUDGET => self.retry.budget.on = on,
-            TIMEOUT => self.times_out = on,
+            TIMEOUT => self.has_attempt_timeout = on,
             BREAKER => self.breaker.set(on),
             EJECTION if self.monitors.is_some() => self.rotation.set_ejects(on),
             _ => return false,
@@ -469,18 +470,19 @@ impl Client for RegisterClient {
             (BACKOFF, self.retry.backs_off),
             (JITTER, self.retry.jitters),
             (BUDGET, self.retry.budget.on),
-            (TIMEOUT, self.times_out),
+            (TIMEOUT, self.has_attempt_timeout),
             (BREAKER, self.breaker.on),
         ];
-        switches.extend(self.monitors.as_ref().map(|_| (EJECTION, self.rotation.ejects())));
+        switches
+            .extend(self.monitors.as_ref().map(|_| (EJECTION, self.rotation.ejects_unhealthy())));
         switches
     }
 
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
         let more = u64::from(factor.saturating_sub(1));
-        self.surge_gap =
-            self.gap.filter(|_| more > 0).map(|gap| Span((gap.0 / more.max(1)).max(1)));
-        match self.surge_gap {
+        self.surge_interval =
+            self.mean_interval.filter(|_| more > 0).map(|gap| Span((gap.0 / more.max(1)).max(1)));
+        match self.surge_interval {
             Some(gap) => out.arm(ClientTimer::Extra, Span::ZERO..=gap),
             None => out.disarm(ClientTimer::Extra),
         }

@@ -160,7 +160,7 @@ fn keypress_timing_does_not_change_the_run() {
         press(&mut state, &[KeyCode::Char(' ')]);
         ticks(&mut state, frames);
         press(&mut state, &[KeyCode::Char('1')]);
-        state.lab.unwrap().session.acts().to_vec()
+        state.lab.unwrap().session.commands().to_vec()
     };
     let quick = commands(1);
     assert_eq!(quick.len(), 1);

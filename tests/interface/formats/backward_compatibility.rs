@@ -57,9 +57,9 @@ fn stored_replays_and_tokens_keep_all_user_commands() {
             replay.reopen().unwrap_or_else(|error| panic!("{name}: {error}"));
         let left =
             EXPECTED_REPLAYS.iter().find(|left| left.0 == name).expect("each sample is listed");
-        let found = (session.acts().len(), session.clock(), session.in_past());
+        let found = (session.commands().len(), session.clock(), session.in_past());
         assert_eq!(found, (left.1, left.2, left.3), "{name}");
-        assert_eq!(session.acts(), replay.acts, "{name}");
+        assert_eq!(session.commands(), replay.acts, "{name}");
     }
 }
 
@@ -111,9 +111,13 @@ fn stored_progress_loads_and_lessons_resume() {
             let (tutor, run) = Tutor::resume(lesson, kept.clone());
             // A built-in lesson may resume a few steps away from the saved step, because those
             // lessons have been edited since the progress was saved.
-            let is_near =
-                file != "own-lesson" && (name == "facebook" || tutor.at().abs_diff(left) <= 6);
-            assert!(tutor.at() == left || is_near, "{file}: {name} at {}", tutor.at());
+            let is_near = file != "own-lesson"
+                && (name == "facebook" || tutor.step_index().abs_diff(left) <= 6);
+            assert!(
+                tutor.step_index() == left || is_near,
+                "{file}: {name} at {}",
+                tutor.step_index()
+            );
             let now = tutor.progress(&run);
             assert_eq!((&now.answers, now.finished), (&kept.answers, kept.finished), "{file}");
             assert!(now.reached >= kept.reached, "{file}");

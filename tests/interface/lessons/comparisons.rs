@@ -22,8 +22,8 @@ fn silent() -> Lesson {
 /// Advances to the named step, using the correct answers and the first solution of each task.
 fn until(name: &str) -> (Tutor, Session) {
     let (mut tutor, mut run) = Tutor::begin(silent(), LessonProgress::default());
-    while tutor.lesson().beats[tutor.at()].name() != name {
-        let beat = tutor.lesson().beats[tutor.at()].clone();
+    while tutor.lesson().beats[tutor.step_index()].name() != name {
+        let beat = tutor.lesson().beats[tutor.step_index()].clone();
         let mut step = |input| tutor.step(&mut run, input);
         if matches!(beat, LessonStep::Watch(_) | LessonStep::Do(_) | LessonStep::Compare(_)) {
             step(Input::Skip).expect("it comes");
@@ -75,7 +75,7 @@ fn comparison_stops_before_divergence_and_hides_run_names() {
     }
     assert_eq!(tutor.names_beside(), ["crashed", "frozen"]);
     let said = plain(&tutor, &run);
-    let count = tutor.marks()["which"].count;
+    let count = tutor.named_events()["which"].count;
     assert!(said.contains("tossed a coin") && said.contains(&format!("{count} events")), "{said}");
 }
 
@@ -90,7 +90,7 @@ fn step_can_continue_a_compared_run() {
 #[test]
 fn task_rewinds_selects_the_node_and_sets_fault_parameters() {
     let (mut tutor, mut run) = until("slow");
-    assert_eq!(run.clock(), tutor.marks()["healthy"].at);
+    assert_eq!(run.clock(), tutor.named_events()["healthy"].at);
     assert_eq!(tutor.selects(&run), Some(N1));
     assert!(!tutor.runs(), "time waits for the learner");
     let weak = FaultSpec::Slow { node: Target::Node(N1), by: Span::millis(20) };
@@ -127,7 +127,7 @@ fn earlier_runs_are_shown_as_timelines() {
     let lanes = lanes.expect("the page has lanes");
     let ends: Vec<bool> = lanes.iter().map(|lane| lane.ends.is_some()).collect();
     assert_eq!(ends, [false, true, true], "{}", page.plain());
-    assert!(lanes.iter().all(|lane| lane.began == tutor.marks()["healthy"].at));
+    assert!(lanes.iter().all(|lane| lane.began == tutor.named_events()["healthy"].at));
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn multi_run_lesson_resumes_at_the_same_step() {
         progress.lessons.insert("l".to_owned(), tutor.progress(&run));
         let read = Progress::read(&progress.write()).expect("what was written can be read");
         let (again, same) = Tutor::resume(silent(), read.lessons["l"].clone());
-        assert_eq!(again.at(), tutor.at(), "{name}");
+        assert_eq!(again.step_index(), tutor.step_index(), "{name}");
         assert_eq!(same.digest(), run.digest(), "{name}");
         assert_eq!(again.screen(&same), tutor.screen(&run), "{name}");
         assert_eq!(again.progress(&same), tutor.progress(&run), "{name}");

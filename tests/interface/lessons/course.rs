@@ -102,7 +102,7 @@ fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
         for (step, answer) in kept.answers.iter().filter(|_| name != "facebook") {
             let at = lesson.beats.iter().position(|beat| beat.name() == step);
             let at = at.unwrap_or_else(|| panic!("{name} has lost its question `{step}`"));
-            assert!(kept.finished > 0 || at < tutor.at(), "{name} asks `{step}` again");
+            assert!(kept.finished > 0 || at < tutor.step_index(), "{name} asks `{step}` again");
             if let (Some(asked), Some(choice)) = (lesson.beats[at].asked(), answer.choice) {
                 assert_eq!(asked.options[choice].is_right(), answer.right, "{name}: {step}");
             }
@@ -115,7 +115,7 @@ fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
 }
 
 fn options(tutor: &Tutor) -> Vec<String> {
-    let asked = tutor.lesson().beats[tutor.at()].asked().expect("a question is open");
+    let asked = tutor.lesson().beats[tutor.step_index()].asked().expect("a question is open");
     asked.options.iter().map(|option| option.text().to_owned()).collect()
 }
 
@@ -152,7 +152,7 @@ fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
     let (mut tutor, mut run) = Tutor::begin(built_in("exam"), kept);
     let mut seeds = Vec::new();
     while !tutor.is_over() {
-        if let LessonStep::Quiz(question) = tutor.lesson().beats[tutor.at()].clone() {
+        if let LessonStep::Quiz(question) = tutor.lesson().beats[tutor.step_index()].clone() {
             seeds.extend(question.scene.is_some().then(|| run.seed()));
             let is_known = question.revisit.as_deref() != Some(weak);
             let choice = question.options.iter().position(|it| Choice::is_right(it) == is_known);

@@ -34,7 +34,7 @@ fn first() -> Lesson {
 /// Advances to the named step, using the correct answers and the first solution of each task.
 fn until(lesson: &Lesson, name: &str) -> (Tutor, Session) {
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
-    while lesson.beats[tutor.at()].name() != name {
+    while lesson.beats[tutor.step_index()].name() != name {
         complete_step(lesson, &mut tutor, &mut session);
     }
     (tutor, session)
@@ -42,7 +42,7 @@ fn until(lesson: &Lesson, name: &str) -> (Tutor, Session) {
 
 /// Completes one step with its correct answer or first solution.
 fn complete_step(lesson: &Lesson, tutor: &mut Tutor, session: &mut Session) {
-    let at = tutor.at();
+    let at = tutor.step_index();
     let mut step = |input| tutor.step(session, input).expect("the input does something");
     match &lesson.beats[at] {
         LessonStep::Predict(question) | LessonStep::Quiz(question) => {
@@ -70,7 +70,7 @@ fn complete_step(lesson: &Lesson, tutor: &mut Tutor, session: &mut Session) {
         }
         LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
     }
-    if tutor.at() == at && !tutor.is_over() {
+    if tutor.step_index() == at && !tutor.is_over() {
         tutor.step(session, Input::Next).expect("the beat is done");
     }
 }
@@ -191,7 +191,7 @@ fn skipped_prediction_is_stored_as_unanswered() {
     let lesson = small();
     let (mut tutor, mut session) = until(&lesson, "guess");
     tutor.step(&mut session, Input::Skip).expect("one key skips");
-    assert_eq!(lesson.beats[tutor.at()].name(), "stopped");
+    assert_eq!(lesson.beats[tutor.step_index()].name(), "stopped");
     let answer = &tutor.progress(&session).answers["guess"];
     assert_eq!((answer.choice, answer.confidence, answer.right), (None, None, false));
 }
@@ -349,7 +349,7 @@ fn edited_lesson_resumes_and_keeps_its_answers() {
     let mut changed = small();
     changed.seed += 1;
     let (again, _) = Tutor::resume(changed, kept);
-    assert_eq!(again.at(), tutor.at());
+    assert_eq!(again.step_index(), tutor.step_index());
     assert!(again.progress(&session).answers.contains_key("guess"));
 }
 

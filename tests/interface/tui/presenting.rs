@@ -95,11 +95,15 @@ fn answering_never_injects_a_fault() {
         press(&mut state, keys);
         let shown = screen(&mut state);
         assert!(shown.contains("A  All of them") && shown.contains("C  The one"), "{shown}");
-        assert!(state.lab.as_ref().unwrap().session.acts().is_empty(), "{keys}");
+        assert!(state.lab.as_ref().unwrap().session.commands().is_empty(), "{keys}");
     }
     let mut state = open("silence", QUESTION, "");
     press(&mut state, "pagedown 1 8 8");
-    assert_eq!(state.lab.as_ref().unwrap().session.acts().len(), 1, "only the talk's own fault");
+    assert_eq!(
+        state.lab.as_ref().unwrap().session.commands().len(),
+        1,
+        "only the talk's own fault"
+    );
 }
 
 #[test]

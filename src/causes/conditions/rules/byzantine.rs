@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::sim::{Address, CorruptionSite, EventKind, FaultPrimitive, Lie, MessageSummary};
 
 /// The message fields that identify which consensus instance a message belongs to.
-const POSITION: [&str; 7] = ["view", "seq", "height", "round", "order", "ballot", "slot"];
+const INSTANCE_FIELDS: [&str; 7] = ["view", "seq", "height", "round", "order", "ballot", "slot"];
 /// The message fields that carry the value being proposed or voted for.
-const CONTENT: [&str; 4] = ["digest", "block", "attack", "value"];
+const VALUE_FIELDS: [&str; 4] = ["digest", "block", "attack", "value"];
 
 type Position = Vec<(&'static str, u64)>;
 
@@ -32,15 +32,16 @@ impl Tampering {
         (node, to): (Address, Address),
         message: &MessageSummary,
     ) -> Option<Fact> {
-        let content = CONTENT.iter().find_map(|name| field(message, name))?;
-        let position = POSITION.iter().filter_map(|name| Some((*name, field(message, name)?)));
+        let content = VALUE_FIELDS.iter().find_map(|name| field(message, name))?;
+        let position =
+            INSTANCE_FIELDS.iter().filter_map(|name| Some((*name, field(message, name)?)));
         let position = Some(position.collect::<Position>()).filter(|it| !it.is_empty())?;
         let key = (node, message.kind.name, position.clone());
         let (before, other) = *self.first_sent.entry(key).or_insert((content, to));
         let role = seen.cluster.role(node).map(|(role, _)| role).filter(|role| role.leads());
         (before != content && other != to).then(|| {
-            let kind = Kind::Equivocation { role, position, to: [other, to] };
-            let fact = Fact::at(node, kind).labelled(message.kind.name);
+            let kind = ConditionKind::Equivocation { role, position, recipients: [other, to] };
+            let fact = Fact::at_node(node, kind).labelled(message.kind.name);
             self.first_equivocation.entry(node).or_insert(fact).clone()
         })
     }
@@ -51,29 +52,34 @@ impl Rule for Tampering {
         let Observation { record, cluster, .. } = *seen;
         let Some(node) = record.who else { return };
         match &record.what {
-            EventKind::Corrupted { spot } => log.note(Fact::at(node, Kind::BitFlip(*spot)), record),
+            EventKind::Corrupted { spot } => {
+                log.log_occurrence(Fact::at_node(node, ConditionKind::BitFlip(*spot)), record)
+            }
             EventKind::Sent { to, detail } => {
                 let causes = record.because.iter().filter_map(|it| cluster.primitive(it.id()));
                 for cause in causes {
                     let kind = match cause {
                         FaultPrimitive::Lie { lie: Lie::Tell { says, .. }, .. } => {
-                            Kind::Falsified(Some(*says))
+                            ConditionKind::Falsified(Some(*says))
                         }
-                        FaultPrimitive::Content { .. } => Kind::Falsified(None),
+                        FaultPrimitive::Content { .. } => ConditionKind::Falsified(None),
                         FaultPrimitive::Corrupt { spot, .. }
                             if [CorruptionSite::Core, CorruptionSite::Transit].contains(spot) =>
                         {
-                            Kind::BitFlip(*spot)
+                            ConditionKind::BitFlip(*spot)
                         }
                         _ => continue,
                     };
-                    log.note(Fact::between(node, *to, kind).labelled(detail.kind.name), record);
+                    log.log_occurrence(
+                        Fact::between(node, *to, kind).labelled(detail.kind.name),
+                        record,
+                    );
                 }
                 if cluster.impairment(node) == Some(Impairment::Byzantine)
                     && cluster.impairment(*to) != Some(Impairment::Byzantine)
                     && let Some(fact) = self.equivocation(seen, (node, *to), detail)
                 {
-                    log.note(fact, record);
+                    log.log_occurrence(fact, record);
                 }
             }
             _ => {}

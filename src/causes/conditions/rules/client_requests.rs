@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Rule, is_off};
+use super::{Rule, is_switch_off};
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::Scenario;
 use crate::sim::client::breaker_state::Circuit;
@@ -14,7 +14,7 @@ use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{Address, ClientReport, ClientTimer, EventId, EventKind, Instant, Span};
 
 /// The length of the intervals in which request rates are measured.
-const INTERVAL: Span = Span::secs(1);
+const RATE_INTERVAL: Span = Span::secs(1);
 /// A response is slow if it takes this many times the mean from before the first fault.
 const SLOW_FACTOR: u64 = 4;
 const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
@@ -22,30 +22,30 @@ const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
 /// Compares the rate and latency of requests, between two services or cluster-wide, with their
 /// values before the first fault.
 #[derive(Debug, Default)]
-pub(super) struct Meter {
+pub(super) struct TrafficMeter {
     /// The index of the current one-second interval, and the number of requests in it so far.
     interval: (u64, u64),
     /// The baseline request rate, as (number of intervals, number of requests) before the first
     /// fault.
     baseline: (u64, u64),
     /// The number of responses before the first fault, and their total latency.
-    latency: (u64, u64),
+    baseline_latency: (u64, u64),
     /// The end of the last completed interval if its request rate was far above the baseline, or
     /// else `None`.
     high_until: Option<Instant>,
 }
 
-impl Meter {
+impl TrafficMeter {
     /// Counts one request, and logs a `LoadRise` condition if the interval that just ended had
     /// about twice the baseline request rate or more. `path` is the (caller, callee) pair to log it
     /// for; `None` means the whole cluster.
-    pub fn send(
+    pub fn count_request(
         &mut self,
         seen: &Observation<'_>,
         path: Option<(Address, Address)>,
         log: &mut ConditionLog,
     ) {
-        let now = seen.record.at.0 / INTERVAL.0;
+        let now = seen.record.at.0 / RATE_INTERVAL.0;
         let (interval, count) = self.interval;
         self.interval = (now, if interval == now { count + 1 } else { 1 });
         if interval == now || count == 0 {
@@ -61,25 +61,26 @@ impl Meter {
         {
             self.high_until = Some(seen.record.at);
             let (peer, node) = path.unzip();
-            let fact = Fact { node, peer, ..Fact::of_cluster(Kind::LoadRise { normal }) };
-            let since =
-                Instant(interval * INTERVAL.0).max(seen.cluster.last_fault.unwrap_or_default());
-            log.measure(fact, seen.record, since, count);
+            let fact = Fact { node, peer, ..Fact::of_cluster(ConditionKind::LoadRise { normal }) };
+            let since = Instant(interval * RATE_INTERVAL.0)
+                .max(seen.cluster.last_fault.unwrap_or_default());
+            log.log_measurement(fact, seen.record, since, count);
         }
     }
 
-    pub fn is_high(&self, now: Instant) -> bool {
-        self.high_until.is_some_and(|end| now.since(end).0 <= INTERVAL.0 * 2)
+    pub fn is_rate_high(&self, now: Instant) -> bool {
+        self.high_until.is_some_and(|end| now.since(end).0 <= RATE_INTERVAL.0 * 2)
     }
 
     /// Records a response's latency. If it is far above the mean from before the first fault,
     /// returns that mean.
-    pub fn respond(&mut self, seen: &Observation<'_>, latency: Span) -> Option<Span> {
+    pub fn record_response(&mut self, seen: &Observation<'_>, latency: Span) -> Option<Span> {
         if seen.cluster.last_fault.is_none() {
-            self.latency = (self.latency.0 + 1, self.latency.1 + latency.0);
+            self.baseline_latency =
+                (self.baseline_latency.0 + 1, self.baseline_latency.1 + latency.0);
             return None;
         }
-        let normal = self.latency.1.checked_div(self.latency.0)?;
+        let normal = self.baseline_latency.1.checked_div(self.baseline_latency.0)?;
         (latency.0 > normal * SLOW_FACTOR).then_some(Span(normal))
     }
 }
@@ -96,26 +97,26 @@ struct Attempt {
 #[derive(Debug)]
 pub(super) struct Requests {
     /// Whether the scenario models service time, so that a higher request rate can overload nodes.
-    has_capacity: bool,
+    models_capacity: bool,
     retries: bool,
-    meter: Meter,
+    meter: TrafficMeter,
     /// The request attempts that await a response. The key is the event that the client was
     /// handling when it sent the attempt, which is also the cause of the attempt's timeout.
     attempts: BTreeMap<EventId, Attempt>,
     /// For each pending request, the key in `attempts` of its latest attempt.
-    latest: BTreeMap<(Address, u32), EventId>,
+    latest_attempt: BTreeMap<(Address, u32), EventId>,
     last_cause: Option<EventId>,
 }
 
 impl Requests {
     pub fn new(scenario: &Scenario) -> Requests {
-        let (meter, attempts, latest) = Default::default();
+        let (meter, attempts, latest_attempt) = Default::default();
         Requests {
-            has_capacity: scenario.service.is_some(),
-            retries: !is_off(scenario, "retry"),
+            models_capacity: scenario.service.is_some(),
+            retries: !is_switch_off(scenario, "retry"),
             meter,
             attempts,
-            latest,
+            latest_attempt,
             last_cause: None,
         }
     }
@@ -137,9 +138,9 @@ impl Rule for Requests {
                 } else {
                     self.attempts.insert(cause, attempt);
                 }
-                self.latest.insert((client, detail.values[0] as u32), cause);
-                if self.has_capacity {
-                    self.meter.send(seen, None, log);
+                self.latest_attempt.insert((client, detail.values[0] as u32), cause);
+                if self.models_capacity {
+                    self.meter.count_request(seen, None, log);
                 }
             }
             EventKind::Fired { timer: ATTEMPT_TIMER } => {
@@ -151,41 +152,54 @@ impl Rule for Requests {
                 // Log the timeout only if the node is impaired, unreachable or overloaded. If a
                 // healthy node is blocked, another rule logs the reason.
                 if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
-                    let kind = Kind::Timeouts {
+                    let kind = ConditionKind::Timeouts {
                         impairment,
                         is_cut,
                         timeout: record.at.since(sent),
                         by_client: true,
                         is_final: !self.retries,
                     };
-                    log.note(Fact::between(node, client, kind).by(cluster.fault_at(node)), record);
+                    log.log_occurrence(
+                        Fact::between(node, client, kind).caused_by(cluster.worst_fault_at(node)),
+                        record,
+                    );
                 }
             }
             EventKind::Delivered { from, detail } if detail.kind == &ANSWER => {
-                let latest = self.latest.get(&(client, detail.values[0] as u32));
+                let latest = self.latest_attempt.get(&(client, detail.values[0] as u32));
                 let latest =
                     latest.filter(|id| self.attempts.get(id).is_some_and(|it| it.node == *from));
                 let Some(attempt) = latest.and_then(|id| self.attempts.remove(id)) else { return };
                 let (latency, impairment) = (record.at.since(attempt.sent), attempt.impairment);
-                if let Some(normal) = self.meter.respond(seen, latency)
+                if let Some(normal) = self.meter.record_response(seen, latency)
                     && impairment
                         .is_some_and(|it| [Impairment::Slow, Impairment::Gray].contains(&it))
                 {
-                    let fact =
-                        Fact::between(*from, client, Kind::SlowResponses { impairment, normal });
-                    log.measure(fact.by(cluster.fault_at(*from)), record, attempt.sent, latency.0);
+                    let fact = Fact::between(
+                        *from,
+                        client,
+                        ConditionKind::SlowResponses { impairment, normal },
+                    );
+                    log.log_measurement(
+                        fact.caused_by(cluster.worst_fault_at(*from)),
+                        record,
+                        attempt.sent,
+                        latency.0,
+                    );
                 }
             }
-            EventKind::Client(ClientReport::Retried { .. }) if self.meter.is_high(record.at) => {
-                log.note(Fact::at(client, Kind::Retries), record);
+            EventKind::Client(ClientReport::Retried { .. })
+                if self.meter.is_rate_high(record.at) =>
+            {
+                log.log_occurrence(Fact::at_node(client, ConditionKind::Retries), record);
             }
             EventKind::Client(ClientReport::Circuit { state: Circuit::Open, .. }) => {
-                log.note(Fact::at(client, Kind::BreakerOpens), record);
+                log.log_occurrence(Fact::at_node(client, ConditionKind::BreakerOpens), record);
             }
             EventKind::Client(
                 ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },
             ) => {
-                let latest = self.latest.remove(&(client, call.serial));
+                let latest = self.latest_attempt.remove(&(client, call.serial));
                 latest.and_then(|id| self.attempts.remove(&id));
             }
             _ => {}

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
-use crate::lab::scenario::Rotation;
+use crate::lab::scenario::LeaderRotation;
 use crate::sim::{Address, EventKind, ProtocolEvent, Role};
 
 #[derive(Debug, Default)]
@@ -22,7 +22,7 @@ pub(super) struct Rounds {
 impl Rounds {
     /// Handles `node` starting an election or proposal in epoch `new`. An undecided one from an
     /// earlier epoch is logged as a split vote or a preemption.
-    fn campaign(
+    fn on_campaign(
         &mut self,
         seen: &Observation<'_>,
         node: Address,
@@ -37,11 +37,17 @@ impl Rounds {
             }
             Some((epoch, candidates)) if candidates.len() > 1 => {
                 let candidates = Vec::from_iter(candidates);
-                log.note(Fact::of_cluster(Kind::SplitVote { epoch, candidates }), seen.record);
+                log.log_occurrence(
+                    Fact::of_cluster(ConditionKind::SplitVote { epoch, candidates }),
+                    seen.record,
+                );
             }
             Some((_, candidates)) => {
                 for earlier in candidates.into_iter().filter(|earlier| *earlier != node) {
-                    log.note(Fact::between(earlier, node, Kind::Preempted), seen.record);
+                    log.log_occurrence(
+                        Fact::between(earlier, node, ConditionKind::Preempted),
+                        seen.record,
+                    );
                 }
             }
             None => {}
@@ -49,8 +55,14 @@ impl Rounds {
         self.election = Some((new, BTreeSet::from([node])));
     }
 
-    fn fail(&mut self, seen: &Observation<'_>, round: (u64, u64), log: &mut ConditionLog) {
-        let Some(Rotation { leader, role, is_view, timeout }) = seen.cluster.protocol.rotation
+    fn on_round_failed(
+        &mut self,
+        seen: &Observation<'_>,
+        round: (u64, u64),
+        log: &mut ConditionLog,
+    ) {
+        let Some(LeaderRotation { leader, role, uses_views, timeout }) =
+            seen.cluster.protocol.rotation
         else {
             return;
         };
@@ -65,8 +77,9 @@ impl Rounds {
             self.last_failed = Some(round);
             let leader = Address::Node(leader(round, seen.cluster.nodes.len() as u16));
             let impairment = seen.cluster.impairment(leader);
-            let kind = Kind::RoundFailed { is_view, role, impairment, timeout };
-            log.note(Fact::at(leader, kind), seen.record);
+            let kind =
+                ConditionKind::RoundFailed { is_view: uses_views, role, impairment, timeout };
+            log.log_occurrence(Fact::at_node(leader, kind), seen.record);
         }
     }
 }
@@ -83,7 +96,7 @@ impl Rule for Rounds {
                 let campaigns =
                     *role == Role::Candidate || *role == Role::Proposer && is_leaderless;
                 if campaigns && seen.cluster.has_quorum(node) {
-                    self.campaign(seen, node, *epoch, log);
+                    self.on_campaign(seen, node, *epoch, log);
                 }
             }
             EventKind::Noted(ProtocolEvent::Decided { .. }) if is_leaderless => {
@@ -91,7 +104,7 @@ impl Rule for Rounds {
             }
             EventKind::Fired { timer: "view timeout" } => {
                 if let Some((_, view)) = seen.cluster.role(node) {
-                    self.fail(seen, (view, 0), log);
+                    self.on_round_failed(seen, (view, 0), log);
                 }
             }
             // A prevote in round r > 0 shows that round r - 1 ended without a decision.
@@ -99,7 +112,7 @@ impl Rule for Rounds {
                 if let Some((height, round @ 1..)) =
                     field(detail, "height").zip(field(detail, "round"))
                 {
-                    self.fail(seen, (height, round - 1), log);
+                    self.on_round_failed(seen, (height, round - 1), log);
                 }
             }
             _ => {}

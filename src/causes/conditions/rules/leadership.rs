@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::{Cluster, Impairment, Trigger};
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::sim::{
     Address, ClientReport, EventKind, Instant, MessageClass, Outcome, ProtocolEvent, Role, Span,
@@ -45,8 +45,8 @@ impl Leadership {
             .into_iter()
             .chain(cluster.protocol.lock_service.map(|node| (node, Role::Member)));
         let impaired = |(node, role)| {
-            let kind = Kind::RoleImpaired { role, impairment: cluster.impairment(node)? };
-            Some(Fact::at(node, kind).by(cluster.fault_at(node)))
+            let kind = ConditionKind::RoleImpaired { role, impairment: cluster.impairment(node)? };
+            Some(Fact::at_node(node, kind).caused_by(cluster.worst_fault_at(node)))
         };
         holders.filter_map(impaired).collect()
     }
@@ -75,11 +75,11 @@ impl Leadership {
                 Some((
                     _,
                     Trigger::Timer(_) | Trigger::Message { from: Address::Client(_), .. },
-                )) if seen.cluster.protocol.lock_service.is_some() => Kind::LeaseExpired,
-                Some(((role, _), on)) => Kind::SteppedDown { role, on },
+                )) if seen.cluster.protocol.lock_service.is_some() => ConditionKind::LeaseExpired,
+                Some(((role, _), on)) => ConditionKind::SteppedDown { role, trigger: on },
                 None => return,
             };
-            return log.note(Fact::at(node, kind), seen.record);
+            return log.log_occurrence(Fact::at_node(node, kind), seen.record);
         }
         self.leaders.insert(node, (role, epoch));
         // If a restarted primary resumes the view that it already led, there was no election to
@@ -93,9 +93,15 @@ impl Leadership {
         let voters = self.votes.remove(&node).filter(|(voted_in, _)| *voted_in == epoch);
         let voters = Vec::from_iter(voters.map(|(_, voters)| voters).unwrap_or_default());
         for voter in voters.iter().filter(|voter| self.lost_disk.contains(voter)) {
-            log.note(Fact::between(*voter, node, Kind::VoteAfterDiskLoss { epoch }), seen.record);
+            log.log_occurrence(
+                Fact::between(*voter, node, ConditionKind::VoteAfterDiskLoss { epoch }),
+                seen.record,
+            );
         }
-        log.note(Fact::at(node, Kind::Elected { role, epoch, voters }), seen.record);
+        log.log_occurrence(
+            Fact::at_node(node, ConditionKind::Elected { role, epoch, voters }),
+            seen.record,
+        );
     }
 
     /// Returns a `DeposedLeader` condition if `server` still considers itself leader although
@@ -103,7 +109,7 @@ impl Leadership {
     fn deposed(&self, cluster: &Cluster, server: Address) -> Option<Fact> {
         let (role, epoch) = *self.leaders.get(&server)?;
         let (successor, _, successor_epoch) = cluster.leader.filter(|it| it.2 > epoch)?;
-        let kind = Kind::DeposedLeader { role, epoch, successor_epoch };
+        let kind = ConditionKind::DeposedLeader { role, epoch, successor_epoch };
         Some(Fact::between(server, successor, kind))
     }
 }
@@ -119,8 +125,8 @@ impl Rule for Leadership {
                 // A proposer never becomes leader, so check its voters for disk loss now.
                 let is_proposer = cluster.role(*candidate).is_some_and(|it| it.0 == Role::Proposer);
                 if is_proposer && self.lost_disk.contains(&voter) {
-                    let kind = Kind::VoteAfterDiskLoss { epoch: *epoch };
-                    log.note(Fact::between(voter, *candidate, kind), record);
+                    let kind = ConditionKind::VoteAfterDiskLoss { epoch: *epoch };
+                    log.log_occurrence(Fact::between(voter, *candidate, kind), record);
                 }
                 let votes = self.votes.entry(*candidate).or_default();
                 if votes.0 < *epoch {
@@ -133,7 +139,10 @@ impl Rule for Leadership {
             {
                 let has_led = self.leaders.remove(&node).is_some();
                 if cluster.protocol.detection.is_some() && (has_led || cluster.leader.is_none()) {
-                    log.note(Fact::at(node, Kind::AwaitingDetection), record);
+                    log.log_occurrence(
+                        Fact::at_node(node, ConditionKind::AwaitingDetection),
+                        record,
+                    );
                 }
             }
             (EventKind::Noted(ProtocolEvent::Suspects(node)), _) => {
@@ -145,8 +154,8 @@ impl Rule for Leadership {
                     && cluster.impairment(*from) == Some(Impairment::Gray)
                     && !self.suspected.contains(from) =>
             {
-                let fact = Fact::at(*from, Kind::HeartbeatsArrive);
-                log.note(fact.labelled(detail.kind.name), record);
+                let fact = Fact::at_node(*from, ConditionKind::HeartbeatsArrive);
+                log.log_occurrence(fact.labelled(detail.kind.name), record);
             }
             (EventKind::Forgot { writes: 1.. }, Some(node)) => {
                 self.lost_disk.insert(node);
@@ -157,8 +166,8 @@ impl Rule for Leadership {
                     && cluster.protocol.rotation.is_none()
                     && cluster.leader.is_some_and(|it| it.0 == *from && it.1.is_alone()) =>
             {
-                let fact = Fact::at(*from, Kind::HeartbeatsArrive);
-                log.note(fact.by(cluster.fault_at(*from)), record);
+                let fact = Fact::at_node(*from, ConditionKind::HeartbeatsArrive);
+                log.log_occurrence(fact.caused_by(cluster.worst_fault_at(*from)), record);
             }
             (
                 EventKind::Client(ClientReport::Returned {
@@ -170,7 +179,7 @@ impl Rule for Leadership {
                 if let Some(Trigger::Message { from, .. }) = cluster.trigger(client)
                     && let Some(fact) = self.deposed(cluster, from)
                 {
-                    log.note(fact, record);
+                    log.log_occurrence(fact, record);
                 }
             }
             _ => {}

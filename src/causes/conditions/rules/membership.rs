@@ -9,18 +9,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::sim::{Address, EventKind, Instant, ProtocolEvent, Record, Role};
 
 /// The text of the protocol event that a leader reports when it adds a member.
-const JOINS: &str = "makes n# a member";
-const LEAVES: &str = "removes n# from the members";
+const JOIN_EVENT: &str = "makes n# a member";
+const LEAVE_EVENT: &str = "removes n# from the members";
 
 /// Returns whether an event may change the configuration that a node uses.
-pub(crate) fn changes(note: &ProtocolEvent) -> bool {
+pub(crate) fn changes_configuration(note: &ProtocolEvent) -> bool {
     match note {
-        ProtocolEvent::Other(did, _) => [JOINS, LEAVES].contains(did),
+        ProtocolEvent::Other(did, _) => [JOIN_EVENT, LEAVE_EVENT].contains(did),
         // A configuration entry has a content hash but, unlike a command, no client request ID.
         ProtocolEvent::Appended { entry, .. } => entry.value == 0 && entry.content != 0,
         ProtocolEvent::Truncated { .. } | ProtocolEvent::Restored(_) => true,
@@ -35,13 +35,13 @@ type Members = BTreeSet<Address>;
 pub(crate) struct Configurations {
     initial: Members,
     /// Whether some node is not a member of the initial configuration.
-    has_outsider: bool,
+    has_non_member: bool,
     /// The members of each configuration, by the content hash of its log entry.
     members_by_hash: BTreeMap<u64, Members>,
     /// The log index and content hash of each configuration entry in each node's log.
     logs: BTreeMap<Address, Vec<(u64, u64)>>,
     /// The configuration that each leader is about to append.
-    next: BTreeMap<Address, Members>,
+    pending: BTreeMap<Address, Members>,
 }
 
 impl Configurations {
@@ -50,19 +50,19 @@ impl Configurations {
         let (Some(who), EventKind::Noted(note)) = (record.who, &record.what) else { return false };
         match note {
             ProtocolEvent::Role { role, .. } if record.at == Instant::ZERO => {
-                self.has_outsider |= *role == Role::Listener;
+                self.has_non_member |= *role == Role::Listener;
                 self.initial.extend((*role != Role::Listener).then_some(who));
             }
-            _ if !changes(note) => {}
+            _ if !changes_configuration(note) => {}
             ProtocolEvent::Other(did, [node, _]) => {
                 let current = self.used_by(who).unwrap_or(&self.initial).clone();
-                let (members, node) = (self.next.entry(who).or_insert(current), *node as u16);
+                let (members, node) = (self.pending.entry(who).or_insert(current), *node as u16);
                 members.retain(|member| *member != Address::Node(node));
-                members.extend((*did == JOINS).then_some(Address::Node(node)));
+                members.extend((*did == JOIN_EVENT).then_some(Address::Node(node)));
             }
             ProtocolEvent::Appended { slot, entry } => {
                 self.members_by_hash
-                    .extend(self.next.remove(&who).map(|next| (entry.content, next)));
+                    .extend(self.pending.remove(&who).map(|next| (entry.content, next)));
                 if self.members_by_hash.contains_key(&entry.content) {
                     self.logs.entry(who).or_default().push((*slot, entry.content));
                 }
@@ -78,7 +78,7 @@ impl Configurations {
             }
             _ => {}
         }
-        !self.members_by_hash.is_empty() && changes(note)
+        !self.members_by_hash.is_empty() && changes_configuration(note)
     }
 
     /// Returns the configuration that a node uses, or `None` if all nodes are permanent members.
@@ -86,7 +86,7 @@ impl Configurations {
         let newest = self.logs.get(&who).and_then(|log| log.last());
         let newest =
             newest.and_then(|(_, hash)| self.members_by_hash.get(hash)).unwrap_or(&self.initial);
-        (self.has_outsider || !self.members_by_hash.is_empty()).then_some(newest)
+        (self.has_non_member || !self.members_by_hash.is_empty()).then_some(newest)
     }
 }
 
@@ -117,15 +117,15 @@ impl Rule for Membership {
             return;
         };
         if role == Some(Role::Candidate) && !own.contains(&node) {
-            log.note(Fact::at(node, Kind::RemovedCandidate), record);
+            log.log_occurrence(Fact::at_node(node, ConditionKind::RemovedCandidate), record);
         }
         for former in &self.leaders {
             if let Some(other) = of(*former).filter(|other| majorities_may_be_disjoint(own, other))
                 && self.reported.insert((leader.min(*former), leader.max(*former)))
             {
                 let [own, other] = [own, other].map(|members| members.iter().copied().collect());
-                let kind = Kind::DisjointConfigurations { own, other };
-                log.note(Fact::between(leader, *former, kind), record);
+                let kind = ConditionKind::DisjointConfigurations { own, other };
+                log.log_occurrence(Fact::between(leader, *former, kind), record);
             }
         }
     }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Trigger;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::causes::trace::index::noise;
 use crate::lab::Scenario;
-use crate::lab::scenario::OnSilence;
+use crate::lab::scenario::TimeoutReaction;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{
@@ -22,7 +22,7 @@ const LATE_FACTOR: u64 = 2;
 
 #[derive(Debug)]
 pub(super) struct Messages {
-    normal: Span,
+    normal_latency: Span,
     /// The send time of each message in flight.
     in_flight: BTreeMap<EventId, Instant>,
     /// The write requests involved in the failure being explained, by the value that they write.
@@ -34,7 +34,7 @@ pub(super) struct Messages {
 impl Messages {
     pub fn new(scenario: &Scenario) -> Messages {
         let (in_flight, writes, probed) = Default::default();
-        Messages { normal: noise(&scenario.network), in_flight, writes, probed }
+        Messages { normal_latency: noise(&scenario.network), in_flight, writes, probed }
     }
 
     /// Returns the client request that a message belongs to, if the message's traced fields
@@ -69,20 +69,30 @@ impl Rule for Messages {
                 }
             }
             EventKind::Fired { timer: "ack timeout" } => {
-                if let (Some(target), Some(OnSilence::PingTimeout(timeout))) =
+                if let (Some(target), Some(TimeoutReaction::PingTimeout(timeout))) =
                     (self.probed.get(&who), cluster.protocol.on_silence)
                 {
-                    log.note(Fact::between(who, *target, Kind::ProbeTimeouts { timeout }), record);
+                    log.log_occurrence(
+                        Fact::between(who, *target, ConditionKind::ProbeTimeouts { timeout }),
+                        record,
+                    );
                 }
             }
             EventKind::Delivered { from, detail } => {
                 let Some(sent) = send.and_then(|send| self.in_flight.remove(&send)) else { return };
                 let latency = record.at.since(sent);
-                if latency.0 > self.normal.0 * LATE_FACTOR && !is_monitoring([*from, who]) {
-                    let fault = record.because.iter().find_map(|cause| cluster.fault(cause.id()));
-                    let fact =
-                        Fact::between(*from, who, Kind::Delayed { normal: self.normal }).by(fault);
-                    log.measure(fact.labelled(detail.kind.name), record, sent, latency.0);
+                if latency.0 > self.normal_latency.0 * LATE_FACTOR && !is_monitoring([*from, who]) {
+                    let fault = record
+                        .because
+                        .iter()
+                        .find_map(|cause| cluster.fault_applied_by(cause.id()));
+                    let fact = Fact::between(
+                        *from,
+                        who,
+                        ConditionKind::Delayed { normal: self.normal_latency },
+                    )
+                    .caused_by(fault);
+                    log.log_measurement(fact.labelled(detail.kind.name), record, sent, latency.0);
                 }
             }
             EventKind::Withheld { from, detail, why } => {
@@ -93,11 +103,14 @@ impl Rule for Messages {
                 // instead.
                 let is_attempt = detail.kind == &CALL && why == DropReason::Down;
                 if !is_monitoring([*from, who]) && !is_attempt {
-                    log.note(fact(Kind::Dropped(why)), record);
+                    log.log_occurrence(fact(ConditionKind::Dropped(why)), record);
                 }
                 let request = self.request(detail, [*from, who]).filter(|_| detail.kind != &CALL);
                 if let Some(request) = request.filter(|it| focus.requests.contains(it)) {
-                    log.note(fact(Kind::RequestMessageLost { request, why }), record);
+                    log.log_occurrence(
+                        fact(ConditionKind::RequestMessageLost { request, reason: why }),
+                        record,
+                    );
                 }
             }
             _ => {}

@@ -31,7 +31,7 @@ pub(super) trait Rule: Debug + Send + Sync {
 }
 
 /// Creates the rules that apply to a scenario.
-pub(super) fn all(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
+pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     let mut rules: Vec<Box<dyn Rule>> = vec![
         Box::<oracle_errors::OracleErrors>::default(),
         Box::new(messages::Messages::new(scenario)),
@@ -52,7 +52,7 @@ pub(super) fn all(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
 }
 
 /// Returns whether the feature toggle `switch` exists in the scenario and is initially off.
-fn is_off(scenario: &Scenario, switch: &str) -> bool {
+fn is_switch_off(scenario: &Scenario, switch: &str) -> bool {
     let world = build_simulation::world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     world.scene().switches.contains(&(switch, false))
 }

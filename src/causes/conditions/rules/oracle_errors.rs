@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::{Explains, Importance, Kind, Relevance};
+use crate::causes::conditions::condition_kind::{
+    ConditionKind, ExplainedFailures, Importance, Relevance,
+};
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::oracles::{Finding, Severity, Signal, Subject};
 use crate::sim::{Address, EventKind, ProtocolEvent};
@@ -20,20 +22,20 @@ pub(super) struct OracleErrors {
 /// if the finding is itself a failure or only a symptom.
 fn relevance(finding: &Finding) -> Option<Relevance> {
     Some(match (finding.grade, finding.property) {
-        (Severity::Breach, _) => (Explains::Safety, Importance::Supporting),
+        (Severity::Breach, _) => (ExplainedFailures::Safety, Importance::Supporting),
         (Severity::Failure | Severity::Stall, _) | (_, "proven culprit") => return None,
         (_, "no leader" | "overloaded" | "locked out" | "in doubt") => {
-            (Explains::Liveness, Importance::Key)
+            (ExplainedFailures::Liveness, Importance::Key)
         }
-        (_, "impaired") => (Explains::Both, Importance::Key),
-        (_, "gray failure" | "false alarm") => (Explains::Liveness, Importance::Minor),
+        (_, "impaired") => (ExplainedFailures::Both, Importance::Key),
+        (_, "gray failure" | "false alarm") => (ExplainedFailures::Liveness, Importance::Minor),
         (_, "lacks acknowledged data" | "stale write") => {
-            (Explains::Safety, Importance::Supporting)
+            (ExplainedFailures::Safety, Importance::Supporting)
         }
         (_, "diverged log" | "stale leader" | "two leaders") => {
-            (Explains::Safety, Importance::Minor)
+            (ExplainedFailures::Safety, Importance::Minor)
         }
-        _ => (Explains::Both, Importance::Supporting),
+        _ => (ExplainedFailures::Both, Importance::Supporting),
     })
 }
 
@@ -78,7 +80,7 @@ impl Rule for OracleErrors {
                 EventKind::Noted(ProtocolEvent::Impaired { by }) => by,
                 _ => "",
             };
-            let kind = Kind::Reported(finding.property, profile);
+            let kind = ConditionKind::Reported(finding.property, profile);
             let fact = Fact { kind, node, peer, label, fault: None };
             if let Some(index) = log.open(fact, seen.record) {
                 log.conditions[index].finding = Some(Box::new(finding.clone()));

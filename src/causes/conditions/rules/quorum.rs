@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::{Cluster, Impairment};
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
-use crate::lab::scenario::OnSilence;
+use crate::lab::scenario::TimeoutReaction;
 use crate::sim::{Address, EventKind, ProtocolEvent, Role};
 
 #[derive(Debug, Default)]
@@ -19,10 +19,10 @@ pub(super) struct Quorum {
 
 fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
     let (of, tolerated) = (cluster.nodes.len(), cluster.protocol.byzantine_max?);
-    let mut faulty = cluster.byzantine();
+    let mut faulty = cluster.byzantine_nodes();
     // In the Byzantine generals protocol a missing order counts as "retreat", so count crashed,
     // paused and partitioned nodes as faulty too.
-    if matches!(cluster.protocol.on_silence, Some(OnSilence::Retreat(_))) {
+    if matches!(cluster.protocol.on_silence, Some(TimeoutReaction::Retreat(_))) {
         let is_silent = |node: &&Address| {
             cluster.impairment(**node).is_some_and(|it| it < Impairment::Byzantine)
         };
@@ -30,7 +30,7 @@ fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
     }
     let faulty = Vec::from_iter(faulty);
     (faulty.len() > tolerated)
-        .then(|| Fact::of_cluster(Kind::TooManyFaulty { faulty, of, tolerated }))
+        .then(|| Fact::of_cluster(ConditionKind::TooManyFaulty { faulty, total: of, tolerated }))
 }
 
 impl Quorum {
@@ -41,7 +41,7 @@ impl Quorum {
             let troubled = nodes.filter_map(|node| Some((cluster.impairment(*node)?, *node)));
             Vec::from_iter(troubled.collect::<BTreeSet<_>>())
         };
-        let groups = voters.iter().rev().map(|node| cluster.reachable(*node, &voters));
+        let groups = voters.iter().rev().map(|node| cluster.reachable_voters(*node, &voters));
         let (reachable, of) = (groups.max_by_key(Vec::len).unwrap_or_default(), voters.len());
         if reachable.len() < needed {
             let mut unavailable =
@@ -57,12 +57,17 @@ impl Quorum {
             // Keep reporting any `Minority` condition (a leader or coordinator that cannot reach a
             // quorum) alongside `QuorumLost`. Otherwise the log would show it as having ended.
             let is_minority = |it: &&Fact| {
-                matches!(it.kind, Kind::Minority { .. })
+                matches!(it.kind, ConditionKind::Minority { .. })
                     && it.node.is_some_and(|node| {
                         cluster.impairment(node).is_some_and(|it| !it.is_stopped())
                     })
             };
-            let lost = Fact::of_cluster(Kind::QuorumLost { reachable, of, needed, unavailable });
+            let lost = Fact::of_cluster(ConditionKind::QuorumLost {
+                reachable,
+                total: of,
+                needed,
+                unavailable,
+            });
             return self.open.keys().filter(is_minority).cloned().chain([lost]).collect();
         }
         let mut facts = Vec::new();
@@ -83,18 +88,21 @@ impl Quorum {
         // have the same impairment, so that unrelated faults stay out of the explanation.
         let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
         if let Some(group) = groups.find(|group| reachable.len() - group.len() < needed) {
-            facts.push(Fact::of_cluster(Kind::ImpairedQuorum {
+            facts.push(Fact::of_cluster(ConditionKind::ImpairedQuorum {
                 impaired: group.to_vec(),
-                of,
+                total: of,
                 needed,
             }));
         }
         for node in &voters {
             let role = cluster.role(*node).map(|(role, _)| role).filter(|role| role.is_alone());
-            let reached = cluster.reachable(*node, &voters).len();
+            let reached = cluster.reachable_voters(*node, &voters).len();
             let coordinates = role.is_some() || self.coordinators.contains(node);
             if coordinates && (1..needed).contains(&reached) {
-                facts.push(Fact::at(*node, Kind::Minority { role, reached, of, needed }));
+                facts.push(Fact::at_node(
+                    *node,
+                    ConditionKind::Minority { role, reachable: reached, total: of, needed },
+                ));
             }
         }
         facts

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Rule, field, is_off};
+use super::{Rule, field, is_switch_off};
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Trigger;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::Scenario;
 use crate::oracles::finding_facts::Request;
@@ -21,10 +21,10 @@ use crate::sim::{
 struct Write {
     request: Request,
     /// The highest timestamp that any node has assigned to this write.
-    stamp: Option<u64>,
+    timestamp: Option<u64>,
     /// The timestamp and ID of the newest write to the same key that had completed when this write
     /// began.
-    after: Option<(u64, Request)>,
+    predecessor: Option<(u64, Request)>,
 }
 
 #[derive(Debug, Default)]
@@ -46,10 +46,10 @@ pub(super) struct Replicas {
 
 impl Replicas {
     pub fn new(scenario: &Scenario) -> Replicas {
-        Replicas { deduplicates: !is_off(scenario, "idempotency"), ..Replicas::default() }
+        Replicas { deduplicates: !is_switch_off(scenario, "idempotency"), ..Replicas::default() }
     }
 
-    fn stamp(
+    fn on_timestamp(
         &mut self,
         seen: &Observation<'_>,
         (value, stamp): (u64, u64),
@@ -59,23 +59,23 @@ impl Replicas {
             return;
         };
         let (request, focus) = (write.request, &seen.focus.requests);
-        let kind = match (write.stamp, write.after) {
+        let kind = match (write.timestamp, write.predecessor) {
             (Some(known), _) if stamp <= known => return,
             (Some(_), _) if focus.contains(&request) => {
-                Some(Kind::AppliedTwice { write: request, is_restamped: true })
+                Some(ConditionKind::AppliedTwice { write: request, is_restamped: true })
             }
             (None, Some((higher, older))) if higher > stamp && focus.contains(&request) => {
-                Some(Kind::TimestampsReversed { newer: request, older })
+                Some(ConditionKind::TimestampsReversed { newer: request, older })
             }
             _ => None,
         };
-        write.stamp = Some(stamp);
+        write.timestamp = Some(stamp);
         if let Some(kind) = kind {
-            log.note(Fact::at(node, kind), seen.record);
+            log.log_occurrence(Fact::at_node(node, kind), seen.record);
         }
     }
 
-    fn store(
+    fn on_store(
         &mut self,
         seen: &Observation<'_>,
         node: Address,
@@ -87,32 +87,39 @@ impl Replicas {
             self.deletes.insert((node, key), (version, seen.record.at));
             return;
         }
-        self.stamp(seen, (value, version.0), log);
+        self.on_timestamp(seen, (value, version.0), log);
         if let Some((_, deleted)) = self.deletes.get(&(node, key)).filter(|it| it.0 > version)
             && let Some(Trigger::Message { from, .. }) = seen.cluster.trigger(node)
             && seen.focus.evidence.contains(&seen.record.id)
         {
-            let kind = Kind::TombstoneGone {
+            let kind = ConditionKind::TombstoneMissing {
                 key,
                 deleted: *deleted,
                 lifetime: seen.cluster.protocol.tombstone_lifetime,
             };
-            log.note(Fact::between(node, from, kind), seen.record);
+            log.log_occurrence(Fact::between(node, from, kind), seen.record);
         }
     }
 
-    fn client(&mut self, seen: &Observation<'_>, report: &ClientReport, log: &mut ConditionLog) {
+    fn on_client_event(
+        &mut self,
+        seen: &Observation<'_>,
+        report: &ClientReport,
+        log: &mut ConditionLog,
+    ) {
         match *report {
             ClientReport::Called { call, op: Op::Write { key, value } } if value != DELETED => {
-                let (request, after) = ((call.client, call.serial), self.newest.get(&key).copied());
-                self.writes.insert(value, Write { request, stamp: None, after });
+                let (request, predecessor) =
+                    ((call.client, call.serial), self.newest.get(&key).copied());
+                self.writes.insert(value, Write { request, timestamp: None, predecessor });
             }
             ClientReport::Returned {
                 op: Op::Write { key, value },
                 outcome: Outcome::Written,
                 ..
             } => {
-                if let Some(Write { request, stamp: Some(stamp), .. }) = self.writes.get(&value) {
+                if let Some(Write { request, timestamp: Some(stamp), .. }) = self.writes.get(&value)
+                {
                     let newest = self.newest.entry(key).or_insert((*stamp, *request));
                     *newest = (*stamp, *request).max(*newest);
                 }
@@ -128,8 +135,9 @@ impl Replicas {
                     return;
                 };
                 let write = value.and_then(|value| self.writes.get(&value)).map(|it| it.request);
-                let kind = Kind::BadRead { read: (call.client, call.serial), key, value, write };
-                log.note(Fact::at(from, kind), seen.record);
+                let kind =
+                    ConditionKind::BadRead { read: (call.client, call.serial), key, value, write };
+                log.log_occurrence(Fact::at_node(from, kind), seen.record);
             }
             _ => {}
         }
@@ -146,32 +154,43 @@ impl Rule for Replicas {
                     && onset.take().is_some_and(|onset| onset < record.at)
                 {
                     for node in node.members() {
-                        log.note(Fact::at(*node, Kind::LateCrash).by(Some(*fault)), record);
+                        log.log_occurrence(
+                            Fact::at_node(*node, ConditionKind::LateCrash).caused_by(Some(*fault)),
+                            record,
+                        );
                     }
                 }
                 if let FaultPrimitive::Clock { ref node, step_us, drift_ppm } = **primitive {
-                    let kind = Kind::ClockSkew { step_us, drift_ppm };
+                    let kind = ConditionKind::ClockSkew { step_us, drift_ppm };
                     for node in node.members() {
-                        log.open(Fact::at(*node, kind.clone()).by(Some(*fault)), record);
+                        log.open(
+                            Fact::at_node(*node, kind.clone()).caused_by(Some(*fault)),
+                            record,
+                        );
                     }
                 }
             }
             (EventKind::Forgot { writes: writes @ 1.. }, Some(node)) => {
-                log.measure(Fact::at(node, Kind::DiskLoss), record, record.at, *writes);
+                log.log_measurement(
+                    Fact::at_node(node, ConditionKind::DiskLoss),
+                    record,
+                    record.at,
+                    *writes,
+                );
             }
             (EventKind::Noted(ProtocolEvent::Other(NO_ROOM, _)), Some(node)) => {
-                log.note(Fact::at(node, Kind::DiskFull), record);
+                log.log_occurrence(Fact::at_node(node, ConditionKind::DiskFull), record);
             }
-            (EventKind::Client(report), _) => self.client(seen, report, log),
+            (EventKind::Client(report), _) => self.on_client_event(seen, report, log),
             (EventKind::Sent { detail, .. }, _) => {
                 if let Some(version) =
                     field(detail, "stamp").and_then(|it| Some((field(detail, "value")?, it)))
                 {
-                    self.stamp(seen, version, log);
+                    self.on_timestamp(seen, version, log);
                 }
             }
             (EventKind::Noted(ProtocolEvent::Holds(held)), Some(node)) => {
-                self.store(seen, node, *held, log);
+                self.on_store(seen, node, *held, log);
             }
             (EventKind::Noted(ProtocolEvent::Decided { slot, entry }), _) if !self.deduplicates => {
                 let request = CallId::of_key(entry.value);
@@ -181,8 +200,8 @@ impl Rule for Replicas {
                     request.filter(|it| seen.focus.requests.contains(it)).filter(is_write)
                     && *self.slots.entry(write).or_insert(*slot) != *slot
                 {
-                    let kind = Kind::AppliedTwice { write, is_restamped: false };
-                    log.note(Fact::of_cluster(kind), record);
+                    let kind = ConditionKind::AppliedTwice { write, is_restamped: false };
+                    log.log_occurrence(Fact::of_cluster(kind), record);
                 }
             }
             _ => {}

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
-use super::client_requests::Meter;
+use super::client_requests::TrafficMeter;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::Scenario;
 use crate::lab::query::open_calls::{Call, OpenCalls, Response};
@@ -23,7 +23,7 @@ pub(super) struct Services {
     calls: OpenCalls,
     /// Request rate and latency for each (caller, callee) pair of services. A service is identified
     /// by the address of its first instance.
-    meters: BTreeMap<(Address, Address), Meter>,
+    meters: BTreeMap<(Address, Address), TrafficMeter>,
     out_of_rotation: BTreeSet<Address>,
     /// Why each instance last failed its health check.
     failed_checks: BTreeMap<Address, ProbeFailure>,
@@ -47,33 +47,41 @@ impl Services {
     /// Handles the end of a slow call. Logs worker exhaustion if all of the caller's workers were
     /// blocked, mostly on the same service.
     fn note_blocked_workers(&self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
-        if let Some((workers, since)) = self.calls.blocked_by(call, seen.record.at) {
-            let fact = Fact::between(call.caller, call.callee, Kind::WorkersBlocked { workers });
-            log.measure(fact, seen.record, since, 0);
+        if let Some((workers, since)) = self.calls.pool_exhaustion(call, seen.record.at) {
+            let fact =
+                Fact::between(call.caller, call.callee, ConditionKind::WorkersBlocked { workers });
+            log.log_measurement(fact, seen.record, since, 0);
         }
     }
 
-    fn respond(&mut self, seen: &Observation<'_>, response: Response, log: &mut ConditionLog) {
+    fn on_response(&mut self, seen: &Observation<'_>, response: Response, log: &mut ConditionLog) {
         let (record, call @ Call { caller, callee, .. }) = (seen.record, response.call);
         let (impairment, latency) = (seen.cluster.impairment(callee), record.at.since(call.sent));
         if response.is_late {
             let is_busy = seen.cluster.overloaded.contains(&callee)
                 || self.calls.blocked_workers(callee).is_some();
             if impairment.is_none() && is_busy && latency.0 > call.timeout.0 * 3 / 2 {
-                log.measure(Fact::at(callee, Kind::WastedWork), record, record.at, latency.0);
+                log.log_measurement(
+                    Fact::at_node(callee, ConditionKind::WastedWork),
+                    record,
+                    record.at,
+                    latency.0,
+                );
             }
             return;
         }
         let path = (self.service_address(caller), self.service_address(callee));
-        let Some(normal) = self.meters.entry(path).or_default().respond(seen, latency) else {
+        let Some(normal) = self.meters.entry(path).or_default().record_response(seen, latency)
+        else {
             return;
         };
         // Log a slow response if the callee is impaired, or if a call between services took over 12
         // times the normal latency. Other cases are ordinary tail latency, or are the user-visible
         // failure being explained.
         if caller.is_node() && latency.0 > normal.0 * 12 || impairment.is_some() {
-            let fact = Fact::between(callee, caller, Kind::SlowResponses { impairment, normal });
-            log.measure(fact, record, call.sent, latency.0);
+            let fact =
+                Fact::between(callee, caller, ConditionKind::SlowResponses { impairment, normal });
+            log.log_measurement(fact, record, call.sent, latency.0);
             self.note_blocked_workers(seen, call, log);
         }
         self.note_queue(seen, callee, log);
@@ -82,32 +90,36 @@ impl Services {
     fn note_queue(&self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
         let is_working = matches!(seen.cluster.impairment(node), None | Some(Impairment::Slow));
         if is_working && self.calls.queues_for_own_work(node) {
-            log.note(Fact::at(node, Kind::Queueing), seen.record);
+            log.log_occurrence(Fact::at_node(node, ConditionKind::Queueing), seen.record);
         }
     }
 
-    fn time_out(&mut self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
+    fn on_timeout(&mut self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
         let (Call { caller, callee, timeout, .. }, is_final) = (call, !call.is_retryable);
         let is_cut = !seen.cluster.are_linked(caller, callee);
         let impairment = seen.cluster.impairment(callee).filter(|_| !is_cut);
         let is_healthy = impairment.is_none() && !is_cut;
         let is_too_slow = self.layout.of(callee).is_some_and(|it| it.often_exceeds(timeout));
         if caller.is_node() || !is_healthy || is_too_slow {
-            let kind = Kind::Timeouts { impairment, is_cut, timeout, by_client: false, is_final };
-            log.note(Fact::between(callee, caller, kind), seen.record);
+            let kind =
+                ConditionKind::Timeouts { impairment, is_cut, timeout, by_client: false, is_final };
+            log.log_occurrence(Fact::between(callee, caller, kind), seen.record);
             self.note_blocked_workers(seen, call, log);
         }
         if let Some(inner) =
-            self.calls.blocking(callee, timeout, seen.record.at).filter(|_| is_healthy)
+            self.calls.blocking_call(callee, timeout, seen.record.at).filter(|_| is_healthy)
         {
-            let kind = Kind::StillWaiting { outer: timeout, inner: inner.timeout };
-            log.note(Fact::between(callee, inner.callee, kind), seen.record);
+            let kind = ConditionKind::StillWaiting {
+                caller_timeout: timeout,
+                callee_timeout: inner.timeout,
+            };
+            log.log_occurrence(Fact::between(callee, inner.callee, kind), seen.record);
         } else if caller != callee && !is_cut {
             self.note_queue(seen, callee, log);
         }
     }
 
-    fn fail(
+    fn on_call_failed(
         &mut self,
         seen: &Observation<'_>,
         (caller, callee): (Address, Address),
@@ -115,9 +127,9 @@ impl Services {
         log: &mut ConditionLog,
     ) {
         if matches!(why, CallFailure::Timeout | CallFailure::Deadline)
-            && let Some(call) = self.calls.abandon(caller, callee, seen.record.at)
+            && let Some(call) = self.calls.time_out_oldest(caller, callee, seen.record.at)
         {
-            return self.time_out(seen, call, log);
+            return self.on_timeout(seen, call, log);
         }
         let (record, impairment) = (seen.record, seen.cluster.impairment(callee));
         let has_errors = self.layout.of(callee).is_some_and(|it| it.spec.error_rate > Rate::NEVER);
@@ -128,25 +140,35 @@ impl Services {
             // rejection. The overload oracle already reports the latter.
             why => ![CallFailure::Overloaded, CallFailure::Timeout].contains(&why),
         };
-        log.note(Fact::between(callee, caller, Kind::CallsFail { why, is_origin }), record);
+        log.log_occurrence(
+            Fact::between(callee, caller, ConditionKind::CallsFail { reason: why, is_origin }),
+            record,
+        );
         if let Some(percent) = self.calls.excess_share(callee).filter(|_| impairment.is_some()) {
-            log.measure(Fact::at(callee, Kind::AttractsTraffic), record, record.at, percent);
+            log.log_measurement(
+                Fact::at_node(callee, ConditionKind::AttractsTraffic),
+                record,
+                record.at,
+                percent,
+            );
         }
     }
 
     /// Lists the impaired instances that are still in the load balancer's rotation, and the healthy
     /// instances that are out of it.
-    fn rotation(&self, seen: &Observation<'_>) -> Vec<Fact> {
+    fn rotation_facts(&self, seen: &Observation<'_>) -> Vec<Fact> {
         let misrouted = |node: Address| {
             let service = self.layout.of(node)?;
             let has_healthy_instance =
                 || service.copies().any(|it| seen.cluster.impairment(it).is_none());
             let kind = match (seen.cluster.impairment(node), self.out_of_rotation.contains(&node)) {
-                (Some(impairment), false) if has_healthy_instance() => Kind::InRotation(impairment),
-                (None, true) => Kind::OutOfRotation(*self.failed_checks.get(&node)?),
+                (Some(impairment), false) if has_healthy_instance() => {
+                    ConditionKind::InRotation(impairment)
+                }
+                (None, true) => ConditionKind::OutOfRotation(*self.failed_checks.get(&node)?),
                 _ => return None,
             };
-            Some(Fact::at(node, kind))
+            Some(Fact::at_node(node, kind))
         };
         seen.cluster.nodes.iter().copied().filter_map(misrouted).collect()
     }
@@ -160,44 +182,58 @@ impl Rule for Services {
             EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
                 self.calls.send((who, detail.values[0]), to, record.at);
                 let path = (self.service_address(who), self.service_address(to));
-                self.meters.entry(path).or_default().send(seen, Some(path), log);
+                self.meters.entry(path).or_default().count_request(seen, Some(path), log);
             }
             EventKind::Delivered { from, detail } if detail.kind.nature == MessageClass::Reply => {
                 if let Some(response) = self.calls.respond((who, detail.values[0]), from) {
-                    self.respond(seen, response, log);
+                    self.on_response(seen, response, log);
                 }
             }
             EventKind::Call(CallEvent::Failed { service, instance, why }) => {
-                self.fail(seen, (who, instance.unwrap_or(service)), why, log);
+                self.on_call_failed(seen, (who, instance.unwrap_or(service)), why, log);
             }
             EventKind::Call(
                 CallEvent::Skipped { service } | CallEvent::FellBack { from: service, .. },
             ) => {
-                log.note(Fact::between(who, service, Kind::DependencySkipped), record);
+                log.log_occurrence(
+                    Fact::between(who, service, ConditionKind::DependencySkipped),
+                    record,
+                );
             }
             EventKind::Call(CallEvent::ProbeFailed { probe: ProbeKind::Readiness, why }) => {
                 self.failed_checks.insert(who, why);
             }
             EventKind::Noted(ProtocolEvent::Instance(event)) => match event {
                 InstanceEvent::Restarted(_) => {
-                    self.calls.forget(who);
-                    log.note(Fact::at(who, Kind::Instance(event)), record);
+                    self.calls.remove_caller(who);
+                    log.log_occurrence(
+                        Fact::at_node(who, ConditionKind::InstanceChange(event)),
+                        record,
+                    );
                 }
-                InstanceEvent::Starting => log.note(Fact::at(who, Kind::Instance(event)), record),
+                InstanceEvent::Starting => log.log_occurrence(
+                    Fact::at_node(who, ConditionKind::InstanceChange(event)),
+                    record,
+                ),
                 InstanceEvent::Added { replicas } => {
-                    let kind = Kind::Instance(InstanceEvent::Added { replicas: 0 });
-                    log.measure(Fact::at(who, kind), record, record.at, replicas.into());
+                    let kind = ConditionKind::InstanceChange(InstanceEvent::Added { replicas: 0 });
+                    log.log_measurement(
+                        Fact::at_node(who, kind),
+                        record,
+                        record.at,
+                        replicas.into(),
+                    );
                 }
                 _ => {}
             },
             EventKind::Fired { timer: "retry" } => {
                 let mut own =
                     self.meters.iter().filter(|(path, _)| path.0 == self.service_address(who));
-                if own.any(|(_, meter)| meter.is_high(record.at)) {
-                    log.note(Fact::at(who, Kind::Retries), record);
+                if own.any(|(_, meter)| meter.is_rate_high(record.at)) {
+                    log.log_occurrence(Fact::at_node(who, ConditionKind::Retries), record);
                 }
             }
-            EventKind::Life(ProcessState::Down) => self.calls.forget(who),
+            EventKind::Life(ProcessState::Down) => self.calls.remove_caller(who),
             EventKind::Noted(ProtocolEvent::Suspects(node))
             | EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) => {
                 has_changed |= self.out_of_rotation.insert(node);
@@ -209,7 +245,7 @@ impl Rule for Services {
             _ => {}
         }
         if has_changed {
-            let facts = self.rotation(seen);
+            let facts = self.rotation_facts(seen);
             log.set_open_states(&mut self.open, facts, record);
         }
     }

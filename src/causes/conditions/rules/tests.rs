@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use super::*;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::Condition;
 use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::lab::{Trial, read_scenario};
@@ -42,7 +42,9 @@ fn a_quorum_is_lost_exactly_while_a_majority_is_down() {
     let lasting: Vec<_> = conditions.iter().filter(|it| it.until != Some(it.since)).collect();
     let [lost] = lasting[..] else { panic!("{conditions:?}") };
     let kind = &lost.fact.kind;
-    assert!(matches!(kind, Kind::QuorumLost { reachable: up, needed: 3, .. } if up.len() == 2));
+    assert!(
+        matches!(kind, ConditionKind::QuorumLost { reachable: up, needed: 3, .. } if up.len() == 2)
+    );
     assert_eq!((lost.since, lost.until), (Instant(2_000_000), Some(Instant(4_000_000))));
 }
 
@@ -52,7 +54,7 @@ fn heartbeats_keep_a_deaf_leader_but_not_a_partitioned_one() {
         let fault = format!("Partition(kind: {kind}, isolate: Leader)");
         let cluster = "protocol: Raft(check_quorum: false), nodes: 5";
         let conditions = logged(|_| leadership::Leadership::default(), cluster, &fault);
-        conditions.iter().any(|it| it.fact.kind == Kind::HeartbeatsArrive)
+        conditions.iter().any(|it| it.fact.kind == ConditionKind::HeartbeatsArrive)
     };
     assert!(keeps("CannotReceive") && !keeps("Complete"));
 }
@@ -70,7 +72,7 @@ fn a_failed_view_or_round_is_charged_to_its_own_leader() {
         assert_eq!(most.fact.node, Some(Address::Node(3)), "{protocol}");
         assert!(matches!(
             most.fact.kind,
-            Kind::RoundFailed { impairment: Some(Impairment::Down), .. }
+            ConditionKind::RoundFailed { impairment: Some(Impairment::Down), .. }
         ));
     }
 }
@@ -80,7 +82,7 @@ fn equal_election_timeouts_split_the_vote() {
     let cluster = r#"protocol: Raft(election_timeout: "150ms..152ms"), nodes: 4"#;
     let conditions =
         logged(|_| failed_rounds::Rounds::default(), cluster, "CrashStop(node: Leader)");
-    assert!(conditions.iter().any(|it| matches!(it.fact.kind, Kind::SplitVote { .. })));
+    assert!(conditions.iter().any(|it| matches!(it.fact.kind, ConditionKind::SplitVote { .. })));
 }
 
 #[test]
@@ -99,7 +101,7 @@ fn only_conflicting_messages_are_equivocation() {
     let equivocates = |fault| {
         let rule = |_: &Scenario| byzantine::Tampering::default();
         let conditions = logged(rule, "protocol: Pbft(), nodes: 4", fault);
-        conditions.iter().any(|it| matches!(it.fact.kind, Kind::Equivocation { .. }))
+        conditions.iter().any(|it| matches!(it.fact.kind, ConditionKind::Equivocation { .. }))
     };
     assert!(equivocates(r#"Equivocate(nodes: Node("n1"))"#));
     assert!(!equivocates(r#"Withhold(nodes: Node("n1"))"#));
@@ -110,7 +112,7 @@ fn an_abort_is_charged_to_the_participant_that_did_not_vote() {
     let rule = |_: &Scenario| transactions_and_other_events::Transactions::default();
     let cluster = "protocol: TwoPhaseCommit(), nodes: 4";
     let conditions = logged(rule, cluster, r#"CrashStop(node: Node("n3"))"#);
-    let missing = conditions.iter().filter(|it| it.fact.kind == Kind::VoteMissing);
+    let missing = conditions.iter().filter(|it| it.fact.kind == ConditionKind::VoteMissing);
     assert_eq!(missing.map(|it| it.fact.node).collect::<Vec<_>>(), [Some(Address::Node(3))]);
 }
 
@@ -122,7 +124,8 @@ fn a_crashed_instance_stays_in_rotation_until_its_health_check_expires() {
     })"#;
     let rule = |scenario: &Scenario| service_calls::Services::new(scenario).expect("it is a graph");
     let conditions = logged(rule, cluster, r#"CrashStop(node: Node("api.2"))"#);
-    let found = conditions.iter().find(|it| it.fact.kind == Kind::InRotation(Impairment::Down));
+    let found =
+        conditions.iter().find(|it| it.fact.kind == ConditionKind::InRotation(Impairment::Down));
     let until = found.and_then(|it| it.until).expect("it is removed");
     assert!((2_500_000..=2_710_000).contains(&until.0), "{until}");
 }

@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Trigger;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::oracles::finding_facts::Request;
 use crate::sim::kernel::faults::disk_writes::{NO_ROOM, WAITS};
 use crate::sim::{Address, CallId, EventKind, MessageClass, MessageSummary, ProtocolEvent};
 
 /// Protocol events that are not logged, because they are routine or another rule covers them.
-const ROUTINE: [&str; 7] = [
+const ROUTINE_EVENTS: [&str; 7] = [
     "stable checkpoint",
     "joins a view change",
     "lives, incarnation",
@@ -23,12 +23,12 @@ const ROUTINE: [&str; 7] = [
     NO_ROOM,
 ];
 /// The protocol events whose first numeric argument is a transaction ID.
-const OF_TRANSACTION: [&str; 2] = ["takes over", "commits heuristically"];
+const TRANSACTION_EVENTS: [&str; 2] = ["takes over", "commits heuristically"];
 
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
     /// The participants whose vote on each transaction has not reached the coordinator.
-    awaited: BTreeMap<Request, BTreeSet<Address>>,
+    awaited_votes: BTreeMap<Request, BTreeSet<Address>>,
     /// The (transaction, committed) outcomes already logged, for the transactions involved in the
     /// failure.
     logged: BTreeSet<(Request, bool)>,
@@ -39,19 +39,31 @@ fn transaction(message: &MessageSummary) -> Option<Request> {
 }
 
 impl Transactions {
-    fn end(&mut self, seen: &Observation<'_>, id: Request, commit: bool, log: &mut ConditionLog) {
+    fn on_outcome(
+        &mut self,
+        seen: &Observation<'_>,
+        id: Request,
+        commit: bool,
+        log: &mut ConditionLog,
+    ) {
         let Some(node) = seen.record.who else { return };
         let on = seen.cluster.trigger(node);
         if seen.cluster.leader.is_some_and(|(coordinator, ..)| coordinator == node) {
-            let awaited = self.awaited.remove(&id).unwrap_or_default();
+            let awaited = self.awaited_votes.remove(&id).unwrap_or_default();
             for voter in awaited.into_iter().filter(|_| on == Some(Trigger::Timer("vote timeout")))
             {
-                log.note(Fact::between(voter, node, Kind::VoteMissing), seen.record);
+                log.log_occurrence(
+                    Fact::between(voter, node, ConditionKind::VoteMissing),
+                    seen.record,
+                );
             }
         }
         // Log only the first node to commit and the first to abort; the others merely follow them.
         if seen.focus.requests.contains(&id) && self.logged.insert((id, commit)) {
-            log.note(Fact::at(node, Kind::Outcome { transaction: id, commit }), seen.record);
+            log.log_occurrence(
+                Fact::at_node(node, ConditionKind::TransactionOutcome { transaction: id, commit }),
+                seen.record,
+            );
         }
     }
 }
@@ -62,33 +74,39 @@ impl Rule for Transactions {
         match &seen.record.what {
             EventKind::Sent { to, detail } if detail.kind.name == "Prepare" => {
                 if let Some(id) = transaction(detail) {
-                    self.awaited.entry(id).or_default().insert(*to);
+                    self.awaited_votes.entry(id).or_default().insert(*to);
                 }
             }
             EventKind::Delivered { from, detail } if detail.kind.nature == MessageClass::Reply => {
-                if let Some(awaited) = transaction(detail).and_then(|it| self.awaited.get_mut(&it))
+                if let Some(awaited) =
+                    transaction(detail).and_then(|it| self.awaited_votes.get_mut(&it))
                 {
                     awaited.remove(from);
                 }
             }
             EventKind::Noted(ProtocolEvent::TransactionVoted { yes: false, .. }) => {
-                log.note(Fact::at(node, Kind::VotesNo), seen.record);
+                log.log_occurrence(Fact::at_node(node, ConditionKind::VotesNo), seen.record);
             }
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }) => {
-                self.end(seen, (transaction.client, transaction.serial), *commit, log);
+                self.on_outcome(seen, (transaction.client, transaction.serial), *commit, log);
             }
             EventKind::Noted(ProtocolEvent::Other(what, [key, _]))
-                if OF_TRANSACTION.contains(what) =>
+                if TRANSACTION_EVENTS.contains(what) =>
             {
                 let id = CallId::of_key(*key).filter(|id| seen.focus.requests.contains(id));
                 if let Some(transaction) = id {
-                    let is_guess = *what == OF_TRANSACTION[1];
-                    let kind = Kind::WithoutCoordinator { transaction, is_guess };
-                    log.note(Fact::at(node, kind), seen.record);
+                    let is_guess = *what == TRANSACTION_EVENTS[1];
+                    let kind = ConditionKind::WithoutCoordinator { transaction, is_guess };
+                    log.log_occurrence(Fact::at_node(node, kind), seen.record);
                 }
             }
-            EventKind::Noted(ProtocolEvent::Other(what, numbers)) if !ROUTINE.contains(what) => {
-                log.note(Fact::at(node, Kind::OtherEvent(*numbers)).labelled(what), seen.record);
+            EventKind::Noted(ProtocolEvent::Other(what, numbers))
+                if !ROUTINE_EVENTS.contains(what) =>
+            {
+                log.log_occurrence(
+                    Fact::at_node(node, ConditionKind::OtherEvent(*numbers)).labelled(what),
+                    seen.record,
+                );
             }
             _ => {}
         }

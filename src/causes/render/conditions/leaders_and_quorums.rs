@@ -1,69 +1,70 @@
 //! Sentences that describe quorum, leader and election problems in a failure's explanation.
 
-use super::{Narrator, Sentence, Subjects, agree, number, state};
+use super::{Narrator, SentenceContext, SentenceWriter, impairment_phrase, inflect, number};
 use crate::causes::conditions::cluster_state::{Impairment, Trigger};
-use crate::causes::conditions::condition_kind::Kind;
-use crate::lab::scenario::{Detection, QuorumRule};
-use crate::oracles::finding::exact;
-use crate::sim::display_names::{list, timer_title};
+use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::lab::scenario::{FailureDetection, QuorumRule};
+use crate::oracles::finding::format_exact;
+use crate::sim::display_names::{join_with_and, timer_title};
 use crate::sim::{Address, Role};
 
-pub(super) const SENTENCES: &[Sentence] = &[quorum, leader, detection, election];
+pub(super) const SENTENCES: &[SentenceWriter] =
+    &[quorum_sentence, leader_sentence, detection_sentence, election_sentence];
 
 /// Says what is wrong with each node: `n1 and n2 are down, and n7 is paused`.
 fn describe_impairments(narrator: &Narrator, troubled: &[(Impairment, Address)]) -> String {
     let groups = troubled.chunk_by(|a, b| a.0 == b.0).map(|group| {
-        let nodes = narrator.nodes(group.iter().map(|it| it.1));
-        format!("{nodes} {}", state(group[0].0, group.len()))
+        let nodes = narrator.format_nodes(group.iter().map(|it| it.1));
+        format!("{nodes} {}", impairment_phrase(group[0].0, group.len()))
     });
     groups.collect::<Vec<_>>().join(", and ")
 }
 
-fn quorum(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let Subjects { node, peer, .. } = it;
+fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let SentenceContext { node, peer, .. } = it;
     let rule = |needed: &usize| match narrator.protocol.quorum_rule {
-        QuorumRule::Decision => format!("a quorum is {needed}"),
+        QuorumRule::Consensus => format!("a quorum is {needed}"),
         QuorumRule::Unanimous => format!("a commit needs all {needed}"),
         QuorumRule::ReadWrite { read, write, is_sloppy } => {
             let but = if is_sloppy { ", but a sloppy quorum accepts substitutes" } else { "" };
             format!("a read needs {read} and a write {write}{but}")
         }
     };
-    let members = |of: &usize| match narrator.protocol.lock_service {
+    let members = |total: &usize| match narrator.protocol.lock_service {
         Some(_) => "replicas",
-        None if *of == narrator.size => "nodes",
+        None if *total == narrator.cluster_size => "nodes",
         None => "current members",
     };
     Some(match &it.fact.kind {
-        Kind::QuorumLost { reachable, of, needed, unavailable } => {
-            let members = members(of);
+        ConditionKind::QuorumLost { reachable, total, needed, unavailable } => {
+            let members = members(total);
             let is_blocked = unavailable.iter().any(|it| it.0 == Impairment::DiskBlocked);
             let verb = if is_blocked { "take part" } else { "communicate" };
             let reachable = match reachable.len() {
-                0 => format!("none of the {of} {members} can take part"),
-                reachable => format!("only {reachable} of {of} {members} can {verb}"),
+                0 => format!("none of the {total} {members} can take part"),
+                reachable => format!("only {reachable} of {total} {members} can {verb}"),
             };
             let stop = if unavailable.is_empty() { "" } else { ". " };
             let why = describe_impairments(narrator, unavailable);
             format!("{reachable}; {}{stop}{why}", rule(needed))
         }
-        Kind::ImpairedQuorum { impaired, of, needed } => {
+        ConditionKind::ImpairedQuorum { impaired, total, needed } => {
             let who = describe_impairments(narrator, impaired);
-            let them = agree(impaired.len(), "it", "one of them");
-            format!("{who}, and every quorum ({needed} of {of}) must include {them}")
+            let them = inflect(impaired.len(), "it", "one of them");
+            format!("{who}, and every quorum ({needed} of {total}) must include {them}")
         }
-        Kind::Minority { role, reached, of, needed } => {
+        ConditionKind::Minority { role, reachable: reached, total, needed } => {
             let role =
                 role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
             let others = match *reached as u64 - 1 {
                 0 => "no other node".to_owned(),
                 others => format!("only {}", number(others, "other node")),
             };
-            let (rule, share) = (rule(needed), format!("{reached} of {of} {}", members(of)));
+            let (rule, share) = (rule(needed), format!("{reached} of {total} {}", members(total)));
             format!("{role}{node} can exchange messages with {others} ({share}); {rule}")
         }
-        Kind::TooManyFaulty { faulty, of, tolerated } => {
-            let (count, faulty) = (faulty.len(), narrator.nodes(faulty.iter().copied()));
+        ConditionKind::TooManyFaulty { faulty, total, tolerated } => {
+            let (count, faulty) = (faulty.len(), narrator.format_nodes(faulty.iter().copied()));
             let bound = match tolerated {
                 0 if narrator.protocol.on_silence.is_some() => {
                     "none with so few nodes or rounds".to_owned()
@@ -71,17 +72,19 @@ fn quorum(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
                 0 => "no Byzantine node".to_owned(),
                 f => format!("only f = {f}"),
             };
-            let are = agree(count, "is", "are");
-            format!("{count} of {of} nodes {are} faulty ({faulty}); the protocol tolerates {bound}")
+            let are = inflect(count, "is", "are");
+            format!(
+                "{count} of {total} nodes {are} faulty ({faulty}); the protocol tolerates {bound}"
+            )
         }
-        Kind::DisjointConfigurations { own, other } => {
-            let (own, other) = (list(own, "and"), list(other, "and"));
+        ConditionKind::DisjointConfigurations { own, other } => {
+            let (own, other) = (join_with_and(own, "and"), join_with_and(other, "and"));
             format!(
                 "{node} counts {own} as members, and {peer} counts {other}, so their majorities \
                  need not overlap"
             )
         }
-        Kind::RemovedCandidate => {
+        ConditionKind::RemovedCandidate => {
             let elections = number(it.count, "election");
             format!("{node} is not in the leader's configuration, but starts {elections}")
         }
@@ -89,11 +92,11 @@ fn quorum(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
     })
 }
 
-fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (Subjects { node, peer, all, count, .. }, terms) = (it, narrator.terms);
+fn leader_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let (SentenceContext { node, peer, all_nodes, count, .. }, terms) = (it, narrator.terms);
     let times = if *count > 1 { format!(", {count} times") } else { String::new() };
     Some(match &it.fact.kind {
-        Kind::RoleImpaired { role, impairment } => {
+        ConditionKind::RoleImpaired { role, impairment } => {
             let stake = match (role, narrator.protocol.quorum_rule) {
                 (Role::Member, _) => "; only it can grant or renew the primary's lease",
                 (_, QuorumRule::Unanimous) if *impairment < Impairment::Byzantine => {
@@ -102,32 +105,35 @@ fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
                 _ => "",
             };
             let rotation = narrator.protocol.rotation.filter(|it| it.role == Role::Primary);
-            let wait = rotation
-                .map(|it| format!("; only a view timeout ({}) replaces it", exact(it.timeout)));
+            let wait = rotation.map(|it| {
+                format!("; only a view timeout ({}) replaces it", format_exact(it.timeout))
+            });
             let stake = wait.as_deref().unwrap_or(stake);
-            format!("the {} {node} {}{stake}", terms.role(*role), state(*impairment, 1))
+            format!("the {} {node} {}{stake}", terms.role(*role), impairment_phrase(*impairment, 1))
         }
-        Kind::HeartbeatsArrive if narrator.protocol.lock_service.is_some() => {
+        ConditionKind::HeartbeatsArrive if narrator.protocol.lock_service.is_some() => {
             format!("{node} keeps asking to renew its lease, and no backup takes over")
         }
-        Kind::HeartbeatsArrive if it.fact.label.is_empty() => {
+        ConditionKind::HeartbeatsArrive if it.fact.label.is_empty() => {
             format!("the heartbeats of {node} still arrive, so it is not replaced")
         }
-        Kind::HeartbeatsArrive => {
-            format!("the heartbeats of {all} still arrive, so nobody is suspected")
+        ConditionKind::HeartbeatsArrive => {
+            format!("the heartbeats of {all_nodes} still arrive, so nobody is suspected")
         }
-        Kind::SteppedDown { role, on } => {
-            let why = match on {
+        ConditionKind::SteppedDown { role, trigger } => {
+            let why = match trigger {
                 Trigger::Timer(timer) => format!("when the {} expires", timer_title(timer)),
                 Trigger::Message { from, name } => format!("on {name} from {from}"),
             };
-            let steps = agree(it.node_count, "steps", "step");
-            format!("{all} {steps} down as {} {why}{times}", terms.role(*role))
+            let steps = inflect(it.node_count, "steps", "step");
+            format!("{all_nodes} {steps} down as {} {why}{times}", terms.role(*role))
         }
-        Kind::LeaseExpired => {
-            format!("the lease of {all} expires before it is renewed, so it steps down{times}")
+        ConditionKind::LeaseExpired => {
+            format!(
+                "the lease of {all_nodes} expires before it is renewed, so it steps down{times}"
+            )
         }
-        Kind::DeposedLeader { role, epoch, successor_epoch } => {
+        ConditionKind::DeposedLeader { role, epoch, successor_epoch } => {
             let lease =
                 narrator.protocol.lock_service.map_or("", |_| "has not seen its lease expire. It ");
             let (role, requests) = (terms.role(*role), number(*count, "request"));
@@ -141,58 +147,70 @@ fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
     })
 }
 
-fn detection(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (all, crashes) = (&it.all, agree(it.node_count, "crashes", "crash"));
+fn detection_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let (all, crashes) = (&it.all_nodes, inflect(it.node_count, "crashes", "crash"));
     let rule = match (&it.fact.kind, narrator.protocol.detection) {
-        (Kind::LateCrash, _) => return Some(format!("{} makes {all} crash", it.fact.fault?)),
-        (Kind::AwaitingDetection, Some(detection)) => detection,
+        (ConditionKind::LateCrash, _) => {
+            return Some(format!("{} makes {all} crash", it.fact.fault?));
+        }
+        (ConditionKind::AwaitingDetection, Some(detection)) => detection,
         _ => return None,
     };
     let condition = match rule {
-        Detection::Lease(lease) => {
-            let lease = exact(lease);
+        FailureDetection::Lease(lease) => {
+            let lease = format_exact(lease);
             return Some(format!(
                 "{all} {crashes}; failover must wait for the lease ({lease}) to expire"
             ));
         }
-        Detection::Timeout(timeout) => format!("after {} without a heartbeat", exact(timeout)),
-        Detection::Phi { threshold, pause } => {
-            format!("once phi exceeds {threshold}, with an acceptable pause of {}", exact(pause))
+        FailureDetection::Timeout(timeout) => {
+            format!("after {} without a heartbeat", format_exact(timeout))
         }
-        Detection::Probe(period) => format!("if a probe fails (one every {})", exact(period)),
+        FailureDetection::Phi { threshold, acceptable_pause } => {
+            format!(
+                "once phi exceeds {threshold}, with an acceptable pause of {}",
+                format_exact(acceptable_pause)
+            )
+        }
+        FailureDetection::Probe(period) => {
+            format!("if a probe fails (one every {})", format_exact(period))
+        }
     };
     Some(format!("{all} {crashes}; a node is suspected only {condition}"))
 }
 
-fn election(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (Subjects { node, all, .. }, terms) = (it, narrator.terms);
+fn election_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let (SentenceContext { node, all_nodes, .. }, terms) = (it, narrator.terms);
     Some(match &it.fact.kind {
-        Kind::Elected { role, epoch, voters } => {
+        ConditionKind::Elected { role, epoch, voters } => {
             let with = if voters.is_empty() { "" } else { ", after votes by " };
-            let voters = narrator.nodes(voters.iter().copied());
+            let voters = narrator.format_nodes(voters.iter().copied());
             format!("{node} becomes {}{}{with}{voters}", terms.role(*role), terms.within(*epoch))
         }
-        Kind::SplitVote { epoch, candidates } => {
-            let candidates = narrator.nodes(candidates.iter().copied());
+        ConditionKind::SplitVote { epoch, candidates } => {
+            let candidates = narrator.format_nodes(candidates.iter().copied());
             format!("{candidates} are candidates{}, and none of them wins", terms.within(*epoch))
         }
-        Kind::Preempted => {
+        ConditionKind::Preempted => {
             let (others, campaigns) =
-                (narrator.nodes(it.step.peers()), number(it.count, "campaign"));
-            format!("{campaigns} of {all} {} preempted by {others}", it.verb("is", "are"))
+                (narrator.format_nodes(it.step.peers()), number(it.count, "campaign"));
+            format!("{campaigns} of {all_nodes} {} preempted by {others}", it.verb("is", "are"))
         }
-        Kind::RoundFailed { is_view, role, impairment, timeout } => {
-            let (who, is) =
-                (it.all_with(*impairment), agree(it.node_count, "is the", "take turns as"));
+        ConditionKind::RoundFailed { is_view, role, impairment, timeout } => {
+            let (who, is) = (
+                it.nodes_with_impairment(*impairment),
+                inflect(it.node_count, "is the", "take turns as"),
+            );
             let turns = number(it.count, if *is_view { "view" } else { "round" });
-            let (role, end, timeout) = (terms.role(*role), it.verb("ends", "end"), exact(*timeout));
+            let (role, end, timeout) =
+                (terms.role(*role), it.verb("ends", "end"), format_exact(*timeout));
             format!(
                 "{who} {is} {role} of {turns}, which {end} only on a timeout ({timeout} or more)"
             )
         }
-        Kind::VoteAfterDiskLoss { epoch } => {
+        ConditionKind::VoteAfterDiskLoss { epoch } => {
             let (voted, within) = (terms.votes[1], terms.within(*epoch));
-            format!("after losing disk state, {all} {voted} {}{within}", it.peer)
+            format!("after losing disk state, {all_nodes} {voted} {}{within}", it.peer)
         }
         _ => return None,
     })

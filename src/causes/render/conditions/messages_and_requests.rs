@@ -3,16 +3,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{NAMED_MAX, Narrator, Sentence, Subjects, agree, number, state};
-use crate::causes::conditions::condition_kind::Kind;
+use super::{
+    LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase, inflect, number,
+};
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::select_relevant::Step;
 use crate::lab::text::{message_label, service_explanations};
-use crate::oracles::finding::{exact, in_millis};
+use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::client::ANSWER;
-use crate::sim::display_names::{list, thousands};
+use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, CorruptionSite, DropReason, LieKind, Span};
 
-pub(super) const SENTENCES: &[Sentence] = &[network, calls, routing];
+pub(super) const SENTENCES: &[SentenceWriter] =
+    &[network_sentence, call_sentence, routing_sentence];
 
 const fn describe_drop(why: DropReason) -> &'static str {
     match why {
@@ -30,10 +33,10 @@ const fn describe_drop(why: DropReason) -> &'static str {
 
 /// Summarises the messages involved in one step of an explanation, as in `12 messages from n1 to n2
 /// (Accept, Learn)`.
-fn messages(narrator: &Narrator, step: &Step<'_>) -> String {
+fn describe_messages(narrator: &Narrator, step: &Step<'_>) -> String {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for condition in &step.conditions {
-        let name = message_label::of_kind(condition.fact.label);
+        let name = message_label::kind_name(condition.fact.label);
         *kinds.entry(name).or_default() += condition.count;
     }
     let mut kinds = Vec::from_iter(kinds);
@@ -43,25 +46,29 @@ fn messages(narrator: &Narrator, step: &Step<'_>) -> String {
     format!(
         "{} {} ({})",
         number(step.count(), "message"),
-        route(narrator, step),
-        list(&names, "and")
+        describe_route(narrator, step),
+        join_with_and(&names, "and")
     )
 }
 
-fn route(narrator: &Narrator, step: &Step<'_>) -> String {
+fn describe_route(narrator: &Narrator, step: &Step<'_>) -> String {
     let (senders, receivers) = (step.nodes(), step.peers());
     let is_few = |nodes: &BTreeSet<Address>| nodes.len() <= 3 || narrator.layout.is_some();
     let is_one_way = senders.is_disjoint(&receivers);
-    if step.main().fact.kind == Kind::Dropped(DropReason::Down)
+    if step.primary_condition().fact.kind == ConditionKind::Dropped(DropReason::Down)
         || is_one_way && !is_few(&senders) && is_few(&receivers)
     {
-        return format!("to {}", narrator.nodes(receivers));
+        return format!("to {}", narrator.format_nodes(receivers));
     }
     if is_one_way && is_few(&senders) && !is_few(&receivers) {
-        return format!("from {}", narrator.nodes(senders));
+        return format!("from {}", narrator.format_nodes(senders));
     }
     if is_one_way {
-        return format!("from {} to {}", narrator.nodes(senders), narrator.nodes(receivers));
+        return format!(
+            "from {} to {}",
+            narrator.format_nodes(senders),
+            narrator.format_nodes(receivers)
+        );
     }
     let links = step.conditions.iter().filter_map(|it| it.fact.node.zip(it.fact.peer));
     let mut links = Vec::from_iter(links.collect::<BTreeSet<_>>());
@@ -72,43 +79,47 @@ fn route(narrator: &Narrator, step: &Step<'_>) -> String {
     };
     while let Some(hub) = senders.union(&receivers).max_by_key(|it| degree(&links, **it))
         && !links.is_empty()
-        && hubs.len() <= NAMED_MAX
+        && hubs.len() <= LISTED_NODES_MAX
     {
         links.retain(|link| link.0 != *hub && link.1 != *hub);
         hubs.insert(*hub);
     }
     match hubs.len() {
-        ..=NAMED_MAX if senders.is_subset(&hubs) => format!("from {}", narrator.nodes(hubs)),
-        ..=NAMED_MAX if receivers.is_subset(&hubs) => format!("to {}", narrator.nodes(hubs)),
-        ..=NAMED_MAX => format!("to or from {}", narrator.nodes(hubs)),
+        ..=LISTED_NODES_MAX if senders.is_subset(&hubs) => {
+            format!("from {}", narrator.format_nodes(hubs))
+        }
+        ..=LISTED_NODES_MAX if receivers.is_subset(&hubs) => {
+            format!("to {}", narrator.format_nodes(hubs))
+        }
+        ..=LISTED_NODES_MAX => format!("to or from {}", narrator.format_nodes(hubs)),
         _ => format!("among {} nodes", senders.union(&receivers).count()),
     }
 }
 
-fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (messages, are) = (messages(narrator, it.step), it.verb("is", "are"));
+fn network_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let (messages, are) = (describe_messages(narrator, it.step), it.verb("is", "are"));
     Some(match &it.fact.kind {
-        Kind::Dropped(why) => format!("{messages} {are} {}", describe_drop(*why)),
-        Kind::Delayed { normal, .. } => {
-            let (peak, normal) = (in_millis(Span(it.step.peak())), in_millis(*normal));
+        ConditionKind::Dropped(reason) => format!("{messages} {are} {}", describe_drop(*reason)),
+        ConditionKind::Delayed { normal, .. } => {
+            let (peak, normal) = (format_rounded(Span(it.step.peak())), format_rounded(*normal));
             let take = it.verb("takes", "take");
             format!("{messages} {take} up to {peak} to arrive and be handled (normally {normal})")
         }
-        Kind::RequestMessageLost { request: (client, serial), why } => {
+        ConditionKind::RequestMessageLost { request: (client, serial), reason } => {
             let first = &it.step.first().fact;
-            let (from, to) = (narrator.nodes(first.node), narrator.nodes(first.peer));
+            let (from, to) = (narrator.format_nodes(first.node), narrator.format_nodes(first.peer));
             let name = if first.label == ANSWER.name { "response" } else { first.label };
             format!(
                 "the {name} for {client}#{serial} from {from} to {to} is {}",
-                describe_drop(*why)
+                describe_drop(*reason)
             )
         }
-        Kind::ProbeTimeouts { timeout } => {
-            let (pings, route) = (number(it.count, "ping"), route(narrator, it.step));
-            let (get, timeout) = (it.verb("gets", "get"), exact(*timeout));
+        ConditionKind::ProbeTimeouts { timeout } => {
+            let (pings, route) = (number(it.count, "ping"), describe_route(narrator, it.step));
+            let (get, timeout) = (it.verb("gets", "get"), format_exact(*timeout));
             format!("{pings} {route} {get} no ack within the ping timeout of {timeout}")
         }
-        Kind::Falsified(lie) => {
+        ConditionKind::Falsified(lie) => {
             let how = match lie {
                 Some(LieKind::Contrary) => "the opposite of what a correct node would send",
                 Some(LieKind::Value) => "falsified to carry a wrong value",
@@ -117,7 +128,7 @@ fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
             };
             format!("{messages} {are} {how}")
         }
-        Kind::Equivocation { role, position, to: [one, other] } => {
+        ConditionKind::Equivocation { role, position, recipients: [one, other] } => {
             let role =
                 role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
             let place = position.iter().map(|(field, value)| format!("{field} {value}"));
@@ -126,105 +137,119 @@ fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
             let more = it.verb("", ", and goes on doing so");
             format!("{role}{node} sends conflicting {name}s to {one} and {other} for {place}{more}")
         }
-        Kind::BitFlip(site) if it.fact.peer.is_none() => {
-            format!("a bit flips {} {}", site.words(), it.all)
+        ConditionKind::BitFlip(site) if it.fact.peer.is_none() => {
+            format!("a bit flips {} {}", site.words(), it.all_nodes)
         }
-        Kind::BitFlip(CorruptionSite::Core) => {
+        ConditionKind::BitFlip(CorruptionSite::Core) => {
             format!("{messages} {are} corrupted by a faulty CPU, before the checksum is computed")
         }
-        Kind::BitFlip(_) => format!("{messages} {are} corrupted in transit"),
+        ConditionKind::BitFlip(_) => format!("{messages} {are} corrupted in transit"),
         _ => return None,
     })
 }
 
-fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
+fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
-    let (is_graph, peak) = (narrator.layout.is_some(), in_millis(Span(it.step.peak())));
-    let calls = |impairment| match (it.all_with(impairment), is_graph) {
+    let (is_graph, peak) = (narrator.layout.is_some(), format_rounded(Span(it.step.peak())));
+    let calls = |impairment| match (it.nodes_with_impairment(impairment), is_graph) {
         (callee, true) => format!("{} from {peer} to {callee}", number(it.count, "call")),
         (callee, false) => format!("{} at {callee}", number(it.count, "client attempt")),
     };
     Some(match &it.fact.kind {
-        Kind::Timeouts { impairment, is_cut, timeout, is_final, .. } => {
+        ConditionKind::Timeouts { impairment, is_cut, timeout, is_final, .. } => {
             let (calls, time) = (calls(impairment.filter(|_| !is_cut)), it.verb("times", "time"));
             let cut = if *is_cut { ", because a fault drops the messages" } else { "" };
             let retry = if *is_final { "; there is no retry" } else { "" };
-            format!("{calls} {time} out after {}{cut}{retry}", in_millis(*timeout))
+            format!("{calls} {time} out after {}{cut}{retry}", format_rounded(*timeout))
         }
-        Kind::SlowResponses { impairment, normal } => {
-            let (calls, normal) = (calls(*impairment), in_millis(*normal));
+        ConditionKind::SlowResponses { impairment, normal } => {
+            let (calls, normal) = (calls(*impairment), format_rounded(*normal));
             format!("{calls} take up to {peak}, instead of about {normal}")
         }
-        Kind::WorkersBlocked { workers } => format!(
+        ConditionKind::WorkersBlocked { workers } => format!(
             "all workers of {node} ({workers} per instance) are busy, most of them waiting for \
              {peer}, so new requests queue"
         ),
-        Kind::StillWaiting { outer, inner } => {
-            let (outer, inner) = (exact(*outer), exact(*inner));
+        ConditionKind::StillWaiting { caller_timeout, callee_timeout } => {
+            let (caller_timeout, callee_timeout) =
+                (format_exact(*caller_timeout), format_exact(*callee_timeout));
             format!(
-                "when calls to {node} time out after {outer}, it is still waiting for {peer}, with \
-                 a timeout of {inner}"
+                "when calls to {node} time out after {caller_timeout}, it is still waiting for {peer}, with \
+                 a timeout of {callee_timeout}"
             )
         }
-        Kind::WastedWork => {
+        ConditionKind::WastedWork => {
             let (answer, requests) =
-                (agree(it.node_count, "answers", "answer"), number(it.count, "request"));
+                (inflect(it.node_count, "answers", "answer"), number(it.count, "request"));
             format!(
                 "{} {answer} at least {requests} whose callers have given up, after up to {peak}",
-                it.all
+                it.all_nodes
             )
         }
-        Kind::CallsFail { why, .. } => {
+        ConditionKind::CallsFail { reason, .. } => {
             let edge = narrator.edge(it.fact.peer, it.fact.node)?;
             // Name the instances that were called. A call that failed before it was sent has no
             // instance, so name the target service in that case.
-            let callee = if why.is_sent() { &it.all } else { &node };
+            let callee = if reason.is_sent() { &it.all_nodes } else { &node };
             let (calls, fail) = (number(it.count, "call"), it.verb("fails", "fail"));
-            format!("{calls} from {peer} to {callee} {fail}, because {}", edge.why_calls_fail(*why))
+            format!(
+                "{calls} from {peer} to {callee} {fail}, because {}",
+                edge.why_calls_fail(*reason)
+            )
         }
-        Kind::DependencySkipped => {
+        ConditionKind::DependencySkipped => {
             narrator.edge(it.fact.node, it.fact.peer)?.describe_fallback(it.count)
         }
-        Kind::Queueing => format!("all workers of {} are busy, so requests queue", it.all),
-        Kind::LoadRise { normal } => {
+        ConditionKind::Queueing => {
+            format!("all workers of {} are busy, so requests queue", it.all_nodes)
+        }
+        ConditionKind::LoadRise { normal } => {
             let what = if is_graph {
                 format!("calls from {peer} to {node}")
             } else {
                 "client attempts".to_owned()
             };
-            let (normal, peak) = (thousands(*normal), thousands(it.step.peak()));
+            let (normal, peak) = (format_thousands(*normal), format_thousands(it.step.peak()));
             format!("{what} rise from {normal} to as many as {peak} a second")
         }
-        Kind::Retries => {
+        ConditionKind::Retries => {
             let by = if is_graph { &node } else { "clients" };
-            format!("{} retries by {by} add to the load of the first attempts", thousands(it.count))
+            format!(
+                "{} retries by {by} add to the load of the first attempts",
+                format_thousands(it.count)
+            )
         }
         _ => return None,
     })
 }
 
-fn routing(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let Subjects { node, all, count, .. } = it;
+fn routing_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let SentenceContext { node, all_nodes, count, .. } = it;
     Some(match &it.fact.kind {
-        Kind::AttractsTraffic => format!(
+        ConditionKind::AttractsTraffic => format!(
             "{node} fails at once and so looks idle: the least-request balancer sends it up to {}% \
              of the calls",
             it.step.peak()
         ),
-        Kind::Instance(event) => {
+        ConditionKind::InstanceChange(event) => {
             let (layout, size) = (narrator.layout.as_ref()?, (*count, it.step.peak()));
-            service_explanations::instances(layout, layout.of(it.fact.node?)?, *event, size)
-        }
-        Kind::BreakerOpens => {
-            format!("the circuit breakers of {all} open {}", number(*count, "time"))
-        }
-        Kind::InRotation(impairment) => {
-            format!(
-                "{node} {}, but no health check has taken it out of rotation yet",
-                state(*impairment, 1)
+            service_explanations::describe_instance_starts(
+                layout,
+                layout.of(it.fact.node?)?,
+                *event,
+                size,
             )
         }
-        Kind::OutOfRotation(why) => {
+        ConditionKind::BreakerOpens => {
+            format!("the circuit breakers of {all_nodes} open {}", number(*count, "time"))
+        }
+        ConditionKind::InRotation(impairment) => {
+            format!(
+                "{node} {}, but no health check has taken it out of rotation yet",
+                impairment_phrase(*impairment, 1)
+            )
+        }
+        ConditionKind::OutOfRotation(why) => {
             let why = service_explanations::why_probe_fails(narrator.layout.as_ref()?, *why);
             format!("{node} runs, but is out of rotation: its health check {why}")
         }

@@ -6,20 +6,20 @@ mod leaders_and_quorums;
 mod messages_and_requests;
 
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::Fact;
 use crate::causes::conditions::select_relevant::Step;
 use crate::lab::Scenario;
-use crate::lab::scenario::{Characteristics, Layout, OnSilence, QuorumRule};
+use crate::lab::scenario::{Characteristics, Layout, QuorumRule, TimeoutReaction};
 use crate::lab::text::service_explanations::Edge;
 use crate::oracles::errors::false_suspicion;
-use crate::oracles::finding::exact;
+use crate::oracles::finding::format_exact;
 use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::display_names::{list, thousands};
+use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, Terminology};
 
 /// Maximum number of nodes listed by name. The rest are counted.
-const NAMED_MAX: usize = 5;
+const LISTED_NODES_MAX: usize = 5;
 
 /// Returns the display name of an error, such as "quorum lost" for the JSON ID "no quorum".
 pub(crate) fn error_name(error: &Finding) -> &'static str {
@@ -62,37 +62,37 @@ pub(crate) fn error_name(error: &Finding) -> &'static str {
         "votes no" => "aborted transactions",
         "transaction outcome" => "decision",
         "decided alone" => "no coordinator",
-        property => display_names::as_error(property),
+        property => display_names::error_name(property),
     }
 }
 
 /// Picks the form of a verb or noun that agrees with a number.
-const fn agree(number: usize, one: &'static str, many: &'static str) -> &'static str {
+const fn inflect(number: usize, one: &'static str, many: &'static str) -> &'static str {
     if number == 1 { one } else { many }
 }
 
 fn number(count: u64, noun: &str) -> String {
-    format!("{} {noun}{}", thousands(count), agree(count as usize, "", "s"))
+    format!("{} {noun}{}", format_thousands(count), inflect(count as usize, "", "s"))
 }
 
 /// Returns the verb phrase for an impairment, such as "is down" or "are down", to agree with the
 /// number of `nodes`.
-const fn state(impairment: Impairment, nodes: usize) -> &'static str {
+const fn impairment_phrase(impairment: Impairment, nodes: usize) -> &'static str {
     match impairment {
-        Impairment::Down => agree(nodes, "is down", "are down"),
-        Impairment::Paused => agree(nodes, "is paused", "are paused"),
+        Impairment::Down => inflect(nodes, "is down", "are down"),
+        Impairment::Paused => inflect(nodes, "is paused", "are paused"),
         Impairment::DiskBlocked => {
-            agree(nodes, "is blocked on its disk", "are blocked on their disks")
+            inflect(nodes, "is blocked on its disk", "are blocked on their disks")
         }
-        Impairment::Partitioned => agree(nodes, "is partitioned", "are partitioned"),
+        Impairment::Partitioned => inflect(nodes, "is partitioned", "are partitioned"),
         Impairment::CannotSend => "cannot send to the others",
         Impairment::CannotReceive => "cannot receive from the others",
-        Impairment::Byzantine => agree(nodes, "is Byzantine", "are Byzantine"),
-        Impairment::Slow => agree(nodes, "is slow", "are slow"),
-        Impairment::SlowDisk => agree(nodes, "has a slow disk", "have slow disks"),
-        Impairment::LosesMessages => agree(nodes, "loses messages", "lose messages"),
-        Impairment::SlowLinks => agree(nodes, "has slow links", "have slow links"),
-        Impairment::Gray => agree(nodes, "has a gray failure", "have a gray failure"),
+        Impairment::Byzantine => inflect(nodes, "is Byzantine", "are Byzantine"),
+        Impairment::Slow => inflect(nodes, "is slow", "are slow"),
+        Impairment::SlowDisk => inflect(nodes, "has a slow disk", "have slow disks"),
+        Impairment::LosesMessages => inflect(nodes, "loses messages", "lose messages"),
+        Impairment::SlowLinks => inflect(nodes, "has slow links", "have slow links"),
+        Impairment::Gray => inflect(nodes, "has a gray failure", "have a gray failure"),
     }
 }
 
@@ -103,33 +103,34 @@ pub(crate) struct Narrator {
     terms: &'static Terminology,
     layout: Option<Layout>,
     /// The number of nodes.
-    size: usize,
+    cluster_size: usize,
 }
 
 /// One step of a failure's explanation, with the formatted node names and counts that sentences
 /// about it need.
-struct Subjects<'a> {
+struct SentenceContext<'a> {
     step: &'a Step<'a>,
     fact: &'a Fact,
     count: u64,
     node: String,
     peer: String,
     /// The formatted names of all nodes involved, such as `n1 and n2`.
-    all: String,
+    all_nodes: String,
     node_count: usize,
 }
 
-impl Subjects<'_> {
+impl SentenceContext<'_> {
     /// Picks the verb that agrees with the number of occurrences.
     const fn verb(&self, one: &'static str, many: &'static str) -> &'static str {
-        agree(self.count as usize, one, many)
+        inflect(self.count as usize, one, many)
     }
 
     /// Returns the names of all nodes involved, followed by a clause such as `, which is down,` if
     /// `impairment` is set.
-    fn all_with(&self, impairment: Option<Impairment>) -> String {
-        let clause = impairment.map(|it| format!(", which {},", state(it, self.node_count)));
-        format!("{}{}", self.all, clause.unwrap_or_default())
+    fn nodes_with_impairment(&self, impairment: Option<Impairment>) -> String {
+        let clause =
+            impairment.map(|it| format!(", which {},", impairment_phrase(it, self.node_count)));
+        format!("{}{}", self.all_nodes, clause.unwrap_or_default())
     }
 }
 
@@ -141,7 +142,7 @@ impl Narrator {
             protocol,
             terms: terms,
             layout: scenario.service_graph(),
-            size: scenario.nodes.into(),
+            cluster_size: scenario.nodes.into(),
         }
     }
 
@@ -152,8 +153,8 @@ impl Narrator {
 
     /// Converts one step of a failure's explanation into a `Finding` with a user-facing
     /// description.
-    pub fn error(&self, step: &Step<'_>) -> Finding {
-        let (main, first) = (step.main(), step.first());
+    pub fn to_finding(&self, step: &Step<'_>) -> Finding {
+        let (main, first) = (step.primary_condition(), step.first());
         let periods = if main.count == 0 { step.occurrences().count() } else { 1 };
         let lasts = match first.until.filter(|_| periods > 1).or(step.until()) {
             _ if main.fact.kind.is_evidence() => String::new(),
@@ -166,8 +167,11 @@ impl Narrator {
         let mut others = step.nodes();
         others.retain(|node| main.count == 0 && Some(*node) != main.fact.node);
         let is_shared = main.fact.peer.is_none() && !others.is_empty();
-        let also =
-            if is_shared { format!("; likewise {}", self.nodes(others)) } else { String::new() };
+        let also = if is_shared {
+            format!("; likewise {}", self.format_nodes(others))
+        } else {
+            String::new()
+        };
         let text = first.finding.as_ref().map_or_else(|| self.sentence(step), |it| it.text.clone());
         let text = format!("{text}{lasts}{also}{}", self.protocol_rule(&main.fact));
         match &first.finding {
@@ -185,10 +189,12 @@ impl Narrator {
     }
 
     fn sentence(&self, step: &Step<'_>) -> String {
-        let (fact, nodes) = (&step.main().fact, Vec::from_iter(step.nodes()));
+        let (fact, nodes) = (&step.primary_condition().fact, Vec::from_iter(step.nodes()));
         let node_count = if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() };
-        let (node, peer, all) = (self.nodes(fact.node), self.nodes(fact.peer), self.nodes(nodes));
-        let subjects = Subjects { step, fact, count: step.count(), node, peer, all, node_count };
+        let (node, peer, all_nodes) =
+            (self.format_nodes(fact.node), self.format_nodes(fact.peer), self.format_nodes(nodes));
+        let subjects =
+            SentenceContext { step, fact, count: step.count(), node, peer, all_nodes, node_count };
         let mut families = leaders_and_quorums::SENTENCES
             .iter()
             .chain(messages_and_requests::SENTENCES)
@@ -200,13 +206,13 @@ impl Narrator {
     /// as the timeout that a late message exceeds. Returns an empty string if none applies.
     fn protocol_rule(&self, Fact { kind, node, peer, .. }: &Fact) -> String {
         let of_settings = match *kind {
-            Kind::Timeouts { timeout, .. } => {
-                self.edge(*peer, *node).and_then(|edge| edge.about_timeouts(timeout))
+            ConditionKind::Timeouts { timeout, .. } => {
+                self.edge(*peer, *node).and_then(|edge| edge.explain_timeouts(timeout))
             }
-            Kind::StillWaiting { outer, inner } => {
-                self.edge(*node, *peer).and_then(|edge| edge.about_waiting(outer, inner))
-            }
-            Kind::WorkersBlocked { .. } => {
+            ConditionKind::StillWaiting { caller_timeout, callee_timeout } => self
+                .edge(*node, *peer)
+                .and_then(|edge| edge.explain_waiting(caller_timeout, callee_timeout)),
+            ConditionKind::WorkersBlocked { .. } => {
                 self.edge(*node, *peer).and_then(Edge::about_blocked_workers)
             }
             _ => None,
@@ -214,36 +220,39 @@ impl Narrator {
         if let Some(sentence) = of_settings {
             return format!(". {sentence}");
         }
-        let is_missed = matches!(kind, Kind::Dropped(_) | Kind::Delayed { .. })
+        let is_missed = matches!(kind, ConditionKind::Dropped(_) | ConditionKind::Delayed { .. })
             && [node, peer].into_iter().flatten().all(|it| it.is_node());
         let is_suspicion = kind.id() == false_suspicion::KIND.property;
-        let is_read = matches!(kind, Kind::BadRead { .. });
+        let is_read = matches!(kind, ConditionKind::BadRead { .. });
         if let QuorumRule::ReadWrite { read, write, .. } = self.protocol.quorum_rule
             && is_read
-            && usize::from(read + write) <= self.size
+            && usize::from(read + write) <= self.cluster_size
         {
             return format!(
                 ". With R = {read} and W = {write} of {}, a read can miss a write",
-                self.size
+                self.cluster_size
             );
         }
         match self.protocol.on_silence {
             None if is_read && self.protocol.rotation.is_some() => {
                 ". A client accepts any f + 1 matching replies".to_owned()
             }
-            Some(OnSilence::Retreat(round)) if is_missed => {
-                format!(". An order that misses its round ({}) counts as retreat", exact(round))
+            Some(TimeoutReaction::Retreat(round)) if is_missed => {
+                format!(
+                    ". An order that misses its round ({}) counts as retreat",
+                    format_exact(round)
+                )
             }
-            Some(OnSilence::NoRepair) if matches!(kind, Kind::Dropped(_)) => {
+            Some(TimeoutReaction::NoRepair) if matches!(kind, ConditionKind::Dropped(_)) => {
                 ". Rumours die out, and anti-entropy, which would repair this, is off".to_owned()
             }
-            Some(OnSilence::Phi(threshold)) if is_suspicion => {
+            Some(TimeoutReaction::Phi(threshold)) if is_suspicion => {
                 format!(". A gap in the heartbeats takes phi above the threshold of {threshold}")
             }
-            Some(OnSilence::Phi(_)) if matches!(kind, Kind::ClockSkew { .. }) => {
+            Some(TimeoutReaction::Phi(_)) if matches!(kind, ConditionKind::ClockSkew { .. }) => {
                 ". The detector measures the gaps between heartbeats on this clock".to_owned()
             }
-            Some(OnSilence::PingTimeout(_)) if is_suspicion => {
+            Some(TimeoutReaction::PingTimeout(_)) if is_suspicion => {
                 ". A suspect that does not refute this in time is declared dead".to_owned()
             }
             _ => String::new(),
@@ -256,7 +265,7 @@ impl Narrator {
 
     /// Formats a list of nodes. If they are exactly the instances of one service, returns the
     /// service's name instead.
-    fn nodes(&self, nodes: impl IntoIterator<Item = Address>) -> String {
+    fn format_nodes(&self, nodes: impl IntoIterator<Item = Address>) -> String {
         let nodes: Vec<Address> = nodes.into_iter().collect();
         if let Some(service) = self.whole_service(&nodes) {
             return service.to_owned();
@@ -265,11 +274,11 @@ impl Narrator {
             return "clients".to_owned();
         }
         let mut named: Vec<String> = nodes.iter().map(Address::to_string).collect();
-        if named.len() > NAMED_MAX {
-            named.truncate(NAMED_MAX - 2);
-            named.push(format!("{} more", nodes.len() + 2 - NAMED_MAX));
+        if named.len() > LISTED_NODES_MAX {
+            named.truncate(LISTED_NODES_MAX - 2);
+            named.push(format!("{} more", nodes.len() + 2 - LISTED_NODES_MAX));
         }
-        list(&named, "and")
+        join_with_and(&named, "and")
     }
 
     fn whole_service(&self, nodes: &[Address]) -> Option<&str> {
@@ -280,10 +289,10 @@ impl Narrator {
     /// Returns the name of the node's service, or the node's own name if it belongs to no service.
     fn service_name(&self, node: Option<Address>) -> String {
         let service = self.layout.as_ref().zip(node).and_then(|(layout, node)| layout.of(node));
-        service.map_or_else(|| self.nodes(node), |service| service.name.clone())
+        service.map_or_else(|| self.format_nodes(node), |service| service.name.clone())
     }
 }
 
 /// A function that writes the sentence for one family of conditions, such as elections. It returns
 /// `None` for conditions outside that family.
-type Sentence = fn(&Narrator, &Subjects<'_>) -> Option<String>;
+type SentenceWriter = fn(&Narrator, &SentenceContext<'_>) -> Option<String>;

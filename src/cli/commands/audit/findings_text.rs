@@ -2,21 +2,21 @@
 
 use std::cmp::Reverse;
 
-use super::id;
-use super::text::{losses, outcome, share};
-use crate::cli::output::text_layout::{WIDTH, hanging, list, paragraph};
-use crate::experiments::audit::{Audit, Edge, Fault, Fix, Row, SEEDS, Search};
+use super::fault_id;
+use super::text::{describe_losses, describe_requests, format_percent};
+use crate::cli::output::text_layout::{WIDTH, join_with_and, paragraph, wrap_hanging};
+use crate::experiments::audit::{Audit, Edge, Fault, FaultResult, Fix, SEEDS, SearchResult};
 
 /// A row of the audit table (one fault's result), with its 1-based row number.
-type Numbered<'a> = (usize, &'a Row);
+type NumberedRow<'a> = (usize, &'a FaultResult);
 
-pub(super) fn sections(audit: &Audit, rows: &[Row]) -> Vec<String> {
-    let rows: Vec<Numbered> = (1..).zip(rows).collect();
-    let unfixed = |is_selected: fn(&Search) -> bool| {
+pub(super) fn sections(audit: &Audit, rows: &[FaultResult]) -> Vec<String> {
+    let rows: Vec<NumberedRow> = (1..).zip(rows).collect();
+    let unfixed = |is_selected: fn(&SearchResult) -> bool| {
         let rows = rows.iter().filter(|(_, row)| row.search.as_ref().is_some_and(is_selected));
         let names: Vec<String> =
             rows.map(|(number, row)| name(audit, *number, row.fault)).collect();
-        if names.is_empty() { String::new() } else { hanging("  ", &names.join(", ")) }
+        if names.is_empty() { String::new() } else { wrap_hanging("  ", &names.join(", ")) }
     };
     let confirmed = format!(
         "Smallest changes that meet the SLO, each confirmed with the fault ({SEEDS} seeds) and \
@@ -24,25 +24,28 @@ pub(super) fn sections(audit: &Audit, rows: &[Row]) -> Vec<String> {
     );
     let sections = [
         ("Optional dependencies that take requests down", failed_optional(audit, &rows)),
-        (&confirmed, changes(audit, &rows, |row| fix(row).filter(|it| !it.is_product_decision()))),
+        (
+            &confirmed,
+            describe_fixes(audit, &rows, |row| fix(row).filter(|it| !it.is_product_decision())),
+        ),
         (
             "Product decisions: only making a required dependency optional met the SLO. Users then \
              get partial responses, which may be of no use to them.",
-            changes(audit, &rows, |row| fix(row).filter(|it| it.is_product_decision())),
+            describe_fixes(audit, &rows, |row| fix(row).filter(|it| it.is_product_decision())),
         ),
         (
             "No change that was tried meets the SLO",
-            unfixed(|search| matches!(search, Search::Exhausted)),
+            unfixed(|search| matches!(search, SearchResult::Exhausted)),
         ),
         (
             "The search reached its limit on events. Fewer services (--service) or a shorter \
              --duration let it go further.",
-            unfixed(|search| matches!(search, Search::Unfinished)),
+            unfixed(|search| matches!(search, SearchResult::Unfinished)),
         ),
         (
             "Single points of failure: these services have one instance. The changes meet the SLO \
              if one instance is lost, though not if all of them hang.",
-            changes(audit, &rows, |row| row.replica_fix.as_ref()),
+            describe_fixes(audit, &rows, |row| row.replica_fix.as_ref()),
         ),
     ];
     let shown = sections.into_iter().filter(|(_, body)| !body.is_empty());
@@ -54,12 +57,12 @@ pub(super) fn sections(audit: &Audit, rows: &[Row]) -> Vec<String> {
     sections.chain(repeats.then(|| paragraph(caveat))).collect()
 }
 
-fn fix(row: &Row) -> Option<&Fix> {
+fn fix(row: &FaultResult) -> Option<&Fix> {
     row.search.as_ref()?.fix()
 }
 
 fn name(audit: &Audit, number: usize, fault: Fault) -> String {
-    format!("{} (#{number})", id(audit, fault))
+    format!("{} (#{number})", fault_id(audit, fault))
 }
 
 /// Returns the names of a dependency's caller and callee.
@@ -76,32 +79,42 @@ pub(super) fn settings(audit: &Audit, fix: &Fix) -> Vec<String> {
     fix.settings.iter().map(|setting| setting.text(&audit.scenario)).collect()
 }
 
-fn failed_optional(audit: &Audit, rows: &[Numbered]) -> String {
-    let finding = |&(number, row): &Numbered| {
+fn failed_optional(audit: &Audit, rows: &[NumberedRow]) -> String {
+    let finding = |&(number, row): &NumberedRow| {
         let marks = row.failed_optional.iter().map(|edge| caller_and_callee(audit, *edge));
         let marks: Vec<String> = marks.map(|(from, to)| format!("{from} → {to}")).collect();
         let during = &row.overall.during;
-        let groups =
-            if row.groups.is_empty() { String::new() } else { format!(" ({})", losses(row)) };
+        let groups = if row.groups.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", describe_losses(row))
+        };
         let text = format!(
             "{} loses {} of requests{groups}, although {} {} optional.",
             name(audit, number, row.fault),
-            share(during.failed(), during),
-            list(&marks, "and"),
+            format_percent(during.failed(), during),
+            join_with_and(&marks, "and"),
             if marks.len() == 1 { "is" } else { "are" },
         );
-        hanging("  - ", &text)
+        wrap_hanging("  - ", &text)
     };
     rows.iter().filter(|(_, row)| !row.failed_optional.is_empty()).map(finding).collect()
 }
 
 /// Lists each distinct fix once, with the faults that it addresses. Fixes for the most faults come
 /// first.
-fn changes(audit: &Audit, rows: &[Numbered], select: fn(&Row) -> Option<&Fix>) -> String {
+fn describe_fixes(
+    audit: &Audit,
+    rows: &[NumberedRow],
+    select: fn(&FaultResult) -> Option<&Fix>,
+) -> String {
     let mut changes: Vec<(&Fix, Vec<String>)> = Vec::new();
     for (row, fix) in rows.iter().filter_map(|row| Some((*row, select(row.1)?))) {
-        let result =
-            format!("for {}: then {}", name(audit, row.0, fix.fault), outcome(&fix.during));
+        let result = format!(
+            "for {}: then {}",
+            name(audit, row.0, fix.fault),
+            describe_requests(&fix.stats_during_fault)
+        );
         match changes.iter_mut().find(|(known, _)| known.settings == fix.settings) {
             Some((_, results)) => results.push(result),
             None => changes.push((fix, vec![result])),
@@ -109,7 +122,7 @@ fn changes(audit: &Audit, rows: &[Numbered], select: fn(&Row) -> Option<&Fix>) -
     }
     changes.sort_by_key(|(_, results)| Reverse(results.len()));
     let entry = |(fix, results): &(&Fix, Vec<String>)| {
-        let results: String = results.iter().map(|result| hanging("      ", result)).collect();
+        let results: String = results.iter().map(|result| wrap_hanging("      ", result)).collect();
         flags(&settings(audit, fix)) + &results
     };
     changes.iter().map(entry).collect()

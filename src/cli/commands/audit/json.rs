@@ -3,13 +3,13 @@
 use serde_json::{Value, json};
 
 use super::findings_text::{caller_and_callee, settings};
-use super::{id, service};
+use super::{fault_id, service};
 use crate::cli::output::service_graph::levels_json::{judgement, stats};
-use crate::experiments::audit::{Audit, FaultKind, Fix, Row, Search};
-use crate::lab::service_levels::{Judgement, Level, Recovery};
+use crate::experiments::audit::{Audit, FaultKind, FaultResult, Fix, SearchResult};
+use crate::lab::service_levels::{GroupServiceLevel, ObjectiveResult, Recovery};
 use crate::lab::{Replay, Session};
 
-pub(super) fn report(name: &str, audit: &Audit, rows: &[Row], is_met: bool) -> Value {
+pub(super) fn report(name: &str, audit: &Audit, rows: &[FaultResult], is_met: bool) -> Value {
     let schedule = &audit.schedule;
     json!({
         "scenario": name,
@@ -17,44 +17,44 @@ pub(super) fn report(name: &str, audit: &Audit, rows: &[Row], is_met: bool) -> V
         "met": is_met,
         "default_slo": audit.has_default_slo,
         "fault_start_us": schedule.start.0,
-        "fault_end_us": schedule.end().0,
-        "until_us": schedule.until().0,
+        "fault_end_us": schedule.fault_end().0,
+        "until_us": schedule.run_length().0,
         "shortened": schedule.shortened_from.is_some(),
         "too_few_requests": audit.rare_groups(),
         "baseline": {
-            "all": stats(&audit.healthy.overall().whole_run),
-            "slo": judgements(&audit.healthy.judge(&audit.scenario.slo)),
-    "met": audit.missed.is_empty(),
+            "all": stats(&audit.baseline.overall().whole_run),
+            "slo": judgements(&audit.baseline.check_objectives(&audit.scenario.slo)),
+    "met": audit.baseline_misses.is_empty(),
         },
         "rows": rows.iter().zip(1..).map(|(it, rank)| row(audit, it, rank)).collect::<Value>(),
-        "events": audit.events + rows.iter().map(|row| row.events).sum::<u64>(),
+        "events": audit.baseline_events + rows.iter().map(|row| row.events).sum::<u64>(),
     })
 }
 
-fn row(audit: &Audit, row: &Row, rank: usize) -> Value {
+fn row(audit: &Audit, row: &FaultResult, rank: usize) -> Value {
     let optional = row.failed_optional.iter().map(|edge| caller_and_callee(audit, *edge));
     let optional = optional.map(|(from, to)| json!({"caller": from, "dependency": to}));
     let search = row.search.as_ref().map(|search| match search {
-        Search::Found(_) => "found",
-        Search::Exhausted => "exhausted",
-        Search::Unfinished => "unfinished",
+        SearchResult::Found(_) => "found",
+        SearchResult::Exhausted => "exhausted",
+        SearchResult::Unfinished => "unfinished",
     });
     // The session is needed only for its replay token, so do not run it. A token saved at time zero
     // replays the whole run.
     let session = Session::new(audit.with_fault(&audit.scenario, row.fault), audit.seed);
     let mut object = json!({
         "row": rank,
-        "id": id(audit, row.fault),
+        "id": fault_id(audit, row.fault),
         "service": service(audit, row.fault),
         "fault": row.fault.kind.id(),
-        "met": row.missed.is_empty(),
-        "missed": judgements(&row.missed),
+        "met": row.missed_objectives.is_empty(),
+        "missed": judgements(&row.missed_objectives),
         "all": level(&row.overall),
         "groups": row.groups.iter().map(level).collect::<Value>(),
         "failed_optional": optional.collect::<Value>(),
         "cut_short": row.is_cut_short,
         "search": search,
-        "fix": row.search.as_ref().and_then(Search::fix).map(|it| fix(audit, it)),
+        "fix": row.search.as_ref().and_then(SearchResult::fix).map(|it| fix(audit, it)),
         "replica_fix": row.replica_fix.as_ref().map(|it| fix(audit, it)),
         "token": Replay::of(&session).to_token(),
     });
@@ -70,11 +70,11 @@ fn fix(audit: &Audit, fix: &Fix) -> Value {
     json!({
         "set": settings(audit, fix),
         "product_decision": fix.is_product_decision(),
-        "during": stats(&fix.during),
+        "during": stats(&fix.stats_during_fault),
     })
 }
 
-fn level(level: &Level) -> Value {
+fn level(level: &GroupServiceLevel) -> Value {
     json!({
         "name": level.name,
         "during": stats(&level.during),
@@ -83,6 +83,6 @@ fn level(level: &Level) -> Value {
     })
 }
 
-fn judgements(judgements: &[Judgement]) -> Value {
+fn judgements(judgements: &[ObjectiveResult]) -> Value {
     judgements.iter().map(judgement).collect()
 }

@@ -6,13 +6,13 @@ mod text;
 
 use std::process::ExitCode;
 
-use crate::cli::output::progress_line::progress;
-use crate::cli::output::text_layout::{count, list, thousands};
+use crate::cli::output::progress_line::set_task;
+use crate::cli::output::text_layout::{count, format_thousands, join_with_and};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, resolve_run_argument,
 };
-use crate::experiments::audit::{Audit, AuditError, DURATION_MAX, Fault, Row, Severity};
+use crate::experiments::audit::{Audit, AuditError, DURATION_MAX, Fault, FaultResult, Severity};
 use crate::lab::parse::name_lookup;
 use crate::lab::replay::MOVES_MAX;
 use crate::sim::{Rate, Span};
@@ -34,13 +34,13 @@ pub struct Args {
     #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// How long each fault lasts [default: to suit the graph's timeouts, checks and rates]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     duration: Option<Span>,
     /// The delay of a slowdown [default: 500ms, or the service time if that is longer]
-    #[arg(long, value_name = "TIME", value_parser = slowdown)]
+    #[arg(long, value_name = "TIME", value_parser = parse_slowdown)]
     slowdown: Option<Span>,
     /// The share of requests that fail with an error [default: 15%]
-    #[arg(long, value_name = "PERCENT", value_parser = error_rate)]
+    #[arg(long, value_name = "PERCENT", value_parser = parse_error_rate)]
     error_rate: Option<Rate>,
     /// Rank the faults, but do not search for fixes
     #[arg(long)]
@@ -55,20 +55,20 @@ pub struct Args {
     pub look: launch_tui::DisplayOptions,
 }
 
-fn duration(text: &str) -> std::result::Result<Span, String> {
-    span_within(text, Span::secs(1), DURATION_MAX)
+fn parse_duration(text: &str) -> std::result::Result<Span, String> {
+    parse_span_within(text, Span::secs(1), DURATION_MAX)
 }
 
-fn slowdown(text: &str) -> std::result::Result<Span, String> {
-    span_within(text, Span::millis(1), Span::secs(60))
+fn parse_slowdown(text: &str) -> std::result::Result<Span, String> {
+    parse_span_within(text, Span::millis(1), Span::secs(60))
 }
 
-fn span_within(text: &str, min: Span, max: Span) -> std::result::Result<Span, String> {
+fn parse_span_within(text: &str, min: Span, max: Span) -> std::result::Result<Span, String> {
     let span = Some(Span::parse(text)?).filter(|span| (min..=max).contains(span));
     span.ok_or_else(|| format!("expected a duration from {min} to {max}"))
 }
 
-fn error_rate(text: &str) -> std::result::Result<Rate, String> {
+fn parse_error_rate(text: &str) -> std::result::Result<Rate, String> {
     let (number, whole) = text.strip_suffix('%').map_or((text, 1.0), |percent| (percent, 100.0));
     let rate = number.parse().ok().and_then(|number: f64| Rate::from_share(number / whole).ok());
     let expected = "expected a share above 0 and up to 100%, such as 25% or 0.25";
@@ -80,10 +80,11 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let (name, audit, faults) = prepare(args)?;
     let mut rows = rank(args, &audit, &faults)?;
     if !args.no_fixes {
-        progress("Searching for fixes");
+        set_task("Searching for fixes");
         audit.find_fixes(&mut rows, threads());
     }
-    let is_met = audit.missed.is_empty() && rows.iter().all(|row| row.missed.is_empty());
+    let is_met =
+        audit.baseline_misses.is_empty() && rows.iter().all(|row| row.missed_objectives.is_empty());
     if args.json {
         print_json_line(&json::report(&name, &audit, &rows, is_met))?;
     } else {
@@ -105,7 +106,7 @@ pub fn start(args: &Args, row: &str) -> Result<Start> {
             return Err(CliError::from(format!("--open: {message}")));
         }
         Err(_) => {
-            let ids: Vec<String> = faults.iter().map(|fault| id(&audit, *fault)).collect();
+            let ids: Vec<String> = faults.iter().map(|fault| fault_id(&audit, *fault)).collect();
             let expected = format!("a row number, or SERVICE:FAULT such as `{}`", ids[0]);
             let known: Vec<&str> = ids.iter().map(String::as_str).collect();
             let unknown = || name_lookup::unknown("row", row, &expected, &known);
@@ -123,7 +124,7 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
     else {
         return Err(CliError::from("expected a service graph, found a replay".to_owned()));
     };
-    progress("Running without a fault");
+    set_task("Running without a fault");
     let audit = Audit::new(&file.scenario, args.seed, args.duration)
         .map_err(|error| to_cli_error(args, error))?;
     let severity = Severity { slowdown: args.slowdown, error_rate: args.error_rate };
@@ -131,7 +132,7 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
     let mut known: Vec<&str> = faults.iter().map(|fault| service(&audit, *fault)).collect();
     known.dedup();
     if let Some(wrong) = args.service.iter().find(|name| !known.contains(&name.as_str())) {
-        let expected = list(&known, "or");
+        let expected = join_with_and(&known, "or");
         return Err(CliError::from(name_lookup::unknown("service", wrong, &expected, &known)));
     }
     if !args.service.is_empty() {
@@ -146,8 +147,8 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
     Ok((name, audit, faults))
 }
 
-fn rank(args: &Args, audit: &Audit, faults: &[Fault]) -> Result<Vec<Row>> {
-    progress(&format!("Trying {}", count(faults.len() as u64, "fault")));
+fn rank(args: &Args, audit: &Audit, faults: &[Fault]) -> Result<Vec<FaultResult>> {
+    set_task(&format!("Trying {}", count(faults.len() as u64, "fault")));
     audit.rank(faults, threads()).map_err(|error| to_cli_error(args, error))
 }
 
@@ -157,7 +158,7 @@ fn threads() -> usize {
 
 fn to_cli_error(args: &Args, error: AuditError) -> CliError {
     let too_many = |subject: &str, events: u64, limit: u64, advice: &str| {
-        let (events, limit) = (thousands(events), thousands(limit));
+        let (events, limit) = (format_thousands(events), format_thousands(limit));
         format!(
             "is too heavy: {subject} would take about {events} events (messages and timers), and \
              the limit is {limit}; {advice}, or lower the request rates with --set"
@@ -187,6 +188,6 @@ fn service(audit: &Audit, fault: Fault) -> &str {
 }
 
 /// Returns the ID by which `--open` selects a fault, such as `db:hang`.
-fn id(audit: &Audit, fault: Fault) -> String {
+fn fault_id(audit: &Audit, fault: Fault) -> String {
     format!("{}:{}", service(audit, fault), fault.kind.id())
 }

@@ -4,14 +4,16 @@ use std::cmp::Reverse;
 
 use unicode_width::UnicodeWidthStr;
 
-use super::{findings_text, id, service};
+use super::{fault_id, findings_text, service};
 use crate::cli::output::control_characters::single_line;
-use crate::cli::output::text_layout::{WIDTH, count, hanging, list, padded, paragraph};
-use crate::experiments::audit::{Audit, FaultKind, Row};
+use crate::cli::output::text_layout::{
+    WIDTH, count, join_with_and, padded, paragraph, wrap_hanging,
+};
+use crate::experiments::audit::{Audit, FaultKind, FaultResult};
 use crate::lab::scenario::slo::Objectives;
-use crate::lab::service_levels::{Indicator, Judgement, Level, Recovery, Stats};
-use crate::lab::text::service_levels::{judgement, percent, recovery};
-use crate::oracles::finding::{exact, format_over_bound, in_millis};
+use crate::lab::service_levels::{GroupServiceLevel, Indicator, ObjectiveResult, Recovery, Stats};
+use crate::lab::text::service_levels::{describe_objective, percent, recovery};
+use crate::oracles::finding::{format_exact, format_over_bound, format_rounded};
 use crate::sim::{Rate, Span};
 
 /// Maximum number of request types and traffic sources to name in one row of the audit table.
@@ -19,14 +21,14 @@ const GROUPS_MAX: usize = 6;
 const HEADINGS: [&str; 7] = ["#", "service", "fault", "lost", "partial", "p99", "SLO"];
 const IS_NUMERIC: [bool; 7] = [true, false, false, true, true, true, false];
 
-pub(super) fn report(audit: &Audit, rows: &[Row]) -> String {
-    let missed = rows.iter().filter(|row| !row.missed.is_empty()).count();
+pub(super) fn report(audit: &Audit, rows: &[FaultResult]) -> String {
+    let missed = rows.iter().filter(|row| !row.missed_objectives.is_empty()).count();
     let total = count(rows.len() as u64, "fault");
     let verdict = match missed {
         0 => format!("The SLO is met with each of the {total}."),
         _ => format!("The SLO is missed with {missed} of {total}."),
     };
-    let example = id(audit, rows[0].fault);
+    let example = fault_id(audit, rows[0].fault);
     let last = format!("{verdict} To open a row in the lab, add `--open 1` or `--open {example}`.");
     let mut sections = vec![setup(audit), table(audit, rows)];
     sections.extend(findings_text::sections(audit, rows));
@@ -36,7 +38,8 @@ pub(super) fn report(audit: &Audit, rows: &[Row]) -> String {
 
 fn setup(audit: &Audit) -> String {
     let schedule = &audit.schedule;
-    let [start, end, until] = [schedule.start, schedule.end(), schedule.until()].map(exact);
+    let [start, end, until] =
+        [schedule.start, schedule.fault_end(), schedule.run_length()].map(format_exact);
     let mut text = paragraph(&format!("Audit of \"{}\"", single_line(&audit.scenario.title)));
     text += &paragraph(&format!(
         "Each run has one fault from {start} to {end}, and ends at {until} (seed {}). The \
@@ -50,7 +53,7 @@ fn setup(audit: &Audit) -> String {
         ));
     }
     if let rare @ [_, ..] = &audit.rare_groups()[..] {
-        let names = list(rare, "and");
+        let names = join_with_and(rare, "and");
         text += &paragraph(&format!("Too few requests to judge reliably: {names}."));
     }
     text += if audit.has_default_slo {
@@ -66,13 +69,16 @@ fn setup(audit: &Audit) -> String {
         }
     }
     for (names, objectives) in targets {
-        text += &hanging("  ", &format!("{} for {}", limits(objectives), list(&names, "and")));
+        text += &wrap_hanging(
+            "  ",
+            &format!("{} for {}", limits(objectives), join_with_and(&names, "and")),
+        );
     }
-    if audit.missed.is_empty() {
-        let healthy = outcome(&audit.healthy.overall().whole_run);
+    if audit.baseline_misses.is_empty() {
+        let healthy = describe_requests(&audit.baseline.overall().whole_run);
         return text + &paragraph(&format!("Without a fault: {healthy}. The SLO is met."));
     }
-    let missed: Vec<String> = audit.missed.iter().map(judgement).collect();
+    let missed: Vec<String> = audit.baseline_misses.iter().map(describe_objective).collect();
     text + &paragraph(&format!(
         "The SLO is already missed without a fault: {}. No fixes are searched for until the graph \
          or its `slo` is changed to meet it.",
@@ -85,15 +91,16 @@ fn limits(objectives: &Objectives) -> String {
     let rates = [("success", success), ("complete", complete)].into_iter();
     let times = [("p50", p50), ("p99", p99), ("recovery", recovery)].into_iter();
     let rates = rates.filter_map(|(name, rate)| Some(format!("{name} ≥ {}", rate?)));
-    let times = times.filter_map(|(name, time)| Some(format!("{name} ≤ {}", exact(time?))));
+    let times = times.filter_map(|(name, time)| Some(format!("{name} ≤ {}", format_exact(time?))));
     rates.chain(times).collect::<Vec<_>>().join(", ")
 }
 
 /// Describes a set of requests: `0% lost, 73% partial, p99 81 ms`.
-pub(super) fn outcome(stats: &Stats) -> String {
-    let lost = format!("{} lost", share(stats.failed(), stats));
-    let partial = (stats.partial > 0).then(|| format!("{} partial", share(stats.partial, stats)));
-    let p99 = stats.p99.map(|p99| format!("p99 {}", in_millis(p99)));
+pub(super) fn describe_requests(stats: &Stats) -> String {
+    let lost = format!("{} lost", format_percent(stats.failed(), stats));
+    let partial =
+        (stats.partial > 0).then(|| format!("{} partial", format_percent(stats.partial, stats)));
+    let p99 = stats.p99.map(|p99| format!("p99 {}", format_rounded(p99)));
     [Some(lost), partial, p99].into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
@@ -101,11 +108,11 @@ fn ppm(count: u64, stats: &Stats) -> u32 {
     (count * 1_000_000).div_ceil(stats.requests.max(1)) as u32
 }
 
-pub(super) fn share(count: u64, stats: &Stats) -> String {
+pub(super) fn format_percent(count: u64, stats: &Stats) -> String {
     percent(Rate::ppm(ppm(count, stats)))
 }
 
-fn table(audit: &Audit, rows: &[Row]) -> String {
+fn table(audit: &Audit, rows: &[FaultResult]) -> String {
     let mut lines = vec![(HEADINGS.map(str::to_owned), String::new())];
     lines.extend(rows.iter().zip(1..).map(|(row, rank)| (cells(audit, row, rank), notes(row))));
     let widths: [usize; 7] = std::array::from_fn(|column| {
@@ -128,16 +135,16 @@ fn table(audit: &Audit, rows: &[Row]) -> String {
         } else {
             text += line.trim_end();
             text.push('\n');
-            text += &hanging(&" ".repeat(widths[0] + 4), notes);
+            text += &wrap_hanging(&" ".repeat(widths[0] + 4), notes);
         }
     }
     text
 }
 
-fn cells(audit: &Audit, row: &Row, rank: usize) -> [String; 7] {
+fn cells(audit: &Audit, row: &FaultResult, rank: usize) -> [String; 7] {
     let during = &row.overall.during;
     let fault = match row.fault.kind {
-        FaultKind::Slowdown(by) => format!("slow +{}", exact(by)),
+        FaultKind::Slowdown(by) => format!("slow +{}", format_exact(by)),
         FaultKind::Errors(rate) => format!("{rate} errors"),
         kind => kind.id().replace('-', " "),
     };
@@ -150,34 +157,34 @@ fn cells(audit: &Audit, row: &Row, rank: usize) -> [String; 7] {
         rank.to_string(),
         service(audit, row.fault).to_owned(),
         fault,
-        share(during.failed(), during),
-        share(during.partial, during),
+        format_percent(during.failed(), during),
+        format_percent(during.partial, during),
         during.p99.map_or_else(|| "-".to_owned(), latency),
-        worst_miss(row)
+        worst_missed_objective(row)
             .map_or_else(|| "met".to_owned(), |it| format!("✗ {}", it.indicator.field())),
     ]
 }
 
 /// Returns the notes for a table row: what the overall figures hide, such as request types with
 /// uneven losses, or a late recovery.
-fn notes(row: &Row) -> String {
+fn notes(row: &FaultResult) -> String {
     let mut notes = Vec::new();
     let overall = &row.overall.during;
     let lost = |stats: &Stats| ppm(stats.failed(), stats);
     if row.groups.iter().any(|level| lost(&level.during) < lost(overall) / 2)
         || row.groups.iter().any(|level| lost(&level.during) > lost(overall) * 2)
     {
-        notes.push(format!("lost: {}", losses(row)));
+        notes.push(format!("lost: {}", describe_losses(row)));
     }
     // Add a note on the worst missed objective, unless the row already shows it, as the `lost`
     // column does for the success rate.
-    let is_hidden = |it: &&Judgement| match it.indicator {
+    let is_hidden = |it: &&ObjectiveResult| match it.indicator {
         Indicator::Success => overall.failed() == 0,
         Indicator::Complete | Indicator::P50 | Indicator::P99 => true,
         Indicator::Recovery => false,
     };
-    notes.extend(worst_miss(row).filter(is_hidden).map(judgement));
-    let is_late = row.missed.iter().any(|it| it.indicator == Indicator::Recovery);
+    notes.extend(worst_missed_objective(row).filter(is_hidden).map(describe_objective));
+    let is_late = row.missed_objectives.iter().any(|it| it.indicator == Indicator::Recovery);
     if is_late || row.overall.recovery == Recovery::NotRecovered {
         notes.push(recovery(row.overall.recovery));
     }
@@ -187,10 +194,13 @@ fn notes(row: &Row) -> String {
 
 /// Lists the request types and traffic sources with failed requests, worst first: `checkout 100%,
 /// cart 12%`.
-pub(super) fn losses(row: &Row) -> String {
-    let mut losers: Vec<&Level> = row.groups.iter().filter(|it| it.during.failed() > 0).collect();
+pub(super) fn describe_losses(row: &FaultResult) -> String {
+    let mut losers: Vec<&GroupServiceLevel> =
+        row.groups.iter().filter(|it| it.during.failed() > 0).collect();
     losers.sort_by_key(|level| Reverse(ppm(level.during.failed(), &level.during)));
-    let loss = |it: &&Level| format!("{} {}", it.name, share(it.during.failed(), &it.during));
+    let loss = |it: &&GroupServiceLevel| {
+        format!("{} {}", it.name, format_percent(it.during.failed(), &it.during))
+    };
     let mut parts: Vec<String> = losers.iter().take(GROUPS_MAX).map(loss).collect();
     if losers.len() > GROUPS_MAX {
         parts.push(format!("and {} more", losers.len() - GROUPS_MAX));
@@ -200,6 +210,6 @@ pub(super) fn losses(row: &Row) -> String {
 
 /// Returns the most important missed objective: the first in the order of `Indicator`, with ties
 /// broken by the highest measured value.
-fn worst_miss(row: &Row) -> Option<&Judgement> {
-    row.missed.iter().min_by_key(|it| (it.indicator as u8, Reverse(it.measured)))
+fn worst_missed_objective(row: &FaultResult) -> Option<&ObjectiveResult> {
+    row.missed_objectives.iter().min_by_key(|it| (it.indicator as u8, Reverse(it.measured)))
 }

@@ -9,7 +9,7 @@ use crate::cli::commands::present;
 use crate::talks::{Phase, Votes, audience_votes};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::input::paste_detection::Arrival;
+use crate::tui::input::paste_detection::InputItem;
 use crate::tui::input::{Code, Event, Key, Modifiers};
 use crate::tui::talk::notes_window_commands;
 
@@ -53,20 +53,20 @@ impl Controls {
     }
 
     /// Handles an input event. `notes` is `None` if no talk is running.
-    pub(super) fn input(&mut self, notes: Option<&Notes>, arrival: Arrival) {
+    pub(super) fn input(&mut self, notes: Option<&Notes>, arrival: InputItem) {
         let answers = notes.and_then(Notes::question).map_or(0, |asks| asks.answers.len());
         if answers == 0 {
             (self.counts, self.counts_error) = (None, None);
         }
         let key = match arrival {
-            Arrival::Event(Event::Key(key)) => key,
-            Arrival::Event(Event::Paste(text)) if answers > 0 => return self.paste(&text),
-            Arrival::Burst(text) if answers > 0 => {
+            InputItem::Event(Event::Key(key)) => key,
+            InputItem::Event(Event::Paste(text)) if answers > 0 => return self.paste(&text),
+            InputItem::Burst(text) if answers > 0 => {
                 self.paste(&text);
                 // A script sends the vote counts and Enter as one burst of text, so treat a
                 // trailing newline as Enter and submit the counts.
                 if text.ends_with('\n') {
-                    self.submit(answers);
+                    self.submit_counts(answers);
                 }
                 return;
             }
@@ -74,16 +74,16 @@ impl Controls {
         };
         if key == (Key { code: Code::Char('c'), held: Modifiers::CONTROL }) {
             self.quit = true;
-        } else if !self.edit(key, answers) {
-            self.command(notes, key, answers);
+        } else if !self.edit_counts(key, answers) {
+            self.handle_command_key(notes, key, answers);
         }
     }
 
     /// Applies a key to the vote counts being typed. Returns whether the key was consumed.
-    fn edit(&mut self, key: Key, answers: usize) -> bool {
+    fn edit_counts(&mut self, key: Key, answers: usize) -> bool {
         match (key.code, &mut self.counts) {
-            (Code::Char(c @ ('0'..='9' | ' ' | ',')), Some(_)) => self.write(c),
-            (Code::Char(c @ '0'..='9'), None) if answers > 0 => self.write(c),
+            (Code::Char(c @ ('0'..='9' | ' ' | ',')), Some(_)) => self.append_count_char(c),
+            (Code::Char(c @ '0'..='9'), None) if answers > 0 => self.append_count_char(c),
             (Code::Backspace, Some(counts)) => {
                 counts.pop();
                 self.counts_error = None;
@@ -92,7 +92,7 @@ impl Controls {
             (Code::Enter, Some(counts)) if counts.trim().is_empty() => {
                 self.perform(TalkAction::Next, answers);
             }
-            (Code::Enter, Some(_)) => self.submit(answers),
+            (Code::Enter, Some(_)) => self.submit_counts(answers),
             _ => return false,
         }
         true
@@ -100,18 +100,22 @@ impl Controls {
 
     /// Appends pasted text to the vote counts being typed.
     fn paste(&mut self, text: &str) {
-        text.split_whitespace().collect::<Vec<_>>().join(" ").chars().for_each(|c| self.write(c));
+        text.split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+            .chars()
+            .for_each(|c| self.append_count_char(c));
     }
 
-    fn write(&mut self, typed: char) {
+    fn append_count_char(&mut self, typed: char) {
         let counts = self.counts.get_or_insert_default();
         counts.extend((counts.len() < COUNTS_MAX).then_some(typed));
         self.counts_error = None;
     }
 
     /// Handles a key other than those that edit vote counts: talk navigation, quit or suspend.
-    fn command(&mut self, notes: Option<&Notes>, key: Key, answers: usize) {
-        let is_asking = notes.is_some_and(|notes| notes.stop().phase == Phase::Begins);
+    fn handle_command_key(&mut self, notes: Option<&Notes>, key: Key, answers: usize) {
+        let is_asking = notes.is_some_and(|notes| notes.position().phase == Phase::Begins);
         let bound = self.keymap.talk_action(key).filter(|a| is_asking || *a != TalkAction::Vote);
         let action = match (bound, key.code, self.keymap.action(key)) {
             (Some(action), ..) => action,
@@ -131,14 +135,14 @@ impl Controls {
     /// counts are invalid, shows the error instead, and a second key press discards them. The
     /// talk's own window behaves the same way.
     fn perform(&mut self, action: TalkAction, answers: usize) {
-        let Some(command) = notes_window_commands::of(action) else {
+        let Some(command) = notes_window_commands::command_for(action) else {
             self.counts.get_or_insert_default();
             return;
         };
         if !matches!(action, TalkAction::Blank | TalkAction::Resume) {
             let has_counts = self.counts.as_ref().is_some_and(|counts| !counts.trim().is_empty());
             if has_counts && self.counts_error.is_none() {
-                self.submit(answers);
+                self.submit_counts(answers);
                 if let Some(refusal) = &mut self.counts_error {
                     return refusal
                         .push_str(". Press the key again to continue without this vote.");
@@ -151,7 +155,7 @@ impl Controls {
 
     /// Queues the typed vote counts for the talk. They are validated here, so that errors do not
     /// appear on the projector.
-    fn submit(&mut self, answers: usize) {
+    fn submit_counts(&mut self, answers: usize) {
         let Some(counts) = self.counts.take() else { return };
         self.counts_error = Votes::default().count(&counts, answers).err();
         match self.counts_error {
@@ -182,7 +186,7 @@ impl Controls {
             let prompt = audience_votes::prompt(question.answers.len());
             return vec![self.counts_error.clone().unwrap_or(prompt), format!("> {counts}")];
         }
-        let is_asking = notes.is_some_and(|notes| notes.stop().phase == Phase::Begins);
+        let is_asking = notes.is_some_and(|notes| notes.position().phase == Phase::Begins);
         let hints = [
             (TalkAction::Next, "next", true),
             (TalkAction::Previous, "back", true),

@@ -22,10 +22,10 @@ use speaker_notes::Notes;
 
 use crate::cli::{CliError, Result, launch_tui, print};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::input::restore_terminal::{HUNG_UP, leave};
+use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, restore};
 use crate::tui::input::{Input, paste_detection};
 use crate::tui::terminal::signals::{Caught, Signals, can_be_continued};
-use crate::tui::terminal::{Guard, set_up_terminal};
+use crate::tui::terminal::{TerminalGuard, set_up_terminal};
 use crate::tui::widgets::paragraphs::wrapped;
 
 /// How often to reread the file in which the running talk stores its position.
@@ -59,37 +59,40 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         keymap.take(&file, &text);
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let _restores_terminal = Guard;
-    runtime.map_err(terminal)?.block_on(follow(Controls::new(keymap))).map(ExitCode::from)
+    let _restores_terminal = TerminalGuard;
+    runtime
+        .map_err(terminal_error)?
+        .block_on(follow_talk(Controls::new(keymap)))
+        .map(ExitCode::from)
 }
 
-fn terminal(error: io::Error) -> CliError {
+fn terminal_error(error: io::Error) -> CliError {
     CliError::Terminal(error.into())
 }
 
 /// Runs the event loop that keeps the notes in sync with the talk. Returns the exit code when the
 /// user quits.
-async fn follow(mut controls: Controls) -> Result<u8> {
-    let mut signals = Signals::listen().map_err(terminal)?;
-    set_up_terminal(false).map_err(terminal)?;
+async fn follow_talk(mut controls: Controls) -> Result<u8> {
+    let mut signals = Signals::listen().map_err(terminal_error)?;
+    set_up_terminal(false).map_err(terminal_error)?;
     // Wrap ratatui's `Terminal` in `ManuallyDrop`, because dropping it panics if the window has
     // been closed.
     let screen = Terminal::new(CrosstermBackend::new(io::stdout()));
-    let mut screen = ManuallyDrop::new(screen.map_err(terminal)?);
+    let mut screen = ManuallyDrop::new(screen.map_err(terminal_error)?);
     let has_keys = io::stdin().is_terminal();
     let mut input =
-        has_keys.then(|| Input::open(controls.keymap())).transpose().map_err(terminal)?;
+        has_keys.then(|| Input::open(controls.keymap())).transpose().map_err(terminal_error)?;
     let lines = (!has_keys).then(piped_lines);
     if !has_keys {
         // Standard input is not a terminal, so no keys are read. Leave raw mode so that Ctrl-c
         // still sends a signal.
-        crossterm::terminal::disable_raw_mode().map_err(terminal)?;
+        crossterm::terminal::disable_raw_mode().map_err(terminal_error)?;
     }
     let (mut notes, mut events) = (None, Vec::new());
     loop {
         notes = Notes::read(notes)?;
         if let Some(input) = &mut input {
-            for arrival in paste_detection::gather(input, &mut events).await {
+            for arrival in paste_detection::detect_pastes(input, &mut events).await {
                 controls.input(notes.as_ref(), arrival);
             }
         }
@@ -99,14 +102,14 @@ async fn follow(mut controls: Controls) -> Result<u8> {
             return Ok(0);
         }
         if screen.draw(|frame| draw(notes.as_ref(), &controls, frame)).is_err() {
-            return Ok(HUNG_UP);
+            return Ok(HANGUP_EXIT_CODE);
         }
         let caught = tokio::select! {
             () = std::future::ready(()), if std::mem::take(&mut controls.suspend) => Caught::Stop,
             caught = signals.next() => caught,
-            count = next(input.as_mut(), &mut events) => {
+            count = wait_for_keys(input.as_mut(), &mut events) => {
                 if count == 0 {
-                    return Ok(HUNG_UP);
+                    return Ok(HANGUP_EXIT_CODE);
                 }
                 continue;
             }
@@ -115,18 +118,18 @@ async fn follow(mut controls: Controls) -> Result<u8> {
         match caught {
             Caught::End(signal) => return Ok(128 + signal),
             Caught::Stop if can_be_continued() => {
-                leave();
-                signals.stop_the_group().await.map_err(terminal)?;
+                restore();
+                signals.stop_the_group().await.map_err(terminal_error)?;
             }
             Caught::Stop | Caught::Continue => {}
         }
-        set_up_terminal(false).map_err(terminal)?;
+        set_up_terminal(false).map_err(terminal_error)?;
         screen.swap_buffers();
     }
 }
 
 /// Waits for keys, and returns how many events arrived. Waits forever if there is no keyboard.
-async fn next(input: Option<&mut Input>, events: &mut Vec<Event>) -> usize {
+async fn wait_for_keys(input: Option<&mut Input>, events: &mut Vec<Event>) -> usize {
     match input {
         Some(input) => input.next(events).await,
         None => std::future::pending().await,

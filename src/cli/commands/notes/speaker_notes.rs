@@ -4,7 +4,7 @@ use crate::cli::Result;
 use crate::cli::commands::present;
 use crate::cli::commands::present::minutes;
 use crate::sim::Span;
-use crate::talks::audience_votes::label;
+use crate::talks::audience_votes::answer_letter;
 use crate::talks::{Phase, Question, SavedTalk, Talk, TalkPosition, TalkStep, Votes};
 use crate::tui::widgets::paragraphs::wrapped;
 
@@ -29,17 +29,17 @@ impl Notes {
         Ok(Some(Notes { talk, state }))
     }
 
-    pub(super) fn stop(&self) -> TalkPosition {
+    pub(super) fn position(&self) -> TalkPosition {
         self.state.stop(&self.talk).unwrap_or(TalkPosition::begins(0))
     }
 
     fn current_step(&self) -> &TalkStep {
-        &self.talk.beats[self.stop().beat]
+        &self.talk.beats[self.position().beat]
     }
 
     /// Returns the audience question at the talk's current position, if any.
     pub(super) fn question(&self) -> Option<&Question> {
-        self.current_step().asks.as_ref().filter(|_| self.stop().phase != Phase::Opens)
+        self.current_step().asks.as_ref().filter(|_| self.position().phase != Phase::Opens)
     }
 
     /// Returns the audience's votes on the current question, if any were entered.
@@ -56,7 +56,7 @@ impl Notes {
         };
         let step = self.current_step();
         let mut parts = vec![self.progress().map(|text| plain(&text)).concat()];
-        if self.stop().phase == Phase::Opens {
+        if self.position().phase == Phase::Opens {
             parts.push(plain(&format!("The title screen is shown. {}", self.talk.goal)));
         } else {
             parts.push(step.notes.lines().flat_map(plain).collect());
@@ -66,14 +66,14 @@ impl Notes {
                     let mark = if answer.misconception().is_none() { '►' } else { ' ' };
                     let votes = self.votes().and_then(|votes| votes.of(k));
                     let votes = votes.map_or_else(String::new, |votes| format!("  [{votes}]"));
-                    let text = joined(answer.text(), answer.why()) + &votes;
-                    rows.extend(labelled(&format!("{mark} {}", label(k)), &text));
+                    let text = join_with_colon(answer.text(), answer.why()) + &votes;
+                    rows.extend(labelled(&format!("{mark} {}", answer_letter(k)), &text));
                 }
                 parts.push(rows);
             }
-            parts.push(labelled("SHOWN", &joined(&step.shows, &step.says)));
+            parts.push(labelled("SHOWN", &join_with_colon(&step.shows, &step.says)));
         }
-        parts.push(labelled("NEXT", &self.next()));
+        parts.push(labelled("NEXT", &self.describe_next()));
         parts.retain(|rows| !rows.is_empty());
         parts.join(&String::new())
     }
@@ -81,7 +81,7 @@ impl Notes {
     /// Returns two status lines that compare the elapsed time with the schedule: one for the whole
     /// talk, one for its current step.
     fn progress(&self) -> [String; 2] {
-        let (talk, step, index) = (&self.talk, self.current_step(), self.stop().beat);
+        let (talk, step, index) = (&self.talk, self.current_step(), self.position().beat);
         let elapsed = Span::secs(present::now().saturating_sub(self.state.began));
         let begins = Span(talk.beats[..index].iter().map(|step| step.takes.0).sum());
         let ends = begins + step.takes;
@@ -95,20 +95,22 @@ impl Notes {
     }
 
     /// Describes what advancing the talk shows next.
-    fn next(&self) -> String {
-        let Some(next) = self.talk.after(self.stop()) else { return "end of the talk".to_owned() };
+    fn describe_next(&self) -> String {
+        let Some(next) = self.talk.after(self.position()) else {
+            return "end of the talk".to_owned();
+        };
         let step = &self.talk.beats[next.beat];
         match (&step.asks, next.phase) {
-            (Some(question), Phase::Begins) => joined(&step.name, &question.question),
+            (Some(question), Phase::Begins) => join_with_colon(&step.name, &question.question),
             (Some(_), _) => "the run continues and shows the answer".to_owned(),
-            _ if step.shows.is_empty() => joined(&step.name, &step.says),
-            _ => joined(&format!("{} ({})", step.name, step.shows), &step.says),
+            _ if step.shows.is_empty() => join_with_colon(&step.name, &step.says),
+            _ => join_with_colon(&format!("{} ({})", step.name, step.shows), &step.says),
         }
     }
 }
 
 /// Joins two texts with a colon, unless one is empty.
-fn joined(first: &str, second: &str) -> String {
+fn join_with_colon(first: &str, second: &str) -> String {
     let colon = if first.is_empty() || second.is_empty() { "" } else { ": " };
     format!("{first}{colon}{second}")
 }

@@ -7,8 +7,8 @@ use std::fmt::{self, Display};
 
 use serde::{Serialize, Serializer};
 
-use super::tenths;
-use crate::cli::output::text_layout::{table, thousands};
+use super::round_to_tenths;
+use crate::cli::output::text_layout::{format_thousands, table};
 use crate::cli::output::trace_json::failure_id;
 use crate::lab::scenario::Layout;
 use crate::sim::{CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
@@ -31,7 +31,7 @@ struct Dependency {
     /// Attempts that were sent and timed out.
     timeouts: u64,
     sent: u64,
-    #[serde(serialize_with = "by_id")]
+    #[serde(serialize_with = "serialize_failures")]
     failures: BTreeMap<CallFailure, u64>,
     hedges: u64,
     /// Calls that failed, and were replaced by a call to the fallback.
@@ -44,7 +44,10 @@ struct Dependency {
     sent_by_second: BTreeMap<u64, u64>,
 }
 
-fn by_id<S: Serializer>(counts: &BTreeMap<CallFailure, u64>, to: S) -> Result<S::Ok, S::Error> {
+fn serialize_failures<S: Serializer>(
+    counts: &BTreeMap<CallFailure, u64>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
     to.collect_map(counts.iter().map(|(why, count)| (failure_id(*why), count)))
 }
 
@@ -54,16 +57,16 @@ fn by_id<S: Serializer>(counts: &BTreeMap<CallFailure, u64>, to: S) -> Result<S:
 pub(super) struct Traffic(Vec<Dependency>);
 
 /// Accumulates call statistics from the records of a full trace.
-pub(super) struct Counter<'a> {
+pub(super) struct CallCounter<'a> {
     layout: &'a Layout,
     /// Call statistics, keyed by the service indices of caller and callee.
     dependencies: BTreeMap<(usize, usize), Dependency>,
     first_fault: Option<Instant>,
 }
 
-impl Counter<'_> {
-    pub(super) fn new(layout: &Layout) -> Counter<'_> {
-        Counter { layout, dependencies: BTreeMap::new(), first_fault: None }
+impl CallCounter<'_> {
+    pub(super) fn new(layout: &Layout) -> CallCounter<'_> {
+        CallCounter { layout, dependencies: BTreeMap::new(), first_fault: None }
     }
 
     pub(super) fn observe(&mut self, record: &Record) {
@@ -102,7 +105,7 @@ impl Counter<'_> {
 
     pub(super) fn finish(self, end: Instant) -> Traffic {
         let per_second =
-            |count: u64, micros: u64| tenths(count as f64 * 1e6 / micros.max(1) as f64);
+            |count: u64, micros: u64| round_to_tenths(count as f64 * 1e6 / micros.max(1) as f64);
         let name = |index: usize| self.layout.parts[index].name.clone();
         let finish = |((from, to), counts): ((usize, usize), Dependency)| {
             let seconds = &counts.sent_by_second;
@@ -141,13 +144,14 @@ impl Traffic {
     }
 
     /// Returns a column of counts with the zeros left blank, or `None` if all are zero.
-    fn counts(
+    fn count_column(
         &self,
         heading: [&str; 2],
         count: impl Fn(&Dependency) -> u64,
     ) -> Option<Vec<String>> {
-        let cell =
-            |it: &Dependency| if count(it) > 0 { thousands(count(it)) } else { String::new() };
+        let cell = |it: &Dependency| {
+            if count(it) > 0 { format_thousands(count(it)) } else { String::new() }
+        };
         self.0.iter().any(|it| count(it) > 0).then(|| self.column(heading, cell))
     }
 }
@@ -161,15 +165,15 @@ impl Display for Traffic {
             self.column(["", "calls"], |it| format!("{} → {}", it.from, it.to)),
             self.column(["baseline", "per s"], |it| format!("{:.1}", it.baseline)),
             self.column(["peak", "per s"], |it| format!("{:.1}", it.peak)),
-            self.column(["attempts", "sent"], |it| thousands(it.sent)),
+            self.column(["attempts", "sent"], |it| format_thousands(it.sent)),
         ];
         let reasons: BTreeSet<_> = self.0.iter().flat_map(|it| it.failures.keys()).collect();
         columns.extend(reasons.into_iter().filter_map(|why| {
-            self.counts(heading(*why), |it| it.failures.get(why).copied().unwrap_or(0))
+            self.count_column(heading(*why), |it| it.failures.get(why).copied().unwrap_or(0))
         }));
-        columns.extend(self.counts(["", "hedges"], |it| it.hedges));
-        columns.extend(self.counts(["", "fallbacks"], |it| it.fallbacks));
-        columns.extend(self.counts(["", "skipped"], |it| it.skipped));
+        columns.extend(self.count_column(["", "hedges"], |it| it.hedges));
+        columns.extend(self.count_column(["", "fallbacks"], |it| it.fallbacks));
+        columns.extend(self.count_column(["", "skipped"], |it| it.skipped));
         write!(f, "\n{}", table(&columns))
     }
 }

@@ -3,10 +3,10 @@
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::tenths;
+use super::round_to_tenths;
 use crate::lab::scenario::slo::Slo;
 use crate::lab::service_levels::{
-    Group, Judgement, Level, Recovery, ServiceLevels, Stats, Status, Value,
+    GroupServiceLevel, ObjectiveResult, Recovery, RequestGroup, ServiceLevels, Stats, Status, Value,
 };
 use crate::protocols::mesh::Kind;
 use crate::sim::{Instant, Span};
@@ -28,7 +28,8 @@ pub(crate) struct Levels {
 
 impl Levels {
     pub(crate) fn of(levels: &ServiceLevels, slo: &Slo) -> Levels {
-        let kinds = levels.levels.iter().filter(|level| matches!(level.group, Group::Kind(_)));
+        let kinds =
+            levels.levels.iter().filter(|level| matches!(level.group, RequestGroup::Kind(_)));
         let kinds: Vec<Json> = kinds.map(totals).collect();
         let periods = levels.faults.iter();
         Levels {
@@ -37,24 +38,24 @@ impl Levels {
                 .map(|it| json!({ "start_us": it.start.0, "end_us": it.end.map(|end| end.0) }))
                 .collect(),
             groups: levels.levels.iter().map(|it| level(levels, it)).collect(),
-            slo: levels.judge(slo).iter().map(judgement).collect(),
+            slo: levels.check_objectives(slo).iter().map(judgement).collect(),
         }
     }
 }
 
-fn totals(level: &Level) -> Json {
+fn totals(level: &GroupServiceLevel) -> Json {
     let stats = level.whole_run;
     let ended = stats.requests - stats.overdue;
     json!({
-        "kind": if level.group == Group::Kind(Kind(0)) { "ordinary" } else { &level.name },
+        "kind": if level.group == RequestGroup::Kind(Kind(0)) { "ordinary" } else { &level.name },
         "calls": ended,
-        "answered_percent": tenths(100.0 * stats.succeeded as f64 / ended.max(1) as f64),
+        "answered_percent": round_to_tenths(100.0 * stats.succeeded as f64 / ended.max(1) as f64),
         "median_us": stats.p50.unwrap_or_default().0,
         "slowest_percent_us": stats.p99.unwrap_or_default().0,
     })
 }
 
-fn level(levels: &ServiceLevels, level: &Level) -> Json {
+fn level(levels: &ServiceLevels, level: &GroupServiceLevel) -> Json {
     let step = Span::secs(levels.now.0.div_ceil(Span::secs(POINTS_MAX).0).max(1));
     let series = levels.series(level.group, Instant::ZERO, step);
     let (recovery, time) = match level.recovery {
@@ -67,9 +68,9 @@ fn level(levels: &ServiceLevels, level: &Level) -> Json {
     json!({
         "name": level.name,
         "group": match level.group {
-            Group::All => "all",
-            Group::Kind(_) => "kind",
-            Group::Source(_) => "source",
+            RequestGroup::All => "all",
+            RequestGroup::Kind(_) => "kind",
+            RequestGroup::Source(_) => "source",
         },
         "whole_run": stats(&level.whole_run),
         "before": stats(&level.before),
@@ -104,7 +105,7 @@ fn value(value: Value) -> Json {
     }
 }
 
-pub(crate) fn judgement(judgement: &Judgement) -> Json {
+pub(crate) fn judgement(judgement: &ObjectiveResult) -> Json {
     json!({
         "name": judgement.name,
         "objective": judgement.indicator.field(),

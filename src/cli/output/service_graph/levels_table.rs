@@ -1,45 +1,45 @@
 //! Tables of the service levels before, during and after the faults, and of the objectives.
 
 use crate::cli::output::control_characters::single_line;
-use crate::cli::output::text_layout::{count, paragraph, table, thousands};
+use crate::cli::output::text_layout::{count, format_thousands, paragraph, table};
 use crate::lab::service_levels::{
-    Group, Indicator, Judgement, Level, ServiceLevels, Stats, Status,
+    GroupServiceLevel, Indicator, ObjectiveResult, RequestGroup, ServiceLevels, Stats, Status,
 };
 use crate::lab::text::service_levels::{measured, percent, target};
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 
 /// Width of one number in the table, such as `99.97%` or `250 ms`.
 const FIGURE_WIDTH: usize = 7;
 
 /// A period relative to the faults (before, during or after): its column heading, and a getter for
 /// its request statistics.
-type Phase = (&'static str, fn(&Level) -> Stats);
+type Phase = (&'static str, fn(&GroupServiceLevel) -> Stats);
 
 /// Iterates over the table's rows: all requests, then the breakdown by request type and traffic
 /// source.
-pub(super) fn rows(levels: &ServiceLevels) -> impl Iterator<Item = &Level> {
+pub(super) fn rows(levels: &ServiceLevels) -> impl Iterator<Item = &GroupServiceLevel> {
     std::iter::once(levels.overall()).chain(levels.breakdown())
 }
 
 /// Returns a row's label. Traffic sources get the prefix `from` to distinguish them from request
 /// types.
-pub(super) fn label(level: &Level) -> String {
+pub(super) fn label(level: &GroupServiceLevel) -> String {
     match level.group {
-        Group::Source(_) => format!("from {}", level.name),
-        Group::All | Group::Kind(_) => single_line(&level.name),
+        RequestGroup::Source(_) => format!("from {}", level.name),
+        RequestGroup::All | RequestGroup::Kind(_) => single_line(&level.name),
     }
 }
 
 /// Formats a table of success rate and latency before, during and after the faults. Periods without
 /// requests are omitted.
-pub(crate) fn phases(levels: &ServiceLevels) -> String {
+pub(crate) fn phases_table(levels: &ServiceLevels) -> String {
     let all: [Phase; 3] =
         [("before", |it| it.before), ("during", |it| it.during), ("after", |it| it.after)];
     let phases: Vec<Phase> = match levels.faults[..] {
         [] => vec![("", |it| it.whole_run)],
         _ => all.into_iter().filter(|(_, of)| of(levels.overall()).requests > 0).collect(),
     };
-    let column = |heading: [String; 2], cell: &dyn Fn(&Level) -> String| {
+    let column = |heading: [String; 2], cell: &dyn Fn(&GroupServiceLevel) -> String| {
         // Without faults, omit the second heading line (before, during, after).
         let heading = heading.into_iter().take(if levels.faults.is_empty() { 1 } else { 2 });
         heading.chain(rows(levels).map(cell)).collect::<Vec<_>>()
@@ -55,15 +55,19 @@ pub(crate) fn phases(levels: &ServiceLevels) -> String {
         } else {
             title.to_owned()
         };
-        let cell = |level: &Level| across(&|(_, of)| value(of(level)).unwrap_or("-".to_owned()));
+        let cell = |level: &GroupServiceLevel| {
+            across(&|(_, of)| value(of(level)).unwrap_or("-".to_owned()))
+        };
         column([title, names], &cell)
     };
     let mut columns = vec![
         column([String::new(), String::new()], &label),
-        column(["requests".to_owned(), String::new()], &|it| thousands(it.whole_run.requests)),
+        column(["requests".to_owned(), String::new()], &|it| {
+            format_thousands(it.whole_run.requests)
+        }),
         figure("success", |stats| stats.success_rate().map(percent)),
-        figure("p50", |stats| stats.p50.map(in_millis)),
-        figure("p99", |stats| stats.p99.map(in_millis)),
+        figure("p50", |stats| stats.p50.map(format_rounded)),
+        figure("p99", |stats| stats.p99.map(format_rounded)),
     ];
     if levels.overall().whole_run.partial > 0 {
         columns.push(figure("complete", |stats| stats.complete_rate().map(percent)));
@@ -79,31 +83,31 @@ pub(crate) fn phases(levels: &ServiceLevels) -> String {
 }
 
 /// Returns an SLO's name as it is written after `--set slo.`, such as `checkout.p99`.
-pub(crate) fn objective(judgement: &Judgement) -> String {
+pub(crate) fn objective_name(judgement: &ObjectiveResult) -> String {
     format!("{}.{}", single_line(&judgement.name), judgement.indicator.field())
 }
 
 /// Formats a table of the SLOs with their targets, measured values and results.
-pub(crate) fn objectives(levels: &ServiceLevels, judgements: &[Judgement]) -> String {
+pub(crate) fn objectives_table(levels: &ServiceLevels, judgements: &[ObjectiveResult]) -> String {
     if judgements.is_empty() {
         return String::new();
     }
-    let column = |heading: &str, cell: fn(&Judgement) -> String| {
+    let column = |heading: &str, cell: fn(&ObjectiveResult) -> String| {
         std::iter::once(heading.to_owned()).chain(judgements.iter().map(cell)).collect()
     };
-    let result = |judgement: &Judgement| match judgement.status {
+    let result = |judgement: &ObjectiveResult| match judgement.status {
         Status::Met => "met".to_owned(),
         Status::TooFewRequests => "TOO FEW REQUESTS".to_owned(),
         Status::Missed => "MISSED".to_owned(),
     };
     let columns = [
-        column("SLO", objective),
+        column("SLO", objective_name),
         column("target", target),
         column("measured", measured),
-        column("requests", |judgement| thousands(judgement.requests)),
+        column("requests", |judgement| format_thousands(judgement.requests)),
         column("result", result),
     ];
-    let is_latency = |it: &Judgement| matches!(it.indicator, Indicator::P50 | Indicator::P99);
+    let is_latency = |it: &ObjectiveResult| matches!(it.indicator, Indicator::P50 | Indicator::P99);
     let note = if judgements.iter().any(is_latency) && levels.overall().whole_run.failed() > 0 {
         "Unlike the figures above, a latency SLO also counts how long failed requests waited.\n"
     } else {

@@ -30,8 +30,8 @@ impl Internals {
     /// trace records.
     pub(crate) fn of(session: &Session) -> Internals {
         let Some(layout) = session.scenario().service_graph() else { return Internals::default() };
-        let mut calls = call_statistics::Counter::new(&layout);
-        let mut operations = queues_and_scaling::Counter::new(&layout);
+        let mut calls = call_statistics::CallCounter::new(&layout);
+        let mut operations = queues_and_scaling::OperationsCollector::new(&layout);
         let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
         trial.run(session.clock(), |record, _| {
             calls.observe(record);
@@ -49,6 +49,6 @@ impl Display for Internals {
 }
 
 /// Rounds to one decimal place.
-fn tenths(number: f64) -> f64 {
+fn round_to_tenths(number: f64) -> f64 {
     (number * 10.0).round() / 10.0
 }

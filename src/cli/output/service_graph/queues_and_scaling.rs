@@ -5,10 +5,10 @@ use std::fmt::{self, Display};
 
 use serde::Serialize;
 
-use crate::cli::output::text_layout::{count, definitions, thousands};
+use crate::cli::output::text_layout::{count, definitions, format_thousands};
 use crate::lab::scenario::Layout;
 use crate::lab::service_levels::percentile;
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 use crate::sim::{
     Address, CallEvent, EventKind, InstanceEvent, Instant, ProtocolEvent, Record, Span,
 };
@@ -64,15 +64,15 @@ pub(super) struct Operations {
 }
 
 /// Collects [`Operations`] from a full trace.
-pub(super) struct Counter<'a> {
+pub(super) struct OperationsCollector<'a> {
     layout: &'a Layout,
     operations: Operations,
     standby: BTreeSet<Address>,
 }
 
-impl Counter<'_> {
-    pub(super) fn new(layout: &Layout) -> Counter<'_> {
-        Counter { layout, operations: Operations::default(), standby: BTreeSet::new() }
+impl OperationsCollector<'_> {
+    pub(super) fn new(layout: &Layout) -> OperationsCollector<'_> {
+        OperationsCollector { layout, operations: Operations::default(), standby: BTreeSet::new() }
     }
 
     pub(super) fn observe(&mut self, record: &Record) {
@@ -142,35 +142,37 @@ impl Queue {
 
     fn describe(&self) -> String {
         let end = match self.drained_at_us {
-            Some(at) => format!("drained at {}", time(at)),
-            None => format!("{} left at the end", thousands(self.backlog)),
+            Some(at) => format!("drained at {}", format_seconds(at)),
+            None => format!("{} left at the end", format_thousands(self.backlog)),
         };
-        let (peak, at) = (thousands(self.peak_backlog), time(self.peak_at_us));
+        let (peak, at) = (format_thousands(self.peak_backlog), format_seconds(self.peak_at_us));
         let messages = count(self.enqueued, "message");
         let mut parts = vec![format!("{messages}; peak backlog {peak} at {at}, {end}")];
         parts.extend(self.age_p50_us.zip(self.age_p99_us).map(|(p50, p99)| {
-            let [p50, p99] = [p50, p99].map(|age| in_millis(Span(age)));
+            let [p50, p99] = [p50, p99].map(|age| format_rounded(Span(age)));
             format!("age when acknowledged p50 {p50}, p99 {p99}")
         }));
         match self.redeliveries {
             0 => {}
             1 => parts.push("1 redelivery".to_owned()),
-            many => parts.push(format!("{} redeliveries", thousands(many))),
+            many => parts.push(format!("{} redeliveries", format_thousands(many))),
         }
         parts.extend((self.dead_letters > 0).then(|| count(self.dead_letters, "dead letter")));
         parts.join("; ")
     }
 }
 
-fn time(micros: u64) -> String {
+fn format_seconds(micros: u64) -> String {
     format!("{} s", (micros / 100_000) as f64 / 10.0)
 }
 
 fn describe_restarts(restarts: &[Restart]) -> String {
     let instances: BTreeSet<&str> = restarts.iter().map(|it| it.instance.as_str()).collect();
     let period = match restarts {
-        [first, .., last] => format!("from {} to {}", time(first.at_us), time(last.at_us)),
-        [only] => format!("at {}", time(only.at_us)),
+        [first, .., last] => {
+            format!("from {} to {}", format_seconds(first.at_us), format_seconds(last.at_us))
+        }
+        [only] => format!("at {}", format_seconds(only.at_us)),
         [] => return String::new(),
     };
     let restarts = count(restarts.len() as u64, "restart");
@@ -183,7 +185,7 @@ fn describe_restarts(restarts: &[Restart]) -> String {
 fn describe_scaling(history: &[Scaling]) -> String {
     let describe = |(index, step): (usize, &Scaling)| match index {
         0 => format!("{} at the start", count(step.replicas as u64, "replica")),
-        _ => format!("{} at {}", step.replicas, time(step.at_us)),
+        _ => format!("{} at {}", step.replicas, format_seconds(step.at_us)),
     };
     let mut steps: Vec<String> = history.iter().enumerate().map(describe).collect();
     if steps.len() > SCALINGS_MAX {
@@ -206,8 +208,10 @@ impl Display for Operations {
             .iter()
             .for_each(|(name, it)| add("autoscaling", name, describe_scaling(it)));
         if !self.expired.is_empty() {
-            let each =
-                self.expired.iter().map(|(name, it)| format!("{} at {name}", thousands(*it)));
+            let each = self
+                .expired
+                .iter()
+                .map(|(name, it)| format!("{} at {name}", format_thousands(*it)));
             let each = each.collect::<Vec<_>>().join(", ");
             rows.push(("expired", format!("requests dropped past their deadline: {each}")));
         }

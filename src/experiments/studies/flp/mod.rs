@@ -53,7 +53,7 @@ const PARAMETERS: &[Parameter] = &[
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Run {
     /// The scheduler step (delivery or timer) at which a node first decided, if any did.
-    decided: Option<u64>,
+    decided_at_step: Option<u64>,
     /// The longest delay of any message, in steps.
     longest_wait: u64,
     /// Number of decisions that contradicted the first one.
@@ -79,9 +79,10 @@ fn measure_schedulers<P: SteppedProtocol>(
     steps: u64,
     trials: &Trials,
 ) -> Vec<Row> {
-    let hostile = play(protocol, nodes, steps, &mut Adversary);
-    let random =
-        trials.run(|seed| play(protocol, nodes, steps, &mut RandomScheduler::new(seed, nodes)));
+    let hostile = run_until_decided(protocol, nodes, steps, &mut Adversary);
+    let random = trials.run(|seed| {
+        run_until_decided(protocol, nodes, steps, &mut RandomScheduler::new(seed, nodes))
+    });
     vec![
         row(P::NAME, "adversary", nodes, steps, &[hostile]),
         row(P::NAME, "dice", nodes, steps, &random),
@@ -89,26 +90,26 @@ fn measure_schedulers<P: SteppedProtocol>(
 }
 
 /// Runs until a node decides, for at most `steps` steps.
-fn play<P: SteppedProtocol>(
+fn run_until_decided<P: SteppedProtocol>(
     protocol: &P,
     nodes: u16,
     steps: u64,
     schedule: &mut impl Scheduler<P>,
 ) -> Run {
     let mut cluster = SteppedCluster::new(protocol.clone(), nodes);
-    while cluster.steps() < steps && cluster.decided().is_none() {
+    while cluster.steps() < steps && cluster.decided_at_step().is_none() {
         let Some(next) = schedule.next(&cluster) else { break };
         cluster.execute(next);
     }
     Run {
-        decided: cluster.decided(),
+        decided_at_step: cluster.decided_at_step(),
         longest_wait: cluster.longest_wait(),
         disagreements: cluster.disagreements(),
     }
 }
 
 fn row(protocol: &str, schedule: &str, nodes: u16, steps: u64, runs: &[Run]) -> Row {
-    let mut decided: Vec<u64> = runs.iter().filter_map(|run| run.decided).collect();
+    let mut decided: Vec<u64> = runs.iter().filter_map(|run| run.decided_at_step).collect();
     decided.sort_unstable();
     let at = |place: usize| decided.get(place).map_or(Cell::Unknown, |step| Cell::Whole(*step));
     let worst = runs.iter().map(|run| run.longest_wait).max().unwrap_or(0);

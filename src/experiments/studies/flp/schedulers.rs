@@ -26,8 +26,8 @@ impl<P: SteppedProtocol> Scheduler<P> for Adversary {
             return Some(Move::Deliver(index));
         }
         let sender = cluster.in_flight.first().map(|flight| flight.from);
-        let other = cluster.armed.iter().find(|(node, _)| Some(*node) != sender);
-        let (node, timer) = other.or(cluster.armed.first())?;
+        let other = cluster.armed_timers.iter().find(|(node, _)| Some(*node) != sender);
+        let (node, timer) = other.or(cluster.armed_timers.first())?;
         Some(Move::Fire(*node, timer.clone()))
     }
 }
@@ -61,10 +61,10 @@ impl RandomScheduler {
 
 impl<P: SteppedProtocol> Scheduler<P> for RandomScheduler {
     fn next(&mut self, cluster: &SteppedCluster<P>) -> Option<Move<P::Timer>> {
-        let (messages, timers) = (cluster.in_flight.len(), cluster.armed.len());
+        let (messages, timers) = (cluster.in_flight.len(), cluster.armed_timers.len());
         let timer = timers > 0 && (messages == 0 || self.below(self.timer_one_in) == 0);
         if timer {
-            let (node, timer) = cluster.armed[self.below(timers)].clone();
+            let (node, timer) = cluster.armed_timers[self.below(timers)].clone();
             return Some(Move::Fire(node, timer));
         }
         (messages > 0).then(|| Move::Deliver(self.below(messages)))

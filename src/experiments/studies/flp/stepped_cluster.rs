@@ -36,7 +36,7 @@ pub(super) struct InFlight<M> {
     pub to: u16,
     pub msg: M,
     /// The scheduler step in which the message was sent.
-    sent: u64,
+    sent_at_step: u64,
 }
 
 /// One scheduler step: a message delivery or a timer expiry.
@@ -56,7 +56,7 @@ pub(super) struct SteppedCluster<P: Protocol> {
     /// Messages in flight, oldest first.
     pub in_flight: Vec<InFlight<P::Msg>>,
     /// Armed timers, in the order in which they were armed.
-    pub armed: Vec<(u16, P::Timer)>,
+    pub armed_timers: Vec<(u16, P::Timer)>,
     steps: u64,
     longest_wait: u64,
     first_decided: Option<u64>,
@@ -72,7 +72,7 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
             states: Vec::new(),
             written: vec![WriteId(0); usize::from(nodes)],
             in_flight: Vec::new(),
-            armed: Vec::new(),
+            armed_timers: Vec::new(),
             steps: 0,
             longest_wait: 0,
             first_decided: None,
@@ -107,13 +107,13 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
     }
 
     /// Returns the scheduler step at which a node first decided, if any has.
-    pub fn decided(&self) -> Option<u64> {
+    pub fn decided_at_step(&self) -> Option<u64> {
         self.first_decided
     }
 
     /// Returns the longest delay of any message in steps, including messages still in flight.
     pub fn longest_wait(&self) -> u64 {
-        let waits = self.in_flight.iter().map(|flight| self.steps - flight.sent);
+        let waits = self.in_flight.iter().map(|flight| self.steps - flight.sent_at_step);
         waits.max().unwrap_or(0).max(self.longest_wait)
     }
 
@@ -127,12 +127,12 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
         self.steps += 1;
         match next {
             Move::Deliver(index) => {
-                let InFlight { from, to, msg, sent } = self.in_flight.remove(index);
-                self.longest_wait = self.longest_wait.max(self.steps - sent);
+                let InFlight { from, to, msg, sent_at_step } = self.in_flight.remove(index);
+                self.longest_wait = self.longest_wait.max(self.steps - sent_at_step);
                 self.step(to, Event::Deliver { from: Address::Node(from), msg });
             }
             Move::Fire(node, timer) => {
-                self.armed.retain(|armed| *armed != (node, timer.clone()));
+                self.armed_timers.retain(|armed| *armed != (node, timer.clone()));
                 self.step(node, Event::Timeout(timer));
             }
         }
@@ -156,14 +156,16 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
             match effect {
                 Effect::Send { to, msg } => {
                     let Some(to) = to.node() else { continue };
-                    self.in_flight.push(InFlight { from: node, to, msg, sent: self.steps });
+                    self.in_flight.push(InFlight { from: node, to, msg, sent_at_step: self.steps });
                 }
                 Effect::Save(_) => self.written[usize::from(node) - 1].0 += 1,
                 Effect::Arm(timer, _) => {
-                    self.armed.retain(|armed| *armed != (node, timer.clone()));
-                    self.armed.push((node, timer));
+                    self.armed_timers.retain(|armed| *armed != (node, timer.clone()));
+                    self.armed_timers.push((node, timer));
                 }
-                Effect::Disarm(timer) => self.armed.retain(|armed| *armed != (node, timer.clone())),
+                Effect::Disarm(timer) => {
+                    self.armed_timers.retain(|armed| *armed != (node, timer.clone()))
+                }
                 Effect::Note(ProtocolEvent::Decided { slot, entry }) => self.decide(slot, entry),
                 Effect::Note(_) | Effect::Answer { .. } => {}
             }
@@ -227,6 +229,6 @@ impl SteppedProtocol for Raft {
         let newest = cluster.states().map(|(_, state)| state.term).max()?;
         let mut behind = cluster.states().filter(|(_, state)| state.term < newest);
         let (node, _) = behind.next()?;
-        cluster.armed.contains(&(node, Timer::Election)).then_some((node, Timer::Election))
+        cluster.armed_timers.contains(&(node, Timer::Election)).then_some((node, Timer::Election))
     }
 }

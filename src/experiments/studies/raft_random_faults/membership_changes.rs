@@ -39,9 +39,9 @@ pub fn changing(storm: Scenario, seed: u64, way: ChangeOptions) -> Scenario {
     let ProtocolSpec::Raft(spec) = storm.protocol.clone() else { return storm };
     let drawn = mix(seed ^ 0x3E3B);
     let (configurations, faults) = if storm.nodes >= TARGETED_NODES_MIN && drawn & 1 == 1 {
-        replacing(&storm, drawn)
+        replacement_schedule(&storm, drawn)
     } else {
-        (at_random(&storm, seed, way.joint), storm.faults.clone())
+        (random_changes(&storm, seed, way.joint), storm.faults.clone())
     };
     let spec = RaftSpec {
         members: MembershipSchedule::new(configurations),
@@ -60,7 +60,7 @@ fn addresses(nodes: impl IntoIterator<Item = u16>) -> Vec<Address> {
 }
 
 /// Periodically adds or removes one random member, or several at once with joint consensus.
-fn at_random(storm: &Scenario, seed: u64, joint: bool) -> Configurations {
+fn random_changes(storm: &Scenario, seed: u64, joint: bool) -> Configurations {
     let mut members: BTreeSet<u16> = (1..=storm.nodes).collect();
     let mut configurations = Vec::new();
     let mut at = Span::ZERO;
@@ -88,7 +88,7 @@ const TARGETED_NODES_MIN: u16 = 5;
 /// 2. One membership change adds the spare node, and a second removes the member.
 /// 3. As soon as a new leader is elected, a node on the other side of the partition crashes.
 /// 4. That node restarts on the member's side of the next partition.
-fn replacing(storm: &Scenario, drawn: u64) -> (Configurations, Vec<PlannedFault>) {
+fn replacement_schedule(storm: &Scenario, drawn: u64) -> (Configurations, Vec<PlannedFault>) {
     // Start with an even number of members. Only then can a configuration with one member added and
     // another with one member removed have disjoint majorities.
     let members: Vec<u16> = (1..=(storm.nodes - 1) / 2 * 2).collect();

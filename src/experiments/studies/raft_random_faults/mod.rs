@@ -77,7 +77,7 @@ const RECOVERY_TIME: Span = Span::secs(4);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Outcome {
     seed: u64,
-    breaches: u64,
+    violations: u64,
     not_linearizable: u64,
     not_durable: u64,
     /// Whether an entry was committed after all faults were healed.
@@ -90,10 +90,10 @@ struct Outcome {
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let outcomes = trials.run(|seed| run_trial(seed, settings));
     let count = |bad: fn(&Outcome) -> bool| outcomes.iter().filter(|o| bad(o)).count() as u64;
-    let first_bad = outcomes.iter().find(|o| broken(o) || !o.recovered);
+    let first_bad = outcomes.iter().find(|o| has_violation(o) || !o.recovered);
     let row = Row(vec![
         ("trials", Cell::Whole(trials.count)),
-        ("breached", Cell::Whole(count(|o| o.breaches > 0))),
+        ("breached", Cell::Whole(count(|o| o.violations > 0))),
         ("not_linearizable", Cell::Whole(count(|o| o.not_linearizable > 0))),
         ("not_durable", Cell::Whole(count(|o| o.not_durable > 0))),
         ("stalled_after", Cell::Whole(count(|o| !o.recovered))),
@@ -108,18 +108,18 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     Ok(Measured { rows: vec![row], published: None })
 }
 
-fn broken(outcome: &Outcome) -> bool {
-    outcome.breaches + outcome.not_linearizable + outcome.not_durable > 0
+fn has_violation(outcome: &Outcome) -> bool {
+    outcome.violations + outcome.not_linearizable + outcome.not_durable > 0
 }
 
 fn run_trial(seed: u64, settings: &Settings) -> Outcome {
-    let scenario = set_up(seed, settings);
+    let scenario = build_scenario(seed, settings);
     let mut outcome = Outcome { seed, ..Outcome::default() };
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
     let mut count = |signals: &[crate::oracles::Signal]| {
         for signal in signals {
             let crate::oracles::Signal::Raised(finding) = signal else { continue };
-            outcome.breaches += u64::from(finding.grade == Severity::Breach);
+            outcome.violations += u64::from(finding.grade == Severity::Breach);
             outcome.not_linearizable += u64::from(finding.property == "linearizable");
             outcome.not_durable += u64::from(finding.property == "durable");
         }
@@ -142,14 +142,14 @@ fn run_trial(seed: u64, settings: &Settings) -> Outcome {
 
 /// Returns a replay token for the end of a trial.
 fn token(seed: u64, settings: &Settings) -> String {
-    let scenario = set_up(seed, settings);
+    let scenario = build_scenario(seed, settings);
     let until = Instant(scenario.until.0);
     let mut session = Session::new(scenario, seed);
     session.advance_to(until, u64::MAX);
     Replay::of(&session).to_token()
 }
 
-fn set_up(seed: u64, settings: &Settings) -> Scenario {
+fn build_scenario(seed: u64, settings: &Settings) -> Scenario {
     let storm = scenario(
         seed,
         settings.whole("strikes") as u32,

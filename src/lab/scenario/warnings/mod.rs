@@ -78,7 +78,7 @@ fn why_unused(scenario: &Scenario, mechanism: Mechanism) -> Option<(String, Stri
     let needs = |field: &str, example: &str| {
         (format!("the scenario has no `{field}`"), format!("`{field}: {example}` in the scenario"))
     };
-    if let Some(found) = service_graph::of_mechanism(scenario, mechanism) {
+    if let Some(found) = service_graph::mechanism_warning(scenario, mechanism) {
         return Some(found);
     }
     match mechanism {

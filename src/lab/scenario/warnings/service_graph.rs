@@ -15,7 +15,7 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (index, planned) in scenario.faults.iter().enumerate() {
         let fault = service_graph_support::resolve_targets(scenario, &planned.fault);
-        if let Some((reason, expected)) = of_fault(&layout, fault.inner()) {
+        if let Some((reason, expected)) = fault_warning(&layout, fault.inner()) {
             let message = format!("the fault `{}` has no effect, because {reason}", planned.id);
             let path = [Field("faults"), Item(index), Field("fault")];
             problems.push(Problem::at(&path, message, expected));
@@ -28,9 +28,9 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
             let path = [&service, inside, &[Field(field)]].concat();
             problems.push(Problem::at(&path, message, expected));
         };
-        of_source(part).for_each(|found| add(&[], found));
+        source_warnings(part).for_each(|found| add(&[], found));
         for (need, callee) in part.needs.iter().enumerate() {
-            let found = of_dependency(part, part.need(need), &layout.parts[*callee]);
+            let found = dependency_warnings(part, part.need(need), &layout.parts[*callee]);
             found.for_each(|found| add(&[Field("needs"), Entry(need)], found));
         }
     }
@@ -38,7 +38,10 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
 }
 
 /// Returns why a listed mechanism has no effect in a service graph, and what to write instead.
-pub(super) fn of_mechanism(scenario: &Scenario, mechanism: Mechanism) -> Option<(String, String)> {
+pub(super) fn mechanism_warning(
+    scenario: &Scenario,
+    mechanism: Mechanism,
+) -> Option<(String, String)> {
     let has_queue = scenario.service_graph()?.parts.iter().any(is_queue);
     let per_dependency = "a `Mesh` configures it for each dependency";
     let (reason, expected) = match mechanism {
@@ -69,7 +72,7 @@ fn is_queue(part: &ResolvedService) -> bool {
     part.spec.message_queue.is_some()
 }
 
-fn of_fault(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
+fn fault_warning(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
     let is_target = |part: &&ResolvedService| match fault.target() {
         Some(Target::Node(node)) => part.copies().any(|it| it == *node),
         Some(Target::Nodes(nodes)) => part.copies().any(|it| nodes.contains(&it)),
@@ -123,7 +126,7 @@ fn of_fault(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
 
 /// Lists the settings of a traffic source (a group of clients) that have no effect on it, such as
 /// `workers`, which applies only to services.
-fn of_source(part: &ResolvedService) -> impl Iterator<Item = (&'static str, Advice)> {
+fn source_warnings(part: &ResolvedService) -> impl Iterator<Item = (&'static str, Advice)> {
     let (spec, default) = (&part.spec, PartSpec::default());
     let changed = [
         ("replicas", spec.copies != default.copies),
@@ -138,7 +141,7 @@ fn of_source(part: &ResolvedService) -> impl Iterator<Item = (&'static str, Advi
     changed.into_iter().filter(move |it| it.1 && is_source).map(move |it| (it.0, advice))
 }
 
-fn of_dependency(
+fn dependency_warnings(
     caller: &ResolvedService,
     need: &NeedSpec,
     callee: &ResolvedService,

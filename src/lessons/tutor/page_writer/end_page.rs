@@ -19,16 +19,16 @@ impl Tutor {
 
 impl PageWriter<'_> {
     /// Writes the lesson's last page: the score, a summary and the sources.
-    pub fn end(&mut self) {
+    pub fn write_end_page(&mut self) {
         let tutor = self.tutor;
         let questions = tutor.lesson.beats.iter().filter(|step| step.is_question());
         let answers: Vec<(&LessonStep, Option<&Answer>)> =
             questions.map(|step| (step, tutor.given(step.name()))).collect();
         if !answers.is_empty() {
-            self.blocks.push(Block::Text(score(&answers)));
+            self.blocks.push(Block::Text(score_line(&answers)));
         }
         if tutor.lesson.exam {
-            self.blocks.push(Block::Text(revisit(&answers)));
+            self.blocks.push(Block::Text(lessons_to_revisit(&answers)));
         }
         match tutor.current_step() {
             LessonStep::End(end) => self.summary(end),
@@ -52,7 +52,7 @@ impl PageWriter<'_> {
 }
 
 /// Formats the score line, with the numbers of correct, wrong and skipped answers.
-fn score(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
+fn score_line(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
     let response =
         || answers.iter().filter_map(|(_, answer)| *answer).filter(|a| a.choice.is_some());
     let right = response().filter(|answer| answer.right).count();
@@ -71,10 +71,10 @@ fn score(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
 
 /// Lists the lessons that the learner should revisit, based on the exam questions that were not
 /// answered correctly.
-fn revisit(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
+fn lessons_to_revisit(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
     let missed = answers.iter().filter(|(_, answer)| !answer.is_some_and(|answer| answer.right));
     let mut lessons: Vec<(Option<usize>, &str)> = missed
-        .filter_map(|(step, _)| step.revisits())
+        .filter_map(|(step, _)| step.recommended_lesson())
         .map(|name| (crate::lessons::LESSONS.iter().position(|(known, _)| *known == name), name))
         .collect();
     lessons.sort_unstable();

@@ -24,20 +24,23 @@ impl PageWriter<'_> {
             match shown {
                 LiveData::Values { key, since } => {
                     let Some(since) = self.tutor.current_run_marks.get(since) else {
-                        self.missing.push(since.clone());
+                        self.missing_placeholders.push(since.clone());
                         continue;
                     };
-                    self.blocks.extend(values(self.session, *key, since.record));
+                    self.blocks.extend(key_history(self.session, *key, since.record));
                 }
-                LiveData::Queue(who) => self.queue(who),
+                LiveData::Queue(who) => self.write_queue_length(who),
             }
         }
     }
 
-    fn queue(&mut self, who: &Who) {
+    fn write_queue_length(&mut self, who: &Who) {
         let look = self.tutor.predicate_context(self.session);
         let nodes = self.session.scene().nodes;
-        let Some(node) = nodes.iter().find(|node| look.is(who, Some(node.address))) else { return };
+        let Some(node) = nodes.iter().find(|node| look.matches_node(who, Some(node.address)))
+        else {
+            return;
+        };
         let calls = if node.inbox == 1 { "request is waiting" } else { "requests are waiting" };
         let text = format!("**{} {calls}** in the queue of {}.", node.inbox, node.address);
         self.blocks.push(Block::Text(text));
@@ -46,7 +49,7 @@ impl PageWriter<'_> {
 
 /// Lists the history of `key` after the record `since`: each write at the time that it was first
 /// committed, the duplicate requests that were ignored, and the latest read.
-fn values(session: &Session, key: u64, since: EventId) -> Vec<Block> {
+fn key_history(session: &Session, key: u64, since: EventId) -> Vec<Block> {
     let mut calls: BTreeMap<u64, (CallId, Op)> = BTreeMap::new();
     let (mut slots, mut written) = (BTreeSet::new(), BTreeSet::new());
     let (mut rows, mut read) = (Vec::new(), None);

@@ -21,9 +21,9 @@ use crate::lessons::progress::Answer;
 /// Shown while the run plays, once the learner has done enough to meet the goal.
 const GOAL_WILL_BE_MET: &str = "That will do it. Watch the run.";
 /// Shown if the learner has acted, but not enough to meet the goal.
-const NOT_YET: &str = "The goal is not met yet. Do more, or press r to restart this step.";
+const GOAL_NOT_MET_YET: &str = "The goal is not met yet. Do more, or press r to restart this step.";
 /// Shown if the learner has used all allowed faults without meeting the goal.
-const MISSED: &str = "That will not meet the goal. Press r to try something else.";
+const FAULTS_EXHAUSTED: &str = "That will not meet the goal. Press r to try something else.";
 /// Shown while the run plays to the outcome of a question.
 const HOW_IT_ENDS: &str = "Watch how it ends.";
 
@@ -34,43 +34,43 @@ pub(crate) struct PageWriter<'a> {
     /// Display names of the scenario's nodes and services.
     pub names: Names,
     pub blocks: Vec<Block>,
-    pub missing: Vec<String>,
+    pub missing_placeholders: Vec<String>,
 }
 
 impl Tutor {
     /// Returns the current page.
     pub fn screen(&self, session: &Session) -> Page {
-        self.write(session).0
+        self.build_page(session).0
     }
 
     /// Returns the current page, and the placeholders and events that are missing from this run.
-    pub(crate) fn write(&self, session: &Session) -> (Page, Vec<String>) {
+    pub(crate) fn build_page(&self, session: &Session) -> (Page, Vec<String>) {
         let names = Names::of(session.scenario());
-        let (blocks, missing) = (Vec::new(), Vec::new());
-        let mut writer = PageWriter { tutor: self, session, names, blocks, missing };
+        let (blocks, missing_placeholders) = (Vec::new(), Vec::new());
+        let mut writer = PageWriter { tutor: self, session, names, blocks, missing_placeholders };
         if self.saved_run.is_some() {
             writer.paragraph(
                 "Free play: change this run as you like. The lesson will resume where you left it.",
             );
-        } else if self.over {
-            writer.end();
+        } else if self.is_finished {
+            writer.write_end_page();
         } else {
             writer.current_step();
         }
         let locked = self.may_act(session).err();
         let page = Page {
             title: self.lesson.title.clone(),
-            beat: self.at + 1,
+            beat: self.step_index + 1,
             of: self.lesson.beats.len(),
             kind: if self.saved_run.is_some() { FREE_PLAY } else { self.current_step().word() },
             blocks: writer.blocks,
-            offers: self.offers(),
+            offers: self.available_actions(),
             locked,
         };
-        (page, writer.missing)
+        (page, writer.missing_placeholders)
     }
 
-    fn offers(&self) -> Vec<Offer> {
+    fn available_actions(&self) -> Vec<Offer> {
         let mut offers = Vec::new();
         let mut offer = |input: Input, key: &str, does: &'static str| {
             offers.push(Offer { input, key: key.to_owned(), does });
@@ -80,19 +80,19 @@ impl Tutor {
             return offers;
         }
         let exam = self.incident_actions();
-        match (self.current_step(), self.stage) {
+        match (self.current_step(), self.step_state) {
             _ if !exam.is_empty() => {
                 exam.into_iter().for_each(|(input, key, does)| offer(input, &key, does));
             }
-            (_, StepState::Chosen(_)) => {
+            (_, StepState::AwaitingConfidence(_)) => {
                 offer(Input::Digit(CONFIDENCE_MAX), "1-3", "how sure");
                 offer(Input::Back, "backspace", "another answer");
             }
-            (_, StepState::Reason) => offer(Input::Reason(String::new()), "enter", "done"),
-            (_, StepState::Ending) => offer(Input::Skip, "x", "skip ahead"),
-            _ if self.over => {}
-            (_, StepState::Closed) => offer(Input::Next, "enter", "continue"),
-            (_, StepState::Missed) => {
+            (_, StepState::AwaitingReason) => offer(Input::Reason(String::new()), "enter", "done"),
+            (_, StepState::PlayingOutcome) => offer(Input::Skip, "x", "skip ahead"),
+            _ if self.is_finished => {}
+            (_, StepState::Complete) => offer(Input::Next, "enter", "continue"),
+            (_, StepState::EventMissed) => {
                 offer(Input::Next, "enter", "continue");
                 offer(Input::Restart, "r", "restart this step");
             }
@@ -109,7 +109,7 @@ impl Tutor {
                 offer(Input::Skip, "x", "show the answer");
             }
             (LessonStep::Do(task), _) => {
-                if self.hints < task.hints.len() {
+                if self.hints_shown < task.hints.len() {
                     offer(Input::Hint, "i", "hint");
                 }
                 offer(Input::Skip, "x", "show how");
@@ -120,13 +120,16 @@ impl Tutor {
             }
             _ => {}
         }
-        if self.at > 0
+        if self.step_index > 0
             && self.review_end.is_none()
-            && !matches!(self.stage, StepState::Chosen(_) | StepState::Reason)
+            && !matches!(
+                self.step_state,
+                StepState::AwaitingConfidence(_) | StepState::AwaitingReason
+            )
         {
             offer(Input::Back, "backspace", "back");
         }
-        if self.stage != StepState::Reason {
+        if self.step_state != StepState::AwaitingReason {
             offer(Input::FreePlay, "F", "free play");
         }
         offers
@@ -134,21 +137,21 @@ impl Tutor {
 }
 
 impl PageWriter<'_> {
-    pub fn fill(&mut self, text: &str, seen: Option<&Match>) -> String {
+    pub fn fill_placeholders(&mut self, text: &str, seen: Option<&Match>) -> String {
         let lesson = &self.tutor.lesson;
         let filling = Filling {
-            marks: &self.tutor.marks,
+            marks: &self.tutor.named_events,
             seen,
             scenario: lesson.scenario(),
             seed: lesson.seed,
         };
         let (text, missing) = filling.fill(text);
-        self.missing.extend(missing);
+        self.missing_placeholders.extend(missing);
         self.names.tell(&text)
     }
 
     pub fn paragraph(&mut self, text: &str) {
-        let text = self.fill(text, None);
+        let text = self.fill_placeholders(text, None);
         self.blocks.push(Block::Text(text));
     }
 
@@ -158,43 +161,43 @@ impl PageWriter<'_> {
     }
 
     fn named_event(&mut self, name: &str) {
-        if let Some(found) = self.tutor.marks.get(name) {
+        if let Some(found) = self.tutor.named_events.get(name) {
             // Skip a match that has a duration but no node. It comes from a predicate such as
             // `Passed` and only says that time has passed, so there is no event to show.
             if found.who.is_some() || found.took.is_none() {
                 self.event(found);
             }
         } else {
-            self.missing.push(name.to_owned());
+            self.missing_placeholders.push(name.to_owned());
         }
     }
 
     fn current_step(&mut self) {
         let is_review = self.tutor.review_end.is_some() && self.tutor.asks();
-        if let Some(context) = self.tutor.current_step().context().filter(|_| is_review) {
+        if let Some(context) = self.tutor.current_step().review_intro().filter(|_| is_review) {
             self.paragraph(context);
         }
         match self.tutor.current_step() {
             LessonStep::Say(say) => self.paragraph(&say.text),
             LessonStep::Predict(question) => self.question(question.asked(), false),
             LessonStep::Quiz(question) => {
-                self.question(question.asked(), self.tutor.stage == StepState::Closed);
+                self.question(question.asked(), self.tutor.step_state == StepState::Complete);
             }
-            LessonStep::Do(task) => self.task(task),
-            LessonStep::Watch(watch) => self.watch(watch),
-            LessonStep::Label(label) => self.label(label),
-            LessonStep::Explain(explain) => self.explain(explain),
-            LessonStep::Compare(compare) => self.compare(compare),
-            LessonStep::Classify(asked) => self.classify(asked),
-            LessonStep::Choose(task) => self.choose(task),
+            LessonStep::Do(task) => self.write_task_step(task),
+            LessonStep::Watch(watch) => self.write_watch_step(watch),
+            LessonStep::Label(label) => self.write_label_step(label),
+            LessonStep::Explain(explain) => self.write_explain_step(explain),
+            LessonStep::Compare(compare) => self.write_compare_step(compare),
+            LessonStep::Classify(asked) => self.write_classify_step(asked),
+            LessonStep::Choose(task) => self.write_choose_step(task),
             LessonStep::End(_) => {}
         }
     }
 
     /// Writes the page of a `Compare` step: its text, and its question once the runs have stopped.
-    fn compare(&mut self, compare: &Compare) {
+    fn write_compare_step(&mut self, compare: &Compare) {
         let asked = compare.asked().filter(|_| !self.tutor.is_comparison_running());
-        let is_answered = asked.is_some() && self.tutor.stage == StepState::Closed;
+        let is_answered = asked.is_some() && self.tutor.step_state == StepState::Complete;
         if !is_answered {
             self.paragraph(&compare.text);
         }
@@ -204,31 +207,31 @@ impl PageWriter<'_> {
     }
 
     fn question(&mut self, question: QuestionRef<'_>, is_answered: bool) {
-        let text = self.fill(question.question, None);
+        let text = self.fill_placeholders(question.question, None);
         let response = self.tutor.answers.get(question.name);
         self.blocks.push(Block::Question(text));
         if is_answered {
             return self.feedback(question, response);
         }
-        self.probes();
-        let chosen = match self.tutor.stage {
-            StepState::Chosen(choice) => Some(choice),
+        self.write_experiments();
+        let chosen = match self.tutor.step_state {
+            StepState::AwaitingConfidence(choice) => Some(choice),
             StepState::Open => None,
             _ => response.and_then(|answer| answer.choice),
         };
         for (index, choice) in question.options.iter().enumerate() {
             let mark = if chosen == Some(index) { OptionState::Chosen } else { OptionState::Open };
-            let text = self.fill(choice.text(), None);
+            let text = self.fill_placeholders(choice.text(), None);
             // Once the learner has chosen an option, hide the others. The digit keys now set the
             // confidence level, so the numbered options would mislead.
             if chosen.is_none() || mark == OptionState::Chosen {
                 self.blocks.push(Block::Choice { digit: index as u8 + 1, text, mark });
             }
         }
-        match self.tutor.stage {
-            StepState::Chosen(_) => self.blocks.push(Block::Confidence),
-            StepState::Reason => self.blocks.push(Block::Reason),
-            StepState::Ending => self.blocks.push(Block::Text(HOW_IT_ENDS.to_owned())),
+        match self.tutor.step_state {
+            StepState::AwaitingConfidence(_) => self.blocks.push(Block::Confidence),
+            StepState::AwaitingReason => self.blocks.push(Block::Reason),
+            StepState::PlayingOutcome => self.blocks.push(Block::Text(HOW_IT_ENDS.to_owned())),
             _ => {}
         }
     }
@@ -241,14 +244,14 @@ impl PageWriter<'_> {
         let (quoted, mut evidence) = (quote(right.text()), None);
         if let Some(wrong @ Choice::Wrong { .. }) = chosen {
             let text = format!("You chose {} {}", quote(wrong.text()), wrong.reply());
-            evidence = self.reply(wrong, &text, Reply::Wrong);
+            evidence = self.write_option_feedback(wrong, &text, Reply::Wrong);
         }
         let to = if chosen == Some(right) { Reply::Right } else { Reply::Told };
         // Include the correct option's feedback (`reply`) if the learner chose that option. Other
         // learners see it only if there is no general explanation (`why`) to show instead.
         let reply = if to == Reply::Right || right.why().is_empty() { right.reply() } else { "" };
         let text = format!("{quoted} {}", format!("{reply} {}", right.why()).trim());
-        if let Some(event) = self.reply(right, &text, to).or(evidence) {
+        if let Some(event) = self.write_option_feedback(right, &text, to).or(evidence) {
             // Show the event below the feedback only if the run on screen has reached it. Skip a
             // match that has a duration but no node: it only says that time has passed.
             let is_event = event.who.is_some() || event.took.is_none();
@@ -260,27 +263,27 @@ impl PageWriter<'_> {
 
     /// Writes the feedback for an answer option, and returns the event that confirms or refutes
     /// that option.
-    fn reply(&mut self, choice: &Choice, text: &str, to: Reply) -> Option<Match> {
+    fn write_option_feedback(&mut self, choice: &Choice, text: &str, to: Reply) -> Option<Match> {
         let seen =
             choice.evidence().map(|event| event.holds(&self.tutor.predicate_context(self.session)));
         let is_absent = seen == Some(None);
         let seen = seen.flatten();
-        let known = self.missing.len();
-        let text = self.fill(text, seen.as_ref());
+        let known = self.missing_placeholders.len();
+        let text = self.fill_placeholders(text, seen.as_ref());
         if is_absent {
             // The event that the feedback refers to is missing from the run. Report that once,
             // instead of each placeholder that it left unfilled.
-            self.missing.truncate(known);
-            self.missing.push(missing_event_label(choice.text()));
+            self.missing_placeholders.truncate(known);
+            self.missing_placeholders.push(missing_event_label(choice.text()));
         }
         let misconception = choice.misconception().map(str::to_owned);
         self.blocks.push(Block::Reply { to, misconception, text });
         seen
     }
 
-    fn task(&mut self, task: &Task) {
-        let mut text = self.fill(&task.task, None);
-        let done = self.tutor.stage == StepState::Closed;
+    fn write_task_step(&mut self, task: &Task) {
+        let mut text = self.fill_placeholders(&task.task, None);
+        let done = self.tutor.step_state == StepState::Complete;
         if let Some(left) = self.tutor.faults_left(self.session).filter(|_| !done) {
             let most = task.faults.unwrap_or(left);
             text = format!("{text} **Faults left: {left} of {most}.**");
@@ -293,23 +296,23 @@ impl PageWriter<'_> {
         if self.tutor.acted {
             let text = match (self.tutor.completes_at, self.tutor.faults_left(self.session)) {
                 (Some(_), _) => GOAL_WILL_BE_MET,
-                (None, Some(0)) => MISSED,
-                (None, _) => NOT_YET,
+                (None, Some(0)) => FAULTS_EXHAUSTED,
+                (None, _) => GOAL_NOT_MET_YET,
             };
             self.blocks.push(Block::Text(text.to_owned()));
         }
-        for (k, hint) in task.hints.iter().take(self.tutor.hints).enumerate() {
-            let text = self.fill(hint, None);
+        for (k, hint) in task.hints.iter().take(self.tutor.hints_shown).enumerate() {
+            let text = self.fill_placeholders(hint, None);
             self.blocks.push(Block::Hint { number: k + 1, of: task.hints.len(), text });
         }
     }
 
-    fn watch(&mut self, watch: &Watch) {
+    fn write_watch_step(&mut self, watch: &Watch) {
         self.paragraph(&watch.text);
         self.live_data(&watch.shows);
-        match self.tutor.stage {
-            StepState::Closed => self.named_event(&watch.name),
-            StepState::Missed => {
+        match self.tutor.step_state {
+            StepState::Complete => self.named_event(&watch.name),
+            StepState::EventMissed => {
                 let text = format!(
                     "It didn't happen within {}: this run went differently. Restart the step, or \
                      continue.",
@@ -321,16 +324,16 @@ impl PageWriter<'_> {
         }
     }
 
-    fn label(&mut self, label: &Label) {
-        if self.tutor.stage == StepState::Missed {
-            self.missing.push(label.name.clone());
+    fn write_label_step(&mut self, label: &Label) {
+        if self.tutor.step_state == StepState::EventMissed {
+            self.missing_placeholders.push(label.name.clone());
             self.blocks.push(Block::Text(format!("There is no such event {NOTHING}.")));
             return;
         }
         self.named_event(&label.name);
         let text = format!("For {}, is this a fault, an error or a failure?", label.boundary);
         self.blocks.push(Block::Question(text));
-        let is_answered = self.tutor.stage == StepState::Closed;
+        let is_answered = self.tutor.step_state == StepState::Complete;
         let response = self.tutor.answers.get(&label.name);
         if !is_answered {
             return self.blocks.push(Block::Options(Tag::ALL.map(|tag| tag.word().into()).into()));
@@ -341,13 +344,13 @@ impl PageWriter<'_> {
             Some(tag) => (Reply::Wrong, format!("You chose {} ", quote(tag.word()))),
             None => (Reply::Told, String::new()),
         };
-        let (boundary, reason) = (&label.boundary, self.fill(&label.reason, None));
+        let (boundary, reason) = (&label.boundary, self.fill_placeholders(&label.reason, None));
         let answer = format!("{} **{}**", article(label.answer), label.answer.word());
         let text = format!("{chose}For {boundary}, it is {answer}. {reason}");
         self.blocks.push(Block::Reply { to, misconception: None, text });
     }
 
-    fn explain(&mut self, explain: &Explain) {
+    fn write_explain_step(&mut self, explain: &Explain) {
         let name = explain.compares.as_ref();
         let question = name.and_then(|name| self.tutor.lesson.question(name));
         if let Some(question) = question.map(Question::asked) {
@@ -372,12 +375,12 @@ impl PageWriter<'_> {
             }
         }
         self.live_data(&explain.shows);
-        self.lanes(&explain.lanes);
+        self.write_timelines(&explain.lanes);
     }
 
-    /// Appends one timeline to the page for each entry of `lanes`. A timeline starts where its run
+    /// Appends one timeline to the page for each entry of `write_timelines`. A timeline starts where its run
     /// branched off, and ends at the event that the entry's predicate matches.
-    fn lanes(&mut self, lanes: &[Named]) {
+    fn write_timelines(&mut self, lanes: &[Named]) {
         let look = self.tutor.predicate_context(self.session);
         let found = lanes.iter().map(|lane| (lane, lane.is.holds(&look)));
         let lanes = found.map(|(lane, found)| Lane {

@@ -8,9 +8,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::name;
+use super::format_transaction_id;
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{
@@ -43,7 +43,7 @@ pub static AC5: Kind = Kind {
     says: "Once failures are repaired, every participant that voted YES decides within the bound \
            (AC5, Bernstein, Hadzilacos and Goodman 1987).",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(InDoubtOracle::within_progress(&AC5, bounds)),
+    make: |bounds, _| Box::new(InDoubtOracle::with_progress_bound(&AC5, bounds)),
 };
 
 pub(crate) static AC5_PROPERTY: Property = Property {
@@ -62,7 +62,7 @@ pub static NON_BLOCKING: Kind = Kind {
     says: "A running participant decides within the bound, even if other nodes have failed \
            (Skeen 1981; two-phase commit does not guarantee this).",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(InDoubtOracle::within_progress(&NON_BLOCKING, bounds)),
+    make: |bounds, _| Box::new(InDoubtOracle::with_progress_bound(&NON_BLOCKING, bounds)),
 };
 
 pub(crate) static NON_BLOCKING_PROPERTY: Property = Property {
@@ -92,11 +92,11 @@ struct InDoubtVote {
 struct InDoubtOracle {
     kind: &'static Kind,
     within: Span,
-    open: BTreeMap<(Address, CallId), InDoubtVote>,
+    in_doubt: BTreeMap<(Address, CallId), InDoubtVote>,
     /// The paused or crashed nodes.
     stopped: BTreeSet<Address>,
     /// Time since which no fault has been active and all nodes have been up, as of the last record.
-    stable: Option<Instant>,
+    stable_since: Option<Instant>,
     /// The participants currently reported as having waited too long for a transaction's outcome.
     reported: BTreeSet<Address>,
     /// Whether any node has ever waited too long for a transaction's outcome. This stays set after
@@ -104,7 +104,7 @@ struct InDoubtOracle {
     was_ever_overdue: bool,
     /// The earliest time at which the set of nodes that have waited too long can change. Checks are
     /// skipped until then.
-    quiet_until: Instant,
+    next_check_at: Instant,
 }
 
 impl InDoubtOracle {
@@ -112,16 +112,16 @@ impl InDoubtOracle {
         InDoubtOracle {
             kind,
             within,
-            open: BTreeMap::new(),
+            in_doubt: BTreeMap::new(),
             stopped: BTreeSet::new(),
-            stable: Some(Instant::ZERO),
+            stable_since: Some(Instant::ZERO),
             reported: BTreeSet::new(),
             was_ever_overdue: false,
-            quiet_until: Instant::ZERO,
+            next_check_at: Instant::ZERO,
         }
     }
 
-    fn within_progress(kind: &'static Kind, bounds: &Bounds) -> InDoubtOracle {
+    fn with_progress_bound(kind: &'static Kind, bounds: &Bounds) -> InDoubtOracle {
         InDoubtOracle::new(kind, bounds.progress_within)
     }
 
@@ -130,42 +130,42 @@ impl InDoubtOracle {
     ///
     /// The termination oracle (AC5) counts the wait only while no fault is active and all nodes are
     /// up. The other oracles count it while `who` is running.
-    fn counts_since(&self, who: Address, doubt: &InDoubtVote) -> Option<Instant> {
+    fn wait_start(&self, who: Address, doubt: &InDoubtVote) -> Option<Instant> {
         if std::ptr::eq(self.kind, &raw const AC5) {
-            return self.stable.map(|stable| stable.max(doubt.since));
+            return self.stable_since.map(|stable| stable.max(doubt.since));
         }
         (!self.stopped.contains(&who)).then_some(doubt.since)
     }
 
     fn is_overdue(&self, who: Address, doubt: &InDoubtVote, now: Instant) -> bool {
-        self.counts_since(who, doubt).is_some_and(|since| now.since(since) >= self.within)
+        self.wait_start(who, doubt).is_some_and(|since| now.since(since) >= self.within)
     }
 
-    fn doubts_of(&self, who: Address) -> Vec<(Address, CallId)> {
-        self.open.keys().filter(|(node, _)| *node == who).copied().collect()
+    fn in_doubt_transactions(&self, who: Address) -> Vec<(Address, CallId)> {
+        self.in_doubt.keys().filter(|(node, _)| *node == who).copied().collect()
     }
 
-    fn fold(&mut self, record: &Record) {
+    fn update_state(&mut self, record: &Record) {
         for byzantine in newly_byzantine(record) {
-            self.quiet_until = record.at;
-            for key in self.doubts_of(*byzantine) {
-                self.open.remove(&key);
+            self.next_check_at = record.at;
+            for key in self.in_doubt_transactions(*byzantine) {
+                self.in_doubt.remove(&key);
             }
         }
         let Some(who) = record.who else { return };
         if matches!(record.what, EventKind::Life(_)) {
-            self.quiet_until = record.at;
+            self.next_check_at = record.at;
         }
         match record.what {
             EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
                 let doubt = InDoubtVote { since: record.at, voted: record.id };
-                self.open.entry((who, transaction)).or_insert(doubt);
-                self.quiet_until = self.quiet_until.min(record.at + self.within);
+                self.in_doubt.entry((who, transaction)).or_insert(doubt);
+                self.next_check_at = self.next_check_at.min(record.at + self.within);
             }
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
-                let ended = self.open.remove(&(who, transaction));
+                let ended = self.in_doubt.remove(&(who, transaction));
                 if ended.is_some_and(|doubt| self.is_overdue(who, &doubt, record.at)) {
-                    self.quiet_until = record.at;
+                    self.next_check_at = record.at;
                 }
             }
             EventKind::Life(ProcessState::Paused) => {
@@ -173,14 +173,14 @@ impl InDoubtOracle {
             }
             EventKind::Life(ProcessState::Down) => {
                 self.stopped.insert(who);
-                for key in self.doubts_of(who) {
-                    self.open.remove(&key);
+                for key in self.in_doubt_transactions(who) {
+                    self.in_doubt.remove(&key);
                 }
             }
             EventKind::Life(ProcessState::Up) => {
                 self.stopped.remove(&who);
-                for key in self.doubts_of(who) {
-                    if let Some(doubt) = self.open.get_mut(&key) {
+                for key in self.in_doubt_transactions(who) {
+                    if let Some(doubt) = self.in_doubt.get_mut(&key) {
                         doubt.since = record.at;
                     }
                 }
@@ -192,7 +192,7 @@ impl InDoubtOracle {
     /// Returns the oldest overdue transaction of each node.
     fn overdue(&self, now: Instant) -> BTreeMap<Address, (CallId, InDoubtVote)> {
         let mut overdue = BTreeMap::new();
-        for ((who, transaction), doubt) in &self.open {
+        for ((who, transaction), doubt) in &self.in_doubt {
             if self.is_overdue(*who, doubt, now) {
                 let first = overdue.entry(*who).or_insert((*transaction, *doubt));
                 if doubt.since < first.1.since {
@@ -203,13 +203,13 @@ impl InDoubtOracle {
         overdue
     }
 
-    /// Sets `quiet_until` to the next time at which a wait may become overdue.
+    /// Sets `next_check_at` to the next time at which a wait may become overdue.
     fn schedule_next_check(&mut self, now: Instant) {
         let counted =
-            self.open.iter().filter_map(|((who, _), doubt)| self.counts_since(*who, doubt));
+            self.in_doubt.iter().filter_map(|((who, _), doubt)| self.wait_start(*who, doubt));
         let due = counted.map(|since| since + self.within);
         let next = due.filter(|due| *due > now).min();
-        self.quiet_until = next.unwrap_or(now + self.within);
+        self.next_check_at = next.unwrap_or(now + self.within);
     }
 }
 
@@ -220,11 +220,11 @@ impl Oracle for InDoubtOracle {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
-        if std::mem::replace(&mut self.stable, truth.stable_since()) != self.stable {
-            self.quiet_until = now;
+        if std::mem::replace(&mut self.stable_since, truth.stable_since()) != self.stable_since {
+            self.next_check_at = now;
         }
-        self.fold(record);
-        if now < self.quiet_until {
+        self.update_state(record);
+        if now < self.next_check_at {
             return;
         }
         let overdue = self.overdue(now);
@@ -237,7 +237,8 @@ impl Oracle for InDoubtOracle {
         for (who, (transaction, doubt)) in &overdue {
             if self.reported.insert(*who) {
                 self.was_ever_overdue = true;
-                let (t, span) = (name(*transaction), in_millis(now.since(doubt.since)));
+                let (t, span) =
+                    (format_transaction_id(*transaction), format_rounded(now.since(doubt.since)));
                 let text = format!("{who} voted YES on {t} and is still in doubt after {span}");
                 let evidence = [doubt.voted];
                 out.push(self.kind.raised(record, Subject::Node(*who), &evidence, text));

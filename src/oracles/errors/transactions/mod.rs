@@ -18,7 +18,7 @@ use crate::oracles::Subject;
 use crate::sim::CallId;
 
 /// Formats a transaction ID: `c1#7` for the first attempt, `c1#7.2` for the second.
-fn name(transaction: CallId) -> String {
+fn format_transaction_id(transaction: CallId) -> String {
     match transaction.attempt {
         0 | 1 => transaction.to_string(),
         attempt => format!("{transaction}.{attempt}"),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{name, outcome_verb, subject};
+use super::{format_transaction_id, outcome_verb, subject};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
 use crate::sim::collections::SnapshotMap;
@@ -53,8 +53,8 @@ type ReportedDecision = (bool, Address, EventId);
 /// a violation has already been reported.
 #[derive(Clone, Debug, Default)]
 struct Agreement {
-    first: SnapshotMap<CallId, ReportedDecision>,
-    broken: BTreeSet<(Address, u32)>,
+    first_decisions: SnapshotMap<CallId, ReportedDecision>,
+    reported_requests: BTreeSet<(Address, u32)>,
 }
 
 impl Oracle for Agreement {
@@ -69,12 +69,13 @@ impl Oracle for Agreement {
             return;
         };
         let mine = (*commit, who, record.id);
-        let (first, by, event) = *self.first.get_or(*transaction, || mine);
+        let (first, by, event) = *self.first_decisions.get_or_insert_with(*transaction, || mine);
         // Only conflicting decisions by different nodes violate AC1 (agreement). A node that
         // contradicts itself violates AC2 (no reversal) instead.
         let differs = first != *commit && by != who;
-        if differs && self.broken.insert((transaction.client, transaction.serial)) {
-            let (t, old, new) = (name(*transaction), outcome_verb(first), outcome_verb(*commit));
+        if differs && self.reported_requests.insert((transaction.client, transaction.serial)) {
+            let (t, old, new) =
+                (format_transaction_id(*transaction), outcome_verb(first), outcome_verb(*commit));
             let text = format!("{by} {old} {t}, but {who} {new} it");
             out.push(AC1.raised(record, subject(*transaction), &[event, record.id], text));
         }
@@ -89,7 +90,7 @@ impl Oracle for Agreement {
 #[derive(Clone, Debug, Default)]
 struct NoReversal {
     decided: SnapshotMap<(Address, CallId), (bool, EventId)>,
-    broken: BTreeSet<(Address, u32)>,
+    reported_requests: BTreeSet<(Address, u32)>,
 }
 
 impl Oracle for NoReversal {
@@ -103,9 +104,13 @@ impl Oracle for NoReversal {
         else {
             return;
         };
-        let (first, event) = *self.decided.get_or((who, *transaction), || (*commit, record.id));
-        if first != *commit && self.broken.insert((transaction.client, transaction.serial)) {
-            let (t, old, new) = (name(*transaction), outcome_verb(first), outcome_verb(*commit));
+        let (first, event) =
+            *self.decided.get_or_insert_with((who, *transaction), || (*commit, record.id));
+        if first != *commit
+            && self.reported_requests.insert((transaction.client, transaction.serial))
+        {
+            let (t, old, new) =
+                (format_transaction_id(*transaction), outcome_verb(first), outcome_verb(*commit));
             let text = format!("{who} {old} {t} and then {new} it");
             out.push(AC2.raised(record, subject(*transaction), &[event, record.id], text));
         }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use imbl::{OrdMap, OrdSet};
 use smallvec::SmallVec;
 
-use super::{name, subject};
+use super::{format_transaction_id, subject};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
@@ -72,10 +72,10 @@ struct Votes {
     /// The nodes that have ever been Byzantine. Their votes are neither observed nor required.
     byzantine: BTreeSet<Address>,
     /// The last time at which each node suspected another.
-    suspected: OrdMap<Address, Instant>,
+    last_suspicion_at: OrdMap<Address, Instant>,
     /// The current suspicions, as (observer, suspect) pairs.
     suspects: OrdSet<(Address, Address)>,
-    broken: BTreeSet<(Address, u32)>,
+    reported_requests: BTreeSet<(Address, u32)>,
 }
 
 impl Votes {
@@ -85,13 +85,13 @@ impl Votes {
             nodes,
             transactions: SnapshotMap::default(),
             byzantine: BTreeSet::new(),
-            suspected: OrdMap::new(),
+            last_suspicion_at: OrdMap::new(),
             suspects: OrdSet::new(),
-            broken: BTreeSet::new(),
+            reported_requests: BTreeSet::new(),
         }
     }
 
-    fn missing(&self, state: &TransactionState, truth: &GroundTruth) -> usize {
+    fn missing_vote_count(&self, state: &TransactionState, truth: &GroundTruth) -> usize {
         let participants = state.participants.unwrap_or(self.nodes.saturating_sub(1));
         let votes = |who: &Address| {
             truth.member(*who).is_some_and(|member| member.role == Role::Participant)
@@ -103,7 +103,7 @@ impl Votes {
 
     /// If a transaction was committed without a YES vote from every participant (AC3), returns a
     /// description of the violation and its evidence records.
-    fn without_votes(
+    fn check_unanimous_commit(
         &self,
         who: Address,
         transaction: CallId,
@@ -112,17 +112,17 @@ impl Votes {
         let unknown = TransactionState::default();
         let state = self.transactions.get(transaction).unwrap_or(&unknown);
         if let Some((against, event)) = state.no {
-            let t = name(transaction);
+            let t = format_transaction_id(transaction);
             return Some((
                 format!("{who} committed {t}, on which {against} voted NO"),
                 vec![event],
             ));
         }
-        match self.missing(state, truth) {
+        match self.missing_vote_count(state, truth) {
             0 => None,
             missing => {
-                let t = name(transaction);
-                let missing = crate::oracles::finding::counted(missing, "participant");
+                let t = format_transaction_id(transaction);
+                let missing = crate::oracles::finding::format_count(missing, "participant");
                 Some((format!("{who} committed {t}, on which {missing} had not voted"), vec![]))
             }
         }
@@ -130,20 +130,25 @@ impl Votes {
 
     /// If the coordinator aborted a transaction although all participants voted YES and nothing
     /// failed (AC4), returns a description of the violation.
-    fn needless(&self, who: Address, transaction: CallId, truth: &GroundTruth) -> Option<String> {
+    fn check_needless_abort(
+        &self,
+        who: Address,
+        transaction: CallId,
+        truth: &GroundTruth,
+    ) -> Option<String> {
         let state = self.transactions.get(transaction)?;
         let (coordinator, began) = state.began?;
         let is_stable = truth.stable_since().is_some_and(|since| since <= began);
-        let lately = self.suspected.get(&who).is_some_and(|at| *at >= began);
+        let lately = self.last_suspicion_at.get(&who).is_some_and(|at| *at >= began);
         let suspected = lately || self.suspects.iter().any(|(by, _)| *by == who);
-        let all = state.no.is_none() && self.missing(state, truth) == 0;
+        let all = state.no.is_none() && self.missing_vote_count(state, truth) == 0;
         (coordinator == who && is_stable && !suspected && all).then(|| {
-            let t = name(transaction);
+            let t = format_transaction_id(transaction);
             format!("{who} aborted {t}, although all participants voted YES and nothing had failed")
         })
     }
 
-    fn ended(
+    fn check_outcome(
         &mut self,
         record: &Record,
         (transaction, commit): (CallId, bool),
@@ -153,12 +158,14 @@ impl Votes {
         let Some(who) = record.who else { return };
         let is_ac3 = self.kind.property == AC3.property;
         let wrong = match (is_ac3, commit) {
-            (true, true) => self.without_votes(who, transaction, truth),
-            (false, false) => self.needless(who, transaction, truth).map(|text| (text, vec![])),
+            (true, true) => self.check_unanimous_commit(who, transaction, truth),
+            (false, false) => {
+                self.check_needless_abort(who, transaction, truth).map(|text| (text, vec![]))
+            }
             _ => None,
         };
         let Some((text, mut evidence)) = wrong else { return };
-        if self.broken.insert((transaction.client, transaction.serial)) {
+        if self.reported_requests.insert((transaction.client, transaction.serial)) {
             evidence.push(record.id);
             out.push(self.kind.raised(record, subject(transaction), &evidence, text));
         }
@@ -175,12 +182,14 @@ impl Oracle for Votes {
         let (EventKind::Noted(note), Some(who)) = (&record.what, record.who) else { return };
         match *note {
             ProtocolEvent::TransactionBegan { transaction, participants } => {
-                let state = self.transactions.get_or(transaction, TransactionState::default);
+                let state =
+                    self.transactions.get_or_insert_with(transaction, TransactionState::default);
                 state.began.get_or_insert((who, record.at));
                 state.participants = Some(participants);
             }
             ProtocolEvent::TransactionVoted { transaction, yes } => {
-                let state = self.transactions.get_or(transaction, TransactionState::default);
+                let state =
+                    self.transactions.get_or_insert_with(transaction, TransactionState::default);
                 if !yes {
                     state.no.get_or_insert((who, record.id));
                 } else if let Err(place) = state.yes.binary_search(&who) {
@@ -188,14 +197,14 @@ impl Oracle for Votes {
                 }
             }
             ProtocolEvent::TransactionEnded { transaction, commit } => {
-                self.ended(record, (transaction, commit), truth, out);
+                self.check_outcome(record, (transaction, commit), truth, out);
             }
             ProtocolEvent::Suspects(about) => {
-                self.suspected.insert(who, record.at);
+                self.last_suspicion_at.insert(who, record.at);
                 self.suspects.insert((who, about));
             }
             ProtocolEvent::Trusts(about) if self.suspects.remove(&(who, about)).is_some() => {
-                self.suspected.insert(who, record.at);
+                self.last_suspicion_at.insert(who, record.at);
             }
             _ => {}
         }

@@ -18,13 +18,13 @@ impl Step<'_> {
         if !is_approved {
             return self.out.note(ProtocolEvent::Other(COMMAND_ABORTED, [0; 2]));
         }
-        let instances = self.targets(order);
+        let instances = self.command_targets(order);
         for copy in instances {
             self.out.send(copy, Message::Stop { confirm: order.confirm });
         }
     }
 
-    fn targets(&self, order: &CommandSpec) -> Vec<Address> {
+    fn command_targets(&self, order: &CommandSpec) -> Vec<Address> {
         let part = self.mesh.layout.parts.iter().find(|part| part.name == order.stops);
         let instances = part.map(|part| part.copies().collect::<Vec<_>>()).unwrap_or_default();
         let most = if order.copies == 0 { instances.len() } else { usize::from(order.copies) };
@@ -34,7 +34,7 @@ impl Step<'_> {
     /// Returns the message that asks a dependency to approve this service's admin command.
     pub fn approval_request(&self, call: u32, order: &CommandSpec) -> Message {
         let place = self.mesh.layout.parts.iter().position(|part| part.name == order.stops);
-        let instances = self.targets(order).len() as u16;
+        let instances = self.command_targets(order).len() as u16;
         Message::May { call, part: place.unwrap_or_default() as u16, copies: instances }
     }
 
@@ -60,9 +60,9 @@ impl Step<'_> {
     pub fn stop(&mut self, tool: Address, confirm: Span) {
         let command = self.mesh.layout.of(tool).and_then(|tool| tool.spec.command.as_ref());
         let (state, by) = if command.is_some_and(|command| command.disconnects) {
-            (&mut self.s.disconnected, DISCONNECTED)
+            (&mut self.state.disconnected, DISCONNECTED)
         } else {
-            (&mut self.s.stopped, STOPPED)
+            (&mut self.state.stopped, STOPPED)
         };
         if mem::replace(state, true) {
             return;
@@ -72,7 +72,7 @@ impl Step<'_> {
         if confirm > Span::ZERO {
             self.out.arm(Timer::Undo, confirm..=confirm);
         }
-        if self.s.stopped {
+        if self.state.stopped {
             self.drop_work();
         }
     }
@@ -80,8 +80,8 @@ impl Step<'_> {
     /// Undoes an admin command that stopped or disconnected this instance, and runs the health
     /// check immediately.
     pub fn start(&mut self) {
-        let stopped = mem::take(&mut self.s.stopped).then_some(STOPPED);
-        let disconnected = mem::take(&mut self.s.disconnected).then_some(DISCONNECTED);
+        let stopped = mem::take(&mut self.state.stopped).then_some(STOPPED);
+        let disconnected = mem::take(&mut self.state.disconnected).then_some(DISCONNECTED);
         for by in stopped.into_iter().chain(disconnected) {
             self.out.disarm(Timer::Undo);
             self.out.note(ProtocolEvent::Mended { by });
@@ -102,11 +102,11 @@ impl Step<'_> {
                         | Timer::Liveness
                         | Timer::Launch
                         | Timer::Ready
-                        | Timer::Measure
-                        | Timer::Visible(_)
+                        | Timer::PublishLoad
+                        | Timer::VisibilityTimeout(_)
                         | Timer::Recovery(_)
                 )
         );
-        self.s.stopped && !is_handled_while_stopped
+        self.state.stopped && !is_handled_while_stopped
     }
 }

@@ -21,9 +21,9 @@ const TOLERANCE_PERCENT: u64 = 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Autoscaler {
     /// Total busy time of this instance's workers in the current scaling interval, counted up to
-    /// the time `metered`.
+    /// the time `metered_until`.
     busy_time: Span,
-    metered: Instant,
+    metered_until: Instant,
     /// The load that each instance reported in this interval: mean busy workers in thousandths, and
     /// whether it is active (not on standby).
     loads: BTreeMap<Address, (u64, bool)>,
@@ -34,7 +34,7 @@ pub(crate) struct Autoscaler {
 
 /// Returns how many instances the service needs for its worker utilisation to meet the autoscaler's
 /// target.
-fn recommend(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 {
+fn desired_instances(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 {
     // Express both loads in millionths of a worker: `busy` is the service's total load, and `each`
     // is the load that one instance should carry.
     let (busy, each) = (busy * 1_000, u64::from(workers) * u64::from(spec.target.as_ppm()));
@@ -44,7 +44,7 @@ fn recommend(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 
 
 impl Step<'_> {
     pub(super) fn boot_autoscaler(&mut self) {
-        self.s.autoscaler.metered = self.out.monotonic();
+        self.state.autoscaler.metered_until = self.out.monotonic();
         self.schedule_measurement();
     }
 
@@ -53,22 +53,22 @@ impl Step<'_> {
     fn schedule_measurement(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
         let elapsed = self.out.monotonic().0 % spec.interval.0;
-        self.arm(Timer::Measure, Span(spec.interval.0 - elapsed));
+        self.arm(Timer::PublishLoad, Span(spec.interval.0 - elapsed));
     }
 
     /// Adds the workers' busy time since the previous event to the autoscaler's load measurement.
     pub(super) fn meter_load(&mut self) {
         if self.service.spec.autoscale.is_some() {
-            let (state, now) = (&mut self.s.autoscaler, self.out.monotonic());
-            let elapsed = now.since(mem::replace(&mut state.metered, now));
-            state.busy_time = state.busy_time + Span(elapsed.0 * u64::from(self.s.busy));
+            let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());
+            let elapsed = now.since(mem::replace(&mut state.metered_until, now));
+            state.busy_time = state.busy_time + Span(elapsed.0 * u64::from(self.state.busy));
         }
     }
 
     pub(super) fn publish_load(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
-        let busy = mem::take(&mut self.s.autoscaler.busy_time).0 * 1_000 / spec.interval.0;
-        let (me, is_active) = (self.s.me, self.s.phase != Phase::Standby);
+        let busy = mem::take(&mut self.state.autoscaler.busy_time).0 * 1_000 / spec.interval.0;
+        let (me, is_active) = (self.state.me, self.state.phase != Phase::Standby);
         for other in self.service.copies().filter(|other| *other != me) {
             self.out.send(other, Message::Load { busy, is_active });
         }
@@ -78,7 +78,7 @@ impl Step<'_> {
     }
 
     pub(super) fn record_load(&mut self, from: Address, busy: u64, is_active: bool) {
-        self.s.autoscaler.loads.insert(from, (busy, is_active));
+        self.state.autoscaler.loads.insert(from, (busy, is_active));
     }
 
     /// Computes how many instances the service needs, and starts this instance or puts it on
@@ -86,29 +86,29 @@ impl Step<'_> {
     /// replaced.
     pub(super) fn scale(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
-        let (state, now) = (&mut self.s.autoscaler, self.out.monotonic());
+        let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());
         let loads = mem::take(&mut state.loads);
         let busy = loads.values().map(|load| load.0).sum();
         let active = loads.values().filter(|load| load.1).count() as u64;
-        let needed = recommend(spec, self.service.spec.workers, busy, active);
+        let needed = desired_instances(spec, self.service.spec.workers, busy, active);
         let needed =
             needed.clamp(self.service.min_instances.into(), self.service.spec.copies.into());
         let recent = &mut state.recommendations;
         while recent.pop_front_if(|(at, _)| now.since(*at) >= spec.scale_down_delay).is_some() {}
         recent.push_back((now, needed as u16));
         let replicas = recent.iter().map(|(_, needed)| *needed).max().unwrap_or_default();
-        let is_needed = loads.range(..self.s.me).count() < usize::from(replicas);
-        match (self.s.phase, is_needed) {
+        let is_needed = loads.range(..self.state.me).count() < usize::from(replicas);
+        match (self.state.phase, is_needed) {
             (Phase::Standby, true) => {
-                self.report(InstanceEvent::Added { replicas });
+                self.report_event(InstanceEvent::Added { replicas });
                 self.empty_cache();
-                self.begin_starting(spec.delay);
+                self.enter_starting_phase(spec.delay);
             }
             // The autoscaler no longer needs this instance, so put it on standby. It still serves
             // the requests that it has accepted or that are on their way to it.
             (Phase::Running | Phase::Starting, false) => {
-                self.s.phase = Phase::Standby;
-                self.report(InstanceEvent::Standby);
+                self.state.phase = Phase::Standby;
+                self.report_event(InstanceEvent::Standby);
                 self.out.disarm(Timer::Launch);
                 self.out.disarm(Timer::Ready);
                 self.announce_leaving();

@@ -13,13 +13,13 @@ const REVALIDATIONS_PER_TTL: u64 = 3;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CacheState {
     /// Number of cached entries.
-    pub keys: u32,
+    pub entry_count: u32,
     /// Time of the last successful response from the dependencies.
     pub refreshed_at: Instant,
     /// Time of the last request to the cache.
     pub accessed_at: Instant,
     /// Whether the cache has been reported as cold (mostly empty) and has not refilled since.
-    pub cold: bool,
+    pub is_cold: bool,
     /// Whether the trace has reported that the cache serves stale entries, and the cache has not
     /// been refreshed since.
     pub is_stale: bool,
@@ -29,15 +29,18 @@ impl Step<'_> {
     pub(super) fn boot_cache(&mut self, is_restart: bool) {
         let Some(cache) = &self.service.spec.keeps else { return };
         self.out.arm(Timer::Renew, Span::ZERO..=Span(cache.fresh.0 / REVALIDATIONS_PER_TTL));
-        (self.s.kept.keys, self.s.kept.refreshed_at) = (cache.keys, self.out.monotonic());
+        (self.state.kept.entry_count, self.state.kept.refreshed_at) =
+            (cache.keys, self.out.monotonic());
         if is_restart {
             self.empty_cache();
         }
     }
 
     pub(super) fn empty_cache(&mut self) {
-        self.s.kept.keys = 0;
-        if self.service.spec.keeps.is_some() && !std::mem::replace(&mut self.s.kept.cold, true) {
+        self.state.kept.entry_count = 0;
+        if self.service.spec.keeps.is_some()
+            && !std::mem::replace(&mut self.state.kept.is_cold, true)
+        {
             self.out.note(ProtocolEvent::Impaired { by: COLD_CACHE });
         }
     }
@@ -46,18 +49,18 @@ impl Step<'_> {
     pub(super) fn look_up_cache(&mut self) -> Option<Answer> {
         let cache = self.service.spec.keeps.as_ref()?;
         let now = self.out.monotonic();
-        let before = std::mem::replace(&mut self.s.kept.accessed_at, now);
+        let before = std::mem::replace(&mut self.state.kept.accessed_at, now);
         if cache.idle > Span::ZERO && now.since(before) > cache.idle {
             self.empty_cache();
         }
-        let is_stale = now.since(self.s.kept.refreshed_at) > cache.fresh;
-        let full = u64::from(self.s.kept.keys) * u64::from(cache.hits.as_ppm());
+        let is_stale = now.since(self.state.kept.refreshed_at) > cache.fresh;
+        let full = u64::from(self.state.kept.entry_count) * u64::from(cache.hits.as_ppm());
         if !self.with_probability(full / u64::from(cache.keys))
             || is_stale && cache.stale == Stale::Refuse
         {
             return None;
         }
-        if is_stale && !std::mem::replace(&mut self.s.kept.is_stale, true) {
+        if is_stale && !std::mem::replace(&mut self.state.kept.is_stale, true) {
             self.out.note(ProtocolEvent::Impaired { by: STALE_CACHE });
         }
         Some(if is_stale { Answer::Old } else { Answer::Whole })
@@ -66,21 +69,21 @@ impl Step<'_> {
     /// Updates the cache after a successful response from the dependencies.
     pub(super) fn update_cache(&mut self, origin: WorkOrigin) {
         let Some(cache) = &self.service.spec.keeps else { return };
-        let kept = &mut self.s.kept;
+        let kept = &mut self.state.kept;
         let now = self.out.monotonic();
         // If the cache has expired and may not serve stale entries, discard them so that it
         // refills.
         if now.since(kept.refreshed_at) > cache.fresh && cache.stale == Stale::Refuse {
-            kept.keys = 0;
-            if cache.keys > 2 && !std::mem::replace(&mut kept.cold, true) {
+            kept.entry_count = 0;
+            if cache.keys > 2 && !std::mem::replace(&mut kept.is_cold, true) {
                 self.out.note(ProtocolEvent::Impaired { by: COLD_CACHE });
             }
         }
         kept.refreshed_at = now;
         if origin.is_request() {
-            kept.keys = (kept.keys + 1).min(cache.keys);
+            kept.entry_count = (kept.entry_count + 1).min(cache.keys);
         }
-        if kept.keys * 2 >= cache.keys && std::mem::take(&mut kept.cold) {
+        if kept.entry_count * 2 >= cache.keys && std::mem::take(&mut kept.is_cold) {
             self.out.note(ProtocolEvent::Mended { by: COLD_CACHE });
         }
         if std::mem::take(&mut kept.is_stale) {
@@ -93,8 +96,8 @@ impl Step<'_> {
         let Some(cache) = &self.service.spec.keeps else { return };
         let interval = Span(cache.fresh.0 / REVALIDATIONS_PER_TTL);
         self.arm(Timer::Renew, interval);
-        let is_due = self.out.monotonic().since(self.s.kept.refreshed_at).0 * 2 >= interval.0;
-        if is_due && self.s.is_serving() {
+        let is_due = self.out.monotonic().since(self.state.kept.refreshed_at).0 * 2 >= interval.0;
+        if is_due && self.state.is_serving() {
             self.start_internal_job(WorkOrigin::CacheRevalidation);
         }
     }

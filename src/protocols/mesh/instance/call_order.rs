@@ -10,12 +10,12 @@ impl Step<'_> {
     /// Makes the next dependency calls of job `id` (a request or internal task), or completes the
     /// job if none remain.
     pub(super) fn advance_job(&mut self, id: u32) {
-        while let Some(job) = self.s.jobs.get_mut(&id).filter(|job| job.open == 0) {
-            let (origin, next, answer) = (job.request.origin, job.next, job.answer);
-            if job.left > 0 {
-                job.left -= 1;
+        while let Some(job) = self.state.jobs.get_mut(&id).filter(|job| job.calls_in_flight == 0) {
+            let (origin, next, answer) = (job.request.origin, job.next_step, job.worst_status);
+            if job.calls_left > 0 {
+                job.calls_left -= 1;
                 let need = self.dependency_at(origin, next - 1).expect("the job is at this step");
-                return self.call(id, need, false);
+                return self.start_call(id, need, false);
             }
             job.reuses_connection = false;
             if self.dependency_at(origin, next).is_none() {
@@ -29,7 +29,7 @@ impl Step<'_> {
     /// the end.
     fn dependency_at(&self, origin: WorkOrigin, step: usize) -> Option<usize> {
         match origin {
-            WorkOrigin::Probe(..) => None,
+            WorkOrigin::IncomingProbe(..) => None,
             _ if origin.is_request() => self.service.call_order.get(step).copied(),
             _ => (step < self.service.needs.len()).then_some(step),
         }
@@ -45,28 +45,30 @@ impl Step<'_> {
         while let Some(need) = self.dependency_at(origin, next).filter(is_parallel) {
             next += 1;
             for _ in 0..self.count_calls(id, need) {
-                self.call(id, need, false);
+                self.start_call(id, need, false);
             }
         }
         if let Some(need) = self.dependency_at(origin, next).filter(|_| next == first) {
             (next, left) = (next + 1, self.count_calls(id, need));
         }
-        let job = self.s.jobs.get_mut(&id).expect("no call ends in the step that starts it");
-        (job.next, job.left) = (next, left);
+        let job = self.state.jobs.get_mut(&id).expect("no call ends in the step that starts it");
+        (job.next_step, job.calls_left) = (next, left);
     }
 
     /// Returns how many calls job `id` (a request or internal task) makes to the dependency at
     /// index `need`.
     fn count_calls(&mut self, id: u32, need: usize) -> u32 {
         let (request, (name, settings)) =
-            (self.s.jobs[&id].request, &self.service.spec.needs.0[need]);
+            (self.state.jobs[&id].request, &self.service.spec.needs.0[need]);
         match request.origin {
-            WorkOrigin::Check(_) if self.service.spec.repairs.is_some() => {
-                u32::from(self.watches(need))
+            WorkOrigin::RunningProbe(_) if self.service.spec.repairs.is_some() => {
+                u32::from(self.monitors_dependency(need))
             }
-            WorkOrigin::Check(probe) => u32::from(self.probe_spec(probe).depends_on.contains(name)),
+            WorkOrigin::RunningProbe(probe) => {
+                u32::from(self.probe_spec(probe).depends_on.contains(name))
+            }
             WorkOrigin::CacheRevalidation => 1,
-            WorkOrigin::Lease => {
+            WorkOrigin::LeaseRenewal => {
                 self.service.spec.lease.as_ref().is_some_and(|it| it.from == *name).into()
             }
             WorkOrigin::OutOfBand => u32::from(self.out_of_band() == Some(name)),
@@ -80,10 +82,10 @@ impl Step<'_> {
 
     /// Handles the final result of a call, after all its attempts.
     pub(super) fn on_call_finished(&mut self, last: Attempt, result: Result<Answer, CallFailure>) {
-        let (id, settings) = (last.job, self.service.need(last.need));
-        let service = Address::Node(self.callee(last.need).first);
-        let Some(job) = self.s.jobs.get_mut(&id) else { return };
-        job.open -= 1;
+        let (id, settings) = (last.job, self.service.need(last.dependency));
+        let service = Address::Node(self.callee(last.dependency).first);
+        let Some(job) = self.state.jobs.get_mut(&id) else { return };
+        job.calls_in_flight -= 1;
         let is_request = job.request.origin.is_request();
         let fallback =
             settings.fallback.as_ref().and_then(|name| self.service.spec.needs.place(name));
@@ -92,33 +94,33 @@ impl Step<'_> {
             (Err(_), Some(fallback)) if is_request => {
                 let to = Address::Node(self.callee(fallback).first);
                 self.out.trace(CallEvent::FellBack { from: service, to });
-                return self.call(id, fallback, last.is_optional);
+                return self.start_call(id, fallback, last.is_optional);
             }
             (Err(_), _) if is_request && last.is_optional => {
                 self.out.trace(CallEvent::Skipped { service });
                 Answer::Less
             }
-            (Err(why), _) => return self.complete_job(id, Err((last.need, why))),
+            (Err(why), _) => return self.complete_job(id, Err((last.dependency, why))),
         };
-        job.answer = job.answer.max(answer);
+        job.worst_status = job.worst_status.max(answer);
         self.advance_job(id);
     }
 
     /// Removes a request or internal task, cancels its outstanding calls, and releases its
     /// connections.
     pub(super) fn end_job(&mut self, id: u32) -> Option<Job> {
-        let job = self.s.jobs.remove(&id)?;
-        if job.open > 0 {
+        let job = self.state.jobs.remove(&id)?;
+        if job.calls_in_flight > 0 {
             // Find this job's call attempts. Jobs and attempts take their IDs from one counter, so
             // the search can start at the job's own ID.
-            let own = self.s.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
+            let own = self.state.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
             // Cancel the job's call attempts, newest first. Cancelling one frees its connection,
             // which would otherwise be handed to a newer attempt that is about to be cancelled.
             for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
-                self.cancel(attempt);
+                self.cancel_attempt(attempt);
             }
         }
-        job.held.iter().for_each(|need| self.release_connection(*need));
+        job.held_connections.iter().for_each(|need| self.release_connection(*need));
         Some(job)
     }
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Message, NeedSpec};
-use crate::sim::display_names::NO_CONNECTIONS;
+use crate::sim::display_names::AT_CONNECTION_LIMIT;
 use crate::sim::{Address, Instant, ProtocolEvent, Span};
 
 /// The default time after which a pool closes an idle connection, as in `HikariCP`.
@@ -20,20 +20,20 @@ const IDLE_TIMEOUT: Span = Span::secs(600);
 pub(crate) struct Connections {
     pub in_use: u32,
     /// The times at which each caller will close its idle connections, earliest first.
-    idle: BTreeMap<Address, VecDeque<Instant>>,
+    idle_count: BTreeMap<Address, VecDeque<Instant>>,
     /// Whether the instance has reported reaching its connection limit, and has not yet reported
     /// recovery.
     is_exhausted: bool,
 }
 
 impl Connections {
-    pub fn idle(&self) -> u32 {
-        self.idle.values().map(|idle| idle.len() as u32).sum()
+    pub fn idle_count(&self) -> u32 {
+        self.idle_count.values().map(|idle| idle.len() as u32).sum()
     }
 
     pub fn close_all(&mut self) {
         self.in_use = 0;
-        self.idle.clear();
+        self.idle_count.clear();
     }
 }
 
@@ -42,21 +42,21 @@ impl<'a> Step<'a> {
     /// possible. Returns `false` if a new one would exceed `max_connections`.
     pub(super) fn accept_connection(&mut self, origin: WorkOrigin) -> bool {
         let Some(limit) = self.service.spec.max_connections else { return true };
-        let (open, now) = (&mut self.s.connections, self.out.monotonic());
-        for idle in open.idle.values_mut() {
+        let (open, now) = (&mut self.state.connections, self.out.monotonic());
+        for idle in open.idle_count.values_mut() {
             while idle.pop_front_if(|closes| *closes <= now).is_some() {}
         }
-        let own = origin.instance().and_then(|caller| open.idle.get_mut(&caller));
+        let own = origin.instance().and_then(|caller| open.idle_count.get_mut(&caller));
         let reuses = own.and_then(VecDeque::pop_back).is_some();
-        let has_room = open.in_use + open.idle() + u32::from(reuses) < limit;
+        let has_room = open.in_use + open.idle_count() + u32::from(reuses) < limit;
         let accepts = reuses || has_room;
         open.in_use += u32::from(accepts);
         if !accepts && !std::mem::replace(&mut open.is_exhausted, true) {
-            self.out.note(ProtocolEvent::Impaired { by: NO_CONNECTIONS });
-        } else if (open.in_use + open.idle()) * 10 <= limit * 9
+            self.out.note(ProtocolEvent::Impaired { by: AT_CONNECTION_LIMIT });
+        } else if (open.in_use + open.idle_count()) * 10 <= limit * 9
             && std::mem::take(&mut open.is_exhausted)
         {
-            self.out.note(ProtocolEvent::Mended { by: NO_CONNECTIONS });
+            self.out.note(ProtocolEvent::Mended { by: AT_CONNECTION_LIMIT });
         }
         accepts
     }
@@ -67,21 +67,21 @@ impl<'a> Step<'a> {
         if self.service.spec.max_connections.is_none() {
             return;
         }
-        self.s.connections.in_use -= 1;
+        self.state.connections.in_use -= 1;
         let Some(caller) = origin.instance() else { return };
-        let Some(pool) = self.pool_of(caller) else { return };
-        let idle = self.s.connections.idle.entry(caller).or_default();
+        let Some(pool) = self.caller_dependency(caller) else { return };
+        let idle = self.state.connections.idle_count.entry(caller).or_default();
         if idle.len() < pool.pool as usize {
             idle.push_back(self.out.monotonic() + pool.idle_timeout.unwrap_or(IDLE_TIMEOUT));
         }
     }
 
-    fn pool_of(&self, caller: Address) -> Option<&'a NeedSpec> {
+    fn caller_dependency(&self, caller: Address) -> Option<&'a NeedSpec> {
         self.mesh.layout.of(caller)?.spec.needs.get(&self.service.name)
     }
 
     pub(super) fn close_idle_connections(&mut self, caller: Address) {
-        self.s.connections.idle.remove(&caller);
+        self.state.connections.idle_count.remove(&caller);
     }
 
     /// Notifies each dependency that has a connection limit that this instance's connections are

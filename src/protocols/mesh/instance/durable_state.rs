@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use super::message_queue::Queued;
+use super::message_queue::QueuedMessage;
 
 /// A write to an instance's disk.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum DiskWrite {
     /// Stores a queued message.
-    Add(Queued),
+    Add(QueuedMessage),
     /// Deletes the message with this ID.
     Remove(u64),
     /// Records whether the disk holds a faulty software update, which crashes the instance at every
@@ -21,7 +21,7 @@ pub enum DiskWrite {
 /// The contents of an instance's disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct DiskContents {
-    pub(super) messages: BTreeMap<u64, Queued>,
+    pub(super) messages: BTreeMap<u64, QueuedMessage>,
     pub(super) has_bad_update: bool,
 }
 

@@ -36,39 +36,39 @@ impl<'a> Step<'a> {
     /// Returns the state field that identifies the readiness or liveness probe in progress. While
     /// the probe waits for a worker, the field holds a temporary ID. After that, it holds the
     /// probe's job ID.
-    fn running(&mut self, probe: ProbeKind) -> &mut Option<u32> {
+    fn running_probe(&mut self, probe: ProbeKind) -> &mut Option<u32> {
         match probe {
-            ProbeKind::Readiness => &mut self.s.check,
-            ProbeKind::Liveness => &mut self.s.liveness.probe,
+            ProbeKind::Readiness => &mut self.state.check,
+            ProbeKind::Liveness => &mut self.state.liveness.probe,
         }
     }
 
     /// Starts a readiness or liveness probe, and schedules the next one.
-    pub(super) fn probe(&mut self, probe: ProbeKind) {
+    pub(super) fn start_probe(&mut self, probe: ProbeKind) {
         let spec = self.probe_spec(probe);
         let timer = if probe == ProbeKind::Readiness { Timer::Beat } else { Timer::Liveness };
         self.arm(timer, spec.interval);
         // Fail the previous probe if it is still running. `restarts` is saved first, so that the
         // code below can tell whether that failure restarted the process.
-        let restarts = self.s.liveness.restarts;
+        let restarts = self.state.liveness.restarts;
         self.abort_probe(probe);
-        if probe == ProbeKind::Liveness && self.s.phase == Phase::Starting {
-            if restarts == self.s.liveness.restarts {
+        if probe == ProbeKind::Liveness && self.state.phase == Phase::Starting {
+            if restarts == self.state.liveness.restarts {
                 self.finish_probe(probe, Some(ProbeFailure::Starting));
             }
             return;
         }
-        if !self.s.is_serving() {
+        if !self.state.is_serving() {
             return;
         }
         if !spec.uses_worker {
             return self.call_dependencies(probe);
         }
         let ticket = self.next_id();
-        *self.running(probe) = Some(ticket);
+        *self.running_probe(probe) = Some(ticket);
         self.arm(Timer::ProbeTimeout(probe), spec.timeout);
         if !self.admit(WorkOrigin::QueuedProbe(probe, ticket).into()) {
-            *self.running(probe) = None;
+            *self.running_probe(probe) = None;
             self.finish_probe(probe, Some(ProbeFailure::QueueFull));
         }
     }
@@ -76,7 +76,7 @@ impl<'a> Step<'a> {
     /// Continues a health probe that had to wait for a worker, by calling the dependencies that it
     /// checks. Does nothing if the probe timed out while it waited.
     pub(super) fn resume_probe(&mut self, probe: ProbeKind, ticket: u32) {
-        if self.running(probe).take_if(|running| *running == ticket).is_some() {
+        if self.running_probe(probe).take_if(|running| *running == ticket).is_some() {
             self.call_dependencies(probe);
         }
     }
@@ -85,20 +85,20 @@ impl<'a> Step<'a> {
         if self.probe_spec(probe).depends_on.is_empty() && self.service.spec.repairs.is_none() {
             return self.finish_probe(probe, None);
         }
-        let job = self.create_job(WorkOrigin::Check(probe).into());
-        *self.running(probe) = Some(job);
+        let job = self.create_job(WorkOrigin::RunningProbe(probe).into());
+        *self.running_probe(probe) = Some(job);
         self.advance_job(job);
     }
 
     /// Fails the health probe in progress, if there is one. A dependency call that it has started
     /// is not cancelled.
     pub(super) fn abort_probe(&mut self, probe: ProbeKind) {
-        let Some(id) = self.running(probe).take() else { return };
-        if let Some(job) = self.s.jobs.remove(&id) {
-            job.held.iter().for_each(|need| self.release_connection(*need));
+        let Some(id) = self.running_probe(probe).take() else { return };
+        if let Some(job) = self.state.jobs.remove(&id) {
+            job.held_connections.iter().for_each(|need| self.release_connection(*need));
         }
-        let call = self.s.attempts.range(id..).find(|(_, attempt)| attempt.job == id);
-        let why = call.map(|(_, it)| self.failed_call(it.need, it.timeout_reason()));
+        let call = self.state.attempts.range(id..).find(|(_, attempt)| attempt.job == id);
+        let why = call.map(|(_, it)| self.probe_call_failure(it.dependency, it.timeout_reason()));
         self.finish_probe(probe, Some(why.unwrap_or(ProbeFailure::NoWorker)));
     }
 
@@ -110,12 +110,12 @@ impl<'a> Step<'a> {
         job: u32,
         failure: Option<(usize, CallFailure)>,
     ) {
-        if self.running(probe).take_if(|running| *running == job).is_some() {
-            self.finish_probe(probe, failure.map(|(need, why)| self.failed_call(need, why)));
+        if self.running_probe(probe).take_if(|running| *running == job).is_some() {
+            self.finish_probe(probe, failure.map(|(need, why)| self.probe_call_failure(need, why)));
         }
     }
 
-    fn failed_call(&self, need: usize, why: CallFailure) -> ProbeFailure {
+    fn probe_call_failure(&self, need: usize, why: CallFailure) -> ProbeFailure {
         ProbeFailure::Call(Address::Node(self.callee(need).first), why)
     }
 

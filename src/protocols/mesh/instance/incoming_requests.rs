@@ -12,7 +12,7 @@ impl Step<'_> {
     /// Handles an incoming request: starts it on a worker, queues it or rejects it.
     pub(super) fn on_request(&mut self, request: Request) {
         let origin = request.origin;
-        if self.s.phase == Phase::Starting {
+        if self.state.phase == Phase::Starting {
             return self.respond(origin, Answer::Refused);
         }
         if let Some(answer) = self.refusal() {
@@ -33,13 +33,13 @@ impl Step<'_> {
     /// Starts a request on a free worker, or queues it. Returns `false` if the queue is full.
     pub(super) fn admit(&mut self, request: Request) -> bool {
         self.drop_expired();
-        if self.s.busy < self.s.workers(self.service) {
-            self.begin(request);
-        } else if self.s.queue.len() < self.service.spec.queue as usize {
-            self.s.queue.push_back(request);
+        if self.state.busy < self.state.workers(self.service) {
+            self.start_request(request);
+        } else if self.state.queue.len() < self.service.spec.queue as usize {
+            self.state.queue.push_back(request);
         } else {
-            if !std::mem::replace(&mut self.s.full, true) {
-                self.out.note(ProtocolEvent::Overloaded { waiting: self.s.queue.len() as u64 });
+            if !std::mem::replace(&mut self.state.full, true) {
+                self.out.note(ProtocolEvent::Overloaded { waiting: self.state.queue.len() as u64 });
             }
             return false;
         }
@@ -52,8 +52,10 @@ impl Step<'_> {
 
     /// Rejects the requests at the head of the queue whose deadlines have passed.
     fn drop_expired(&mut self) {
-        while let Some(request) = self.s.queue.front().copied().filter(|it| self.has_expired(*it)) {
-            self.s.queue.pop_front();
+        while let Some(request) =
+            self.state.queue.front().copied().filter(|it| self.has_expired(*it))
+        {
+            self.state.queue.pop_front();
             self.reject_expired(request.origin);
         }
     }
@@ -64,11 +66,11 @@ impl Step<'_> {
         self.respond(origin, Answer::Failed);
     }
 
-    fn begin(&mut self, request: Request) {
+    fn start_request(&mut self, request: Request) {
         if self.has_expired(request) {
             return self.reject_expired(request.origin);
         }
-        self.s.busy += 1;
+        self.state.busy += 1;
         let job = self.create_job(request);
         let work = match request.origin {
             WorkOrigin::QueuedProbe(..) => Span::ZERO,
@@ -79,7 +81,7 @@ impl Step<'_> {
 
     pub(super) fn create_job(&mut self, request: Request) -> u32 {
         let job = self.next_id();
-        self.s.jobs.insert(job, Job { answer: self.freshness(), ..Job::new(request) });
+        self.state.jobs.insert(job, Job { worst_status: self.freshness(), ..Job::new(request) });
         job
     }
 
@@ -93,7 +95,7 @@ impl Step<'_> {
     /// Continues a request once its service time has elapsed: responds at once (for example, from
     /// the cache) or starts calling dependencies.
     pub(super) fn on_work_finished(&mut self, job: u32) {
-        let Some(request) = self.s.jobs.get(&job).map(|job| job.request) else { return };
+        let Some(request) = self.state.jobs.get(&job).map(|job| job.request) else { return };
         let origin = request.origin;
         let is_request = matches!(origin, WorkOrigin::Instance(..) | WorkOrigin::User(..));
         if is_request {
@@ -120,16 +122,18 @@ impl Step<'_> {
     pub(super) fn complete_job(&mut self, id: u32, result: Result<Answer, (usize, CallFailure)>) {
         let Some(job) = self.end_job(id) else { return };
         let (origin, answer) = (job.request.origin, result.unwrap_or(Answer::Failed));
-        if job.next > 0 && answer.serves() {
+        if job.next_step > 0 && answer.serves() {
             self.update_cache(origin);
         }
         match origin {
-            WorkOrigin::Check(probe) => self.on_probe_calls_finished(probe, id, result.err()),
-            WorkOrigin::Message(message, _) => {
+            WorkOrigin::RunningProbe(probe) => {
+                self.on_probe_calls_finished(probe, id, result.err())
+            }
+            WorkOrigin::QueueDelivery(message, _) => {
                 self.on_delivery_result(message, result.err().map(|it| it.1))
             }
             WorkOrigin::CacheRevalidation => {}
-            WorkOrigin::Lease => self.on_renewal(answer.serves()),
+            WorkOrigin::LeaseRenewal => self.on_renewal(answer.serves()),
             WorkOrigin::AdminCommand => self.on_approval_result(answer.serves()),
             WorkOrigin::Repair if !answer.serves() && self.out_of_band().is_some() => {
                 self.start_internal_job(WorkOrigin::OutOfBand);
@@ -139,7 +143,7 @@ impl Step<'_> {
                 self.free_worker();
                 self.resume_probe(probe, ticket);
             }
-            WorkOrigin::Instance(..) | WorkOrigin::Probe(..) | WorkOrigin::User(..) => {
+            WorkOrigin::Instance(..) | WorkOrigin::IncomingProbe(..) | WorkOrigin::User(..) => {
                 self.record_user_result(origin, answer.serves());
                 self.free_connection(origin);
                 self.respond(origin, answer);
@@ -150,29 +154,29 @@ impl Step<'_> {
 
     /// Releases a worker, and starts the next queued request on it.
     fn free_worker(&mut self) {
-        self.s.busy -= 1;
+        self.state.busy -= 1;
         self.drop_expired();
-        if self.s.busy < self.s.workers(self.service)
-            && let Some(next) = self.s.queue.pop_front()
+        if self.state.busy < self.state.workers(self.service)
+            && let Some(next) = self.state.queue.pop_front()
         {
-            self.begin(next);
+            self.start_request(next);
         }
         self.end_overload();
     }
 
     /// Starts queued requests on any free workers, after the number of workers has changed.
     pub(super) fn start_queued(&mut self) {
-        while self.s.busy < self.s.workers(self.service)
-            && let Some(next) = self.s.queue.pop_front()
+        while self.state.busy < self.state.workers(self.service)
+            && let Some(next) = self.state.queue.pop_front()
         {
-            self.begin(next);
+            self.start_request(next);
         }
         self.end_overload();
     }
 
     pub(super) fn respond(&mut self, origin: WorkOrigin, with: Answer) {
         match origin {
-            WorkOrigin::Instance(caller, call, _) | WorkOrigin::Probe(caller, call) => {
+            WorkOrigin::Instance(caller, call, _) | WorkOrigin::IncomingProbe(caller, call) => {
                 self.out.send(caller, Message::Answer { call, with });
             }
             WorkOrigin::User(call, _) => self.out.answer(call, with.outcome()),
@@ -183,17 +187,17 @@ impl Step<'_> {
     /// Reports in the trace that this instance is no longer overloaded. Does nothing until a worker
     /// is free, and the request queue and connection pools are at most half full.
     pub(super) fn end_overload(&mut self) {
-        if !self.s.full {
+        if !self.state.full {
             return;
         }
         let spec = &self.service.spec;
-        let room = self.s.queue.len() * 2 <= spec.queue as usize
-            && self.s.busy < self.s.workers(self.service);
-        let free = self.s.lines.iter().zip(0..).all(|(line, need)| {
-            line.waiting.is_empty() && line.open * 2 <= self.service.need(need).pool
+        let room = self.state.queue.len() * 2 <= spec.queue as usize
+            && self.state.busy < self.state.workers(self.service);
+        let free = self.state.lines.iter().zip(0..).all(|(line, need)| {
+            line.waiting.is_empty() && line.connections_in_use * 2 <= self.service.need(need).pool
         });
         if room && free {
-            self.s.full = false;
+            self.state.full = false;
             self.out.note(ProtocolEvent::Relieved);
         }
     }

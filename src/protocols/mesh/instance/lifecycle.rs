@@ -21,29 +21,30 @@ pub(crate) struct Liveness {
     failures: u16,
     /// Number of restarts since the backoff was last reset.
     pub restarts: u32,
-    launched: Instant,
+    launched_at: Instant,
 }
 
 impl Step<'_> {
     pub(super) fn boot_process(&mut self, is_restart: bool) {
-        if self.s.me.index() + 1 >= usize::from(self.service.first + self.service.min_instances) {
-            self.s.phase = Phase::Standby;
-            self.report(InstanceEvent::Standby);
+        if self.state.me.index() + 1 >= usize::from(self.service.first + self.service.min_instances)
+        {
+            self.state.phase = Phase::Standby;
+            self.report_event(InstanceEvent::Standby);
         } else if is_restart && self.service.spec.startup > Span::ZERO {
-            self.begin_starting(Span::ZERO);
+            self.enter_starting_phase(Span::ZERO);
         } else {
             self.schedule_liveness_probe();
         }
     }
 
-    pub(super) fn report(&mut self, event: InstanceEvent) {
+    pub(super) fn report_event(&mut self, event: InstanceEvent) {
         self.out.note(ProtocolEvent::Instance(event));
     }
 
     /// Refuses connections from now on, and launches the process after `delay`.
-    pub(super) fn begin_starting(&mut self, delay: Span) {
-        self.s.phase = Phase::Starting;
-        self.report(InstanceEvent::Starting);
+    pub(super) fn enter_starting_phase(&mut self, delay: Span) {
+        self.state.phase = Phase::Starting;
+        self.report_event(InstanceEvent::Starting);
         self.out.disarm(Timer::Liveness);
         self.out.disarm(Timer::Ready);
         self.arm(Timer::Launch, delay);
@@ -56,13 +57,13 @@ impl Step<'_> {
 
     fn schedule_liveness_probe(&mut self) {
         let Some(probe) = &self.service.spec.liveness else { return };
-        (self.s.liveness.failures, self.s.liveness.launched) = (0, self.out.monotonic());
+        (self.state.liveness.failures, self.state.liveness.launched_at) = (0, self.out.monotonic());
         self.out.arm(Timer::Liveness, probe.initial_delay..=probe.initial_delay + probe.interval);
     }
 
     pub(super) fn finish_starting(&mut self) {
-        self.s.phase = Phase::Running;
-        self.report(InstanceEvent::Started);
+        self.state.phase = Phase::Running;
+        self.report_event(InstanceEvent::Started);
         self.arm(Timer::Beat, Span::ZERO);
         self.deliver_messages();
     }
@@ -70,30 +71,30 @@ impl Step<'_> {
     /// Counts a liveness probe's result, and restarts the process after too many failures.
     pub(super) fn on_liveness_result(&mut self, failure: Option<ProbeFailure>) {
         let Some(probe) = &self.service.spec.liveness else { return };
-        let state = &mut self.s.liveness;
+        let state = &mut self.state.liveness;
         state.failures = if failure.is_some() { state.failures + 1 } else { 0 };
         let Some(why) = failure.filter(|_| state.failures >= probe.failure_threshold) else {
             return;
         };
-        if self.out.monotonic().since(state.launched) >= BACKOFF_RESET {
+        if self.out.monotonic().since(state.launched_at) >= BACKOFF_RESET {
             state.restarts = 0;
         }
         let doublings = state.restarts.checked_sub(1);
         let backoff = doublings.map_or(Span::ZERO, |it| Span(FIRST_BACKOFF.0 << it.min(5)));
         state.restarts += 1;
-        self.report(InstanceEvent::Restarted(why));
+        self.report_event(InstanceEvent::Restarted(why));
         self.reset_connections();
         self.announce_leaving();
         self.drop_work();
         self.empty_cache();
-        self.begin_starting(backoff.min(BACKOFF_MAX));
+        self.enter_starting_phase(backoff.min(BACKOFF_MAX));
     }
 
     /// Does what the host's operating system would do after the simulator kills the process: resets
     /// its open connections and notifies the affected services.
     pub(in crate::protocols::mesh) fn exit(&mut self, why: Exit) {
         if why == Exit::Hung {
-            self.report(InstanceEvent::Restarted(ProbeFailure::Hung));
+            self.report_event(InstanceEvent::Restarted(ProbeFailure::Hung));
             self.announce_leaving();
         } else {
             self.disconnect_from_dependencies();
@@ -102,8 +103,8 @@ impl Step<'_> {
     }
 
     pub(super) fn reset_connections(&mut self) {
-        let active = self.s.jobs.values().map(|job| job.request);
-        for request in active.chain(self.s.queue.iter().copied()).collect::<Vec<_>>() {
+        let active = self.state.jobs.values().map(|job| job.request);
+        for request in active.chain(self.state.queue.iter().copied()).collect::<Vec<_>>() {
             self.respond(request.origin, Answer::Refused);
         }
     }
@@ -118,9 +119,9 @@ impl Step<'_> {
 
     /// Drops all active and queued work, and reports the end of any overload.
     pub(super) fn drop_work(&mut self) {
-        if self.s.full {
+        if self.state.full {
             self.out.note(ProtocolEvent::Relieved);
         }
-        self.s.drop_work();
+        self.state.drop_work();
     }
 }

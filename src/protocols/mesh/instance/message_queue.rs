@@ -19,19 +19,19 @@ const POLL_INTERVAL: Span = Span::secs(1);
 
 /// A message in a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Queued {
+pub struct QueuedMessage {
     pub(super) id: u64,
     kind: Kind,
     /// The recursion depth of the producing request. It is passed on to the consumer, so that
     /// `max_depth` also limits dependency cycles through the queue.
     depth: u8,
-    enqueued: Instant,
+    enqueued_at: Instant,
     deliveries: u16,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Delivery {
-    message: Queued,
+    message: QueuedMessage,
     job: u32,
     /// Whether a consumer may have received the message.
     is_received: bool,
@@ -44,13 +44,13 @@ struct Delivery {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Backlog {
     last_id: u64,
-    waiting: VecDeque<Queued>,
+    waiting: VecDeque<QueuedMessage>,
     in_flight: BTreeMap<u64, Delivery>,
     /// Number of messages in flight whose delivery has failed.
     failed: u32,
     /// The problems, such as a backlog or dead letters, that the queue has reported in the trace
     /// since it last caught up.
-    reported: Vec<&'static str>,
+    reported_problems: Vec<&'static str>,
 }
 
 impl Backlog {
@@ -60,29 +60,29 @@ impl Backlog {
 }
 
 /// Returns whether delivering `message` takes at most one call to a consumer, on average.
-fn is_one_call(queue: &ResolvedService, message: Queued) -> bool {
+fn is_one_call(queue: &ResolvedService, message: QueuedMessage) -> bool {
     queue.call_order.iter().map(|need| queue.times(*need, message.kind).mean()).sum::<f64>() <= 1.0
 }
 
 impl Step<'_> {
     pub(super) fn recover_messages(&mut self, disk: Option<&DiskContents>) {
         for message in disk.into_iter().flat_map(|stored| stored.messages.values()) {
-            self.s.backlog.waiting.push_back(*message);
-            self.s.backlog.last_id = message.id;
+            self.state.backlog.waiting.push_back(*message);
+            self.state.backlog.last_id = message.id;
         }
         self.deliver_messages();
     }
 
     /// Stores a producer's message, and returns the response to the producer.
     pub(super) fn enqueue(&mut self, request: Request) -> Answer {
-        let backlog = &mut self.s.backlog;
+        let backlog = &mut self.state.backlog;
         if self.service.spec.message_queue.as_ref().is_some_and(|it| backlog.len() >= it.capacity) {
             return Answer::Busy;
         }
         backlog.last_id += 1;
-        let (id, enqueued) = (backlog.last_id, self.out.monotonic());
+        let (id, enqueued_at) = (backlog.last_id, self.out.monotonic());
         let (kind, depth) = (request.origin.kind(), request.depth);
-        let message = Queued { id, kind, depth, enqueued, deliveries: 0 };
+        let message = QueuedMessage { id, kind, depth, enqueued_at, deliveries: 0 };
         backlog.waiting.push_back(message);
         self.out.save(DiskWrite::Add(message));
         self.out.trace(CallEvent::Enqueued { backlog: backlog.len() });
@@ -93,39 +93,48 @@ impl Step<'_> {
     /// Delivers waiting messages to the consumers, up to the limit on messages in flight.
     pub(super) fn deliver_messages(&mut self) {
         let Some(spec) = &self.service.spec.message_queue else { return };
-        let workers = self.s.lines[0].balancer.ready() as u32 * self.callee(0).spec.workers;
+        let workers = self.state.lines[0].balancer.ready() as u32 * self.callee(0).spec.workers;
         let workers = workers.div_ceil(self.service.spec.copies.into());
-        let in_flight_limit = spec.max_in_flight.unwrap_or(workers + self.s.backlog.failed);
+        let in_flight_limit = spec.max_in_flight.unwrap_or(workers + self.state.backlog.failed);
         let now = self.out.monotonic();
-        if self.s.backlog.waiting.front().is_some_and(|it| now.since(it.enqueued) > spec.max_age) {
-            self.impair(BACKLOG);
-        }
-        while self.s.is_serving()
-            && !self.s.recovery.is_paused()
-            && self.s.backlog.in_flight.len() < in_flight_limit as usize
-            && let Some(message) = self.s.backlog.waiting.pop_front()
+        if self
+            .state
+            .backlog
+            .waiting
+            .front()
+            .is_some_and(|it| now.since(it.enqueued_at) > spec.max_age)
         {
-            if spec.ttl.is_some_and(|ttl| now.since(message.enqueued) > ttl) {
+            self.report_impairment(BACKLOG);
+        }
+        while self.state.is_serving()
+            && !self.state.recovery.is_paused()
+            && self.state.backlog.in_flight.len() < in_flight_limit as usize
+            && let Some(message) = self.state.backlog.waiting.pop_front()
+        {
+            if spec.ttl.is_some_and(|ttl| now.since(message.enqueued_at) > ttl) {
                 self.out.save(DiskWrite::Remove(message.id));
                 self.out.trace(CallEvent::DeadLettered);
-                self.impair(EXPIRED_MESSAGES);
+                self.report_impairment(EXPIRED_MESSAGES);
                 continue;
             }
-            let origin = WorkOrigin::Message(message.id, message.kind);
+            let origin = WorkOrigin::QueueDelivery(message.id, message.kind);
             let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
             let delivery = Delivery { message, job, is_received: true, has_failed: false };
-            self.s.backlog.in_flight.insert(message.id, delivery);
+            self.state.backlog.in_flight.insert(message.id, delivery);
             // Start the delivery from a zero-delay timer instead of calling it here. A delivery can
             // finish at once, and would then call `deliver_messages` recursively.
             self.arm(Timer::Deliver(job), Span::ZERO);
-            self.arm(Timer::Visible(message.id), spec.visibility_timeout + Span::micros(1));
+            self.arm(
+                Timer::VisibilityTimeout(message.id),
+                spec.visibility_timeout + Span::micros(1),
+            );
         }
     }
 
     /// Handles the result of delivering message `id` to the consumers. `failure` is `None` on
     /// success.
     pub(super) fn on_delivery_result(&mut self, id: u64, failure: Option<CallFailure>) {
-        let backlog = &mut self.s.backlog;
+        let backlog = &mut self.state.backlog;
         let Some(delivery) = backlog.in_flight.get_mut(&id) else { return };
         match failure {
             Some(CallFailure::Timeout | CallFailure::Deadline) => {}
@@ -136,7 +145,7 @@ impl Step<'_> {
                 if why != CallFailure::Error && is_one_call(self.service, delivery.message) =>
             {
                 delivery.is_received = false;
-                self.arm(Timer::Visible(id), POLL_INTERVAL);
+                self.arm(Timer::VisibilityTimeout(id), POLL_INTERVAL);
             }
             Some(_) => {
                 delivery.has_failed = true;
@@ -146,9 +155,9 @@ impl Step<'_> {
             None => {
                 let message = delivery.message;
                 backlog.in_flight.remove(&id);
-                let age = self.out.monotonic().since(message.enqueued);
+                let age = self.out.monotonic().since(message.enqueued_at);
                 self.out.trace(CallEvent::Acknowledged { backlog: backlog.len(), age });
-                self.out.disarm(Timer::Visible(id));
+                self.out.disarm(Timer::VisibilityTimeout(id));
                 self.out.save(DiskWrite::Remove(id));
                 self.deliver_messages();
                 self.report_recovery();
@@ -160,30 +169,30 @@ impl Step<'_> {
     pub(super) fn make_visible(&mut self, id: u64) {
         let Some(spec) = &self.service.spec.message_queue else { return };
         let Some(Delivery { mut message, job, is_received, has_failed }) =
-            self.s.backlog.in_flight.remove(&id)
+            self.state.backlog.in_flight.remove(&id)
         else {
             return;
         };
         self.end_job(job);
-        self.s.backlog.failed -= u32::from(has_failed);
+        self.state.backlog.failed -= u32::from(has_failed);
         message.deliveries = message.deliveries.saturating_add(is_received.into());
         if !is_received {
-            self.s.backlog.waiting.push_front(message);
+            self.state.backlog.waiting.push_front(message);
         } else if spec.max_deliveries.is_some_and(|most| message.deliveries >= most) {
             self.out.save(DiskWrite::Remove(id));
             self.out.trace(CallEvent::DeadLettered);
-            self.impair(DEAD_LETTERS);
+            self.report_impairment(DEAD_LETTERS);
         } else {
-            self.s.backlog.waiting.push_back(message);
+            self.state.backlog.waiting.push_back(message);
             self.out.trace(CallEvent::Requeued);
-            self.impair(REDELIVERING);
+            self.report_impairment(REDELIVERING);
         }
         self.deliver_messages();
     }
 
-    fn impair(&mut self, by: &'static str) {
-        if !self.s.backlog.reported.contains(&by) {
-            self.s.backlog.reported.push(by);
+    fn report_impairment(&mut self, by: &'static str) {
+        if !self.state.backlog.reported_problems.contains(&by) {
+            self.state.backlog.reported_problems.push(by);
             self.out.note(ProtocolEvent::Impaired { by });
         }
     }
@@ -191,12 +200,12 @@ impl Step<'_> {
     /// Reports in the trace that the message queue has caught up, if no message is waiting or being
     /// redelivered.
     fn report_recovery(&mut self) {
-        let backlog = &mut self.s.backlog;
-        if !backlog.reported.is_empty()
+        let backlog = &mut self.state.backlog;
+        if !backlog.reported_problems.is_empty()
             && backlog.waiting.is_empty()
             && backlog.in_flight.values().all(|it| it.message.deliveries == 0)
         {
-            for by in mem::take(&mut backlog.reported) {
+            for by in mem::take(&mut backlog.reported_problems) {
                 self.out.note(ProtocolEvent::Mended { by });
             }
         }

@@ -29,7 +29,7 @@ use crate::sim::{Event, Outbox, ProbeKind, Span};
 pub(super) struct Step<'a> {
     pub mesh: &'a Mesh,
     pub service: &'a ResolvedService,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Mesh>,
 }
 
@@ -70,14 +70,16 @@ impl<'a> Step<'a> {
                 Message::Ask { call, kind } => {
                     self.on_request(WorkOrigin::Instance(from, call, kind).into());
                 }
-                Message::BoundedAsk { call, kind, deadline, depth } => {
+                Message::BoundedRequest { call, kind, deadline, depth } => {
                     self.on_request(Request {
                         origin: WorkOrigin::Instance(from, call, kind),
                         deadline,
                         depth,
                     });
                 }
-                Message::Probe { call } => self.on_request(WorkOrigin::Probe(from, call).into()),
+                Message::Probe { call } => {
+                    self.on_request(WorkOrigin::IncomingProbe(from, call).into())
+                }
                 Message::Answer { call, with } => self.on_response(from, call, with),
                 Message::Well => self.on_healthy_report(from),
                 Message::Leaving => self.on_instance_shutdown(from),
@@ -101,23 +103,23 @@ impl<'a> Step<'a> {
     fn on_timer(&mut self, timer: Timer) {
         match timer {
             Timer::Work(job) => self.on_work_finished(job),
-            Timer::Reply(attempt) => self.timed_out(attempt),
-            Timer::Again(attempt) => self.attempt(attempt),
+            Timer::Reply(attempt) => self.on_attempt_timeout(attempt),
+            Timer::Again(attempt) => self.start_attempt(attempt),
             Timer::Hedge(attempt) => self.hedge(attempt),
-            Timer::Beat => self.probe(ProbeKind::Readiness),
-            Timer::Liveness => self.probe(ProbeKind::Liveness),
+            Timer::Beat => self.start_probe(ProbeKind::Readiness),
+            Timer::Liveness => self.start_probe(ProbeKind::Liveness),
             Timer::ProbeTimeout(probe) => self.abort_probe(probe),
             Timer::Silence { need, copy } => self.on_health_reports_missed(need, copy),
             Timer::Renew => self.revalidate_cache(),
             Timer::Launch => self.launch(),
             Timer::Ready => self.finish_starting(),
             Timer::Deliver(job) => self.advance_job(job),
-            Timer::Visible(message) => self.make_visible(message),
-            Timer::Measure => self.publish_load(),
+            Timer::VisibilityTimeout(message) => self.make_visible(message),
+            Timer::PublishLoad => self.publish_load(),
             Timer::Scale => self.scale(),
             Timer::Order => self.start_internal_job(WorkOrigin::AdminCommand),
             Timer::Undo => self.start(),
-            Timer::Tools => self.use_tools(),
+            Timer::Tools => self.try_repair_tools(),
             Timer::Hands => self.repair(),
             Timer::Recovery(timer) => self.on_recovery_timer(timer),
         }
@@ -132,8 +134,8 @@ impl<'a> Step<'a> {
     fn next_id(&mut self) -> u32 {
         // A run ends long before it uses 2^32 IDs, so the counter never saturates and IDs stay
         // unique.
-        self.s.serial = self.s.serial.saturating_add(1);
-        self.s.serial
+        self.state.serial = self.state.serial.saturating_add(1);
+        self.state.serial
     }
 
     /// Returns `true` with a probability of `ppm` parts per million.

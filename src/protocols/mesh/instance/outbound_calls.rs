@@ -8,24 +8,24 @@ use crate::sim::{Address, CallEvent, CallFailure, ProtocolEvent, Span};
 
 /// Delay before a call attempt that cannot be sent fails, for example because no instance is
 /// available.
-const FAIL_FAST: Span = Span::millis(1);
+const FAIL_FAST_DELAY: Span = Span::millis(1);
 
 impl Step<'_> {
-    /// Starts a call to the dependency at index `need` on behalf of `job` (a request or internal
+    /// Starts a call to the dependency at index `dependency` on behalf of `job` (a request or internal
     /// task). If `is_optional` is set, the job continues even if the call fails. That is the case
     /// when the call is the fallback for an optional dependency.
-    pub(super) fn call(&mut self, job: u32, need: usize, is_optional: bool) {
-        let settings = self.service.need(need);
-        let Some(caller) = self.s.jobs.get_mut(&job) else { return };
-        caller.open += 1;
+    pub(super) fn start_call(&mut self, job: u32, dependency: usize, is_optional: bool) {
+        let settings = self.service.need(dependency);
+        let Some(caller) = self.state.jobs.get_mut(&job) else { return };
+        caller.calls_in_flight += 1;
         let own = settings.deadline.map(|allowed| self.out.now() + allowed);
         let first = Attempt {
             job,
-            need,
-            tried: 1,
+            dependency,
+            number: 1,
             connected: false,
             target: None,
-            expiry: CallFailure::Timeout,
+            expiry_failure: CallFailure::Timeout,
             deadline: [own, caller.request.deadline].into_iter().flatten().min(),
             is_optional: is_optional || settings.optional,
             hedge_partner: None,
@@ -33,40 +33,42 @@ impl Step<'_> {
         // With `hold_connection`, consecutive calls to one dependency share a connection. Return
         // the held connection to the pool, from which the new attempt takes it again at once.
         if settings.hold_connection && std::mem::take(&mut caller.reuses_connection) {
-            caller.held.pop();
-            self.s.lines[need].open -= 1;
+            caller.held_connections.pop();
+            self.state.lines[dependency].connections_in_use -= 1;
         }
-        self.s.lines[need].retry.called();
+        self.state.lines[dependency].retry.called();
         let id = self.next_id();
-        self.s.attempts.insert(id, first);
-        self.attempt(id);
+        self.state.attempts.insert(id, first);
+        self.start_attempt(id);
     }
 
     /// Starts one attempt. It waits for a connection if the pool is exhausted.
-    pub(super) fn attempt(&mut self, id: u32) {
-        let Some(attempt) = self.s.attempts.get(&id).copied() else { return };
-        let pool = self.service.need(attempt.need).pool;
-        let timeout = self.pool_timeout(attempt).unwrap_or_else(|| self.timeout(attempt));
+    pub(super) fn start_attempt(&mut self, id: u32) {
+        let Some(attempt) = self.state.attempts.get(&id).copied() else { return };
+        let pool = self.service.need(attempt.dependency).pool;
+        let timeout = self.pool_timeout(attempt).unwrap_or_else(|| self.attempt_timeout(attempt));
         self.start_timer(id, timeout, CallFailure::Timeout);
-        if self.s.lines[attempt.need].open < pool {
+        if self.state.lines[attempt.dependency].connections_in_use < pool {
             return self.connect(id);
         }
-        self.s.lines[attempt.need].waiting.push_back(id);
-        if !std::mem::replace(&mut self.s.full, true) {
-            let waiting = self.s.lines[attempt.need].waiting.len() as u64;
+        self.state.lines[attempt.dependency].waiting.push_back(id);
+        if !std::mem::replace(&mut self.state.full, true) {
+            let waiting = self.state.lines[attempt.dependency].waiting.len() as u64;
             self.out.note(ProtocolEvent::Taken { connections: u64::from(pool), waiting });
         }
     }
 
-    fn origin(&self, attempt: Attempt) -> Option<WorkOrigin> {
-        self.s.jobs.get(&attempt.job).map(|job| job.request.origin)
+    fn attempt_origin(&self, attempt: Attempt) -> Option<WorkOrigin> {
+        self.state.jobs.get(&attempt.job).map(|job| job.request.origin)
     }
 
-    fn timeout(&self, attempt: Attempt) -> Span {
-        let timeout = self.service.need(attempt.need).timeout;
-        match (self.origin(attempt), &self.service.spec.message_queue) {
-            (Some(WorkOrigin::Check(probe)), _) => timeout.min(self.probe_spec(probe).timeout),
-            (Some(WorkOrigin::Message(..)), Some(queue)) => queue.visibility_timeout,
+    fn attempt_timeout(&self, attempt: Attempt) -> Span {
+        let timeout = self.service.need(attempt.dependency).timeout;
+        match (self.attempt_origin(attempt), &self.service.spec.message_queue) {
+            (Some(WorkOrigin::RunningProbe(probe)), _) => {
+                timeout.min(self.probe_spec(probe).timeout)
+            }
+            (Some(WorkOrigin::QueueDelivery(..)), Some(queue)) => queue.visibility_timeout,
             _ => timeout,
         }
     }
@@ -74,8 +76,9 @@ impl Step<'_> {
     /// Returns the timeout for acquiring a connection, if the dependency has a separate one. It
     /// does not apply to health probes.
     fn pool_timeout(&self, attempt: Attempt) -> Option<Span> {
-        let timeout = self.service.need(attempt.need).pool_timeout;
-        timeout.filter(|_| !matches!(self.origin(attempt), Some(WorkOrigin::Check(_))))
+        let timeout = self.service.need(attempt.dependency).pool_timeout;
+        timeout
+            .filter(|_| !matches!(self.attempt_origin(attempt), Some(WorkOrigin::RunningProbe(_))))
     }
 
     fn time_left(&self, attempt: Attempt) -> Option<Span> {
@@ -86,18 +89,18 @@ impl Step<'_> {
     /// `timeout`. If the call's deadline comes sooner, the attempt fails then with a deadline
     /// error.
     fn start_timer(&mut self, id: u32, timeout: Span, why: CallFailure) {
-        let left = self.time_left(self.s.attempts[&id]).filter(|left| *left < timeout);
-        let attempt = self.s.attempts.get_mut(&id).expect("it was there just now");
-        attempt.expiry = if left.is_some() { CallFailure::Deadline } else { why };
+        let left = self.time_left(self.state.attempts[&id]).filter(|left| *left < timeout);
+        let attempt = self.state.attempts.get_mut(&id).expect("it was there just now");
+        attempt.expiry_failure = if left.is_some() { CallFailure::Deadline } else { why };
         self.arm(Timer::Reply(id), left.unwrap_or(timeout));
     }
 
     /// Takes a connection and sends the attempt to an available instance.
     fn connect(&mut self, id: u32) {
-        let Some(mut attempt) = self.s.attempts.get(&id).copied() else { return };
+        let Some(mut attempt) = self.state.attempts.get(&id).copied() else { return };
         let (has_time, now) = (self.time_left(attempt) != Some(Span::ZERO), self.out.monotonic());
-        let dependency = &mut self.s.lines[attempt.need];
-        dependency.open += 1;
+        let dependency = &mut self.state.lines[attempt.dependency];
+        dependency.connections_in_use += 1;
         let draw = |count: u64| self.out.draw(&(0..=count - 1));
         let selected = if has_time {
             dependency.balancer.select(attempt.target, (&mut dependency.breaker, now), draw)
@@ -106,30 +109,30 @@ impl Step<'_> {
         };
         (attempt.connected, attempt.target) = (true, selected.ok());
 
-        self.s.attempts.insert(id, attempt);
+        self.state.attempts.insert(id, attempt);
         let to = match selected {
             Ok(to) => to,
-            Err(why) => return self.start_timer(id, FAIL_FAST, why),
+            Err(why) => return self.start_timer(id, FAIL_FAST_DELAY, why),
         };
-        self.out.send(to, self.message(id, attempt));
+        self.out.send(to, self.attempt_message(id, attempt));
         if self.pool_timeout(attempt).is_some() {
-            self.start_timer(id, self.timeout(attempt), CallFailure::Timeout);
+            self.start_timer(id, self.attempt_timeout(attempt), CallFailure::Timeout);
         }
-        if let Some(delay) = self.service.need(attempt.need).hedge
+        if let Some(delay) = self.service.need(attempt.dependency).hedge
             && attempt.hedge_partner.is_none()
-            && self.origin(attempt).is_some_and(WorkOrigin::is_request)
+            && self.attempt_origin(attempt).is_some_and(WorkOrigin::is_request)
         {
             self.arm(Timer::Hedge(id), delay);
         }
     }
 
     /// Returns the message for an attempt: a request, a probe or a request for approval.
-    fn message(&self, call: u32, attempt: Attempt) -> Message {
-        let Some(request) = self.s.jobs.get(&attempt.job).map(|job| job.request) else {
+    fn attempt_message(&self, call: u32, attempt: Attempt) -> Message {
+        let Some(request) = self.state.jobs.get(&attempt.job).map(|job| job.request) else {
             return Message::Ask { call, kind: Kind::default() };
         };
         match (request.origin, &self.service.spec.command) {
-            (WorkOrigin::Check(_), _) if self.service.spec.repairs.is_none() => {
+            (WorkOrigin::RunningProbe(_), _) if self.service.spec.repairs.is_none() => {
                 return Message::Probe { call };
             }
             (WorkOrigin::AdminCommand, Some(command)) => {
@@ -139,42 +142,47 @@ impl Step<'_> {
         }
         // Cap the deadline sent to the callee at this attempt's timeout, since a later response
         // would be ignored.
-        let deadline = attempt.deadline.map(|it| it.min(self.out.now() + self.timeout(attempt)));
-        let is_counted = self.service.need(attempt.need).max_depth.is_some();
+        let deadline =
+            attempt.deadline.map(|it| it.min(self.out.now() + self.attempt_timeout(attempt)));
+        let is_counted = self.service.need(attempt.dependency).max_depth.is_some();
         let kind = request.origin.kind();
         match (deadline, request.depth.saturating_add(is_counted.into())) {
             (None, 0) => Message::Ask { call, kind },
-            (deadline, depth) => Message::BoundedAsk { call, kind, deadline, depth },
+            (deadline, depth) => Message::BoundedRequest { call, kind, deadline, depth },
         }
     }
 
     /// Sends a hedged (duplicate) request for slow attempt `id`, if the connection pool and the
     /// retry budget allow it.
     pub(super) fn hedge(&mut self, id: u32) {
-        let Some(slow) = self.s.attempts.get(&id).copied() else { return };
-        let dependency = &mut self.s.lines[slow.need];
-        if dependency.open >= self.service.need(slow.need).pool || !dependency.retry.spend() {
+        let Some(slow) = self.state.attempts.get(&id).copied() else { return };
+        let dependency = &mut self.state.lines[slow.dependency];
+        if dependency.connections_in_use >= self.service.need(slow.dependency).pool
+            || !dependency.retry.spend_budget()
+        {
             return;
         }
         let hedge = self.next_id();
-        self.s.attempts.insert(id, Attempt { hedge_partner: Some(hedge), ..slow });
+        self.state.attempts.insert(id, Attempt { hedge_partner: Some(hedge), ..slow });
         let second = Attempt { hedge_partner: Some(id), connected: false, ..slow };
-        self.s.attempts.insert(hedge, second);
-        self.out.trace(CallEvent::Hedged { service: Address::Node(self.callee(slow.need).first) });
-        self.attempt(hedge);
+        self.state.attempts.insert(hedge, second);
+        self.out.trace(CallEvent::Hedged {
+            service: Address::Node(self.callee(slow.dependency).first),
+        });
+        self.start_attempt(hedge);
     }
 
     /// Removes call attempt `id`. If it was sent, the load balancer stops counting it as in flight.
     /// If it was waiting for a connection, it leaves the waiting queue.
     fn remove_attempt(&mut self, id: u32) -> Option<Attempt> {
-        let attempt = self.s.attempts.remove(&id)?;
-        let dependency = &mut self.s.lines[attempt.need];
+        let attempt = self.state.attempts.remove(&id)?;
+        let dependency = &mut self.state.lines[attempt.dependency];
         match attempt.sent_to() {
-            Some(instance) => dependency.balancer.finished(instance),
+            Some(instance) => dependency.balancer.finish_request(instance),
             None if attempt.connected => {}
             None => dependency.waiting.retain(|waiting| *waiting != id),
         }
-        if self.service.need(attempt.need).hedge.is_some() {
+        if self.service.need(attempt.dependency).hedge.is_some() {
             self.out.disarm(Timer::Hedge(id));
         }
         Some(attempt)
@@ -184,26 +192,26 @@ impl Step<'_> {
     pub(super) fn on_response(&mut self, from: Address, id: u32, with: Answer) {
         // Ignore the response unless attempt `id` exists and has been sent. Attempt IDs are reused
         // after a restart, so a late response can match an attempt that is still unsent.
-        if self.s.attempts.get(&id).is_none_or(|attempt| !attempt.connected) {
+        if self.state.attempts.get(&id).is_none_or(|attempt| !attempt.connected) {
             return;
         }
         let attempt = self.remove_attempt(id).expect("it was there just now");
         self.out.disarm(Timer::Reply(id));
-        let holds = self.service.need(attempt.need).hold_connection && with.serves();
-        match self.s.jobs.get_mut(&attempt.job).filter(|_| holds) {
+        let holds = self.service.need(attempt.dependency).hold_connection && with.serves();
+        match self.state.jobs.get_mut(&attempt.job).filter(|_| holds) {
             Some(job) => {
-                job.held.push(attempt.need);
+                job.held_connections.push(attempt.dependency);
                 job.reuses_connection = true;
             }
-            None => self.release_connection(attempt.need),
+            None => self.release_connection(attempt.dependency),
         }
-        let breaker = &mut self.s.lines[attempt.need].breaker;
+        let breaker = &mut self.state.lines[attempt.dependency].breaker;
         if let Some(why) = with.failure() {
             breaker.failed(from, self.out.monotonic());
             self.on_attempt_failed(attempt, why);
         } else {
             breaker.succeeded(from);
-            attempt.hedge_partner.inspect(|other| self.cancel(*other));
+            attempt.hedge_partner.inspect(|other| self.cancel_attempt(*other));
             self.on_call_finished(attempt, Ok(with));
         }
         self.end_overload();
@@ -211,35 +219,35 @@ impl Step<'_> {
 
     /// Handles the timeout of call attempt `id`: frees its connection, then retries or fails the
     /// call.
-    pub(super) fn timed_out(&mut self, id: u32) {
+    pub(super) fn on_attempt_timeout(&mut self, id: u32) {
         let Some(attempt) = self.remove_attempt(id) else { return };
         if attempt.connected {
-            self.release_connection(attempt.need);
+            self.release_connection(attempt.dependency);
         }
         if let Some(instance) = attempt.sent_to() {
-            self.s.lines[attempt.need].breaker.failed(instance, self.out.monotonic());
+            self.state.lines[attempt.dependency].breaker.failed(instance, self.out.monotonic());
         }
         self.on_attempt_failed(attempt, attempt.timeout_reason());
         self.end_overload();
     }
 
     /// Abandons a call attempt whose response is no longer needed, without notifying the callee.
-    pub(super) fn cancel(&mut self, id: u32) {
+    pub(super) fn cancel_attempt(&mut self, id: u32) {
         let Some(attempt) = self.remove_attempt(id) else { return };
         self.out.disarm(Timer::Reply(id));
         self.out.disarm(Timer::Again(id));
         if let Some(instance) = attempt.sent_to() {
-            self.s.lines[attempt.need].breaker.cancelled(instance);
+            self.state.lines[attempt.dependency].breaker.record_cancellation(instance);
         }
         if attempt.connected {
-            self.release_connection(attempt.need);
+            self.release_connection(attempt.dependency);
         }
     }
 
     /// Releases a connection and passes it to the next waiting attempt.
     pub(super) fn release_connection(&mut self, need: usize) {
-        let dependency = &mut self.s.lines[need];
-        dependency.open -= 1;
+        let dependency = &mut self.state.lines[need];
+        dependency.connections_in_use -= 1;
         if let Some(next) = dependency.waiting.pop_front() {
             self.connect(next);
         }
@@ -248,17 +256,17 @@ impl Step<'_> {
     /// Handles a failed call attempt: schedules a retry, or else fails the call. Calls made by
     /// internal tasks, such as health checks, are not retried.
     fn on_attempt_failed(&mut self, attempt: Attempt, why: CallFailure) {
-        let service = Address::Node(self.callee(attempt.need).first);
+        let service = Address::Node(self.callee(attempt.dependency).first);
         self.out.trace(CallEvent::Failed { service, instance: attempt.sent_to(), why });
         let twin_is_open =
-            attempt.hedge_partner.is_some_and(|other| self.s.attempts.contains_key(&other));
-        let Some(origin) = self.origin(attempt).filter(|_| !twin_is_open) else { return };
+            attempt.hedge_partner.is_some_and(|other| self.state.attempts.contains_key(&other));
+        let Some(origin) = self.attempt_origin(attempt).filter(|_| !twin_is_open) else { return };
         let left = self.time_left(attempt);
-        match self.s.lines[attempt.need].retry.retry_delay(attempt.tried, why, left) {
+        match self.state.lines[attempt.dependency].retry.retry_delay(attempt.number, why, left) {
             Some(delay) if origin.is_request() => {
-                let (id, tried) = (self.next_id(), attempt.tried + 1);
-                let next = Attempt { tried, connected: false, hedge_partner: None, ..attempt };
-                self.s.attempts.insert(id, next);
+                let (id, number) = (self.next_id(), attempt.number + 1);
+                let next = Attempt { number, connected: false, hedge_partner: None, ..attempt };
+                self.state.attempts.insert(id, next);
                 self.out.arm(Timer::Again(id), delay);
             }
             _ => self.on_call_finished(attempt, Err(why)),
@@ -276,7 +284,7 @@ impl Step<'_> {
     pub(super) fn on_healthy_report(&mut self, instance: Address) {
         let Some(need) = self.dependency_index_of(instance) else { return };
         self.arm(Timer::Silence { need, copy: instance }, self.callee(need).spec.check.within());
-        if self.s.lines[need].balancer.join(instance) {
+        if self.state.lines[need].balancer.join(instance) {
             self.out.note(ProtocolEvent::Trusts(instance));
         }
         self.deliver_messages();
@@ -285,7 +293,7 @@ impl Step<'_> {
     /// Stops sending requests to an instance of a dependency that has missed too many health
     /// reports.
     pub(super) fn on_health_reports_missed(&mut self, need: usize, instance: Address) {
-        if self.s.lines[need].balancer.leave(instance) {
+        if self.state.lines[need].balancer.leave(instance) {
             self.out.note(ProtocolEvent::Suspects(instance));
         }
     }
@@ -294,7 +302,7 @@ impl Step<'_> {
     /// idle connections.
     pub(super) fn on_instance_shutdown(&mut self, instance: Address) {
         if let Some(need) = self.dependency_index_of(instance) {
-            self.s.lines[need].balancer.remove(instance);
+            self.state.lines[need].balancer.deregister(instance);
         }
         self.close_idle_connections(instance);
     }

@@ -4,7 +4,7 @@ use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::Message;
 
-use crate::sim::display_names::{RAMPING, WITHDRAWN};
+use crate::sim::display_names::{RAMPING_UP, SELF_UNHEALTHY};
 use crate::sim::rng::mix;
 use crate::sim::{Instant, ProtocolEvent, Span};
 
@@ -21,11 +21,11 @@ pub struct Readiness {
     /// Whether the instance advertises itself as healthy.
     pub is_healthy: bool,
     /// Number of consecutive failed health checks.
-    pub missed: u16,
+    pub failed_checks: u16,
     /// When the advertised health will change, if the health check currently disagrees with it.
     pub changes_at: Option<Instant>,
     /// Number of consecutive failed user requests.
-    pub failed: u32,
+    pub failed_requests: u32,
     /// When the instance began gradually admitting more traffic after an outage. `None` if it is
     /// not doing so.
     pub ramp_started_at: Option<Instant>,
@@ -33,11 +33,11 @@ pub struct Readiness {
 
 impl Readiness {
     /// The initial, healthy state.
-    pub const WELL: Readiness = Readiness {
+    pub const HEALTHY: Readiness = Readiness {
         is_healthy: true,
-        missed: 0,
+        failed_checks: 0,
         changes_at: None,
-        failed: 0,
+        failed_requests: 0,
         ramp_started_at: None,
     };
 }
@@ -49,26 +49,26 @@ impl Step<'_> {
         let check = &self.service.spec.check;
         let waits = if well { &check.back.0 } else { &check.holds.0 };
         let has_withdraw_delay = *check.holds.0.end() > Span::ZERO;
-        let missed = if well { 0 } else { self.s.standing.missed.saturating_add(1) };
-        self.s.standing.missed = missed;
+        let missed = if well { 0 } else { self.state.standing.failed_checks.saturating_add(1) };
+        self.state.standing.failed_checks = missed;
         // If `withdraw_delay` is set, treat a failed health check as passed until `check.misses`
         // checks have failed in a row. Without it, the callers count the failures instead.
         let well = well || (has_withdraw_delay && missed < check.misses);
-        if well == self.s.standing.is_healthy {
-            self.s.standing.changes_at = None;
+        if well == self.state.standing.is_healthy {
+            self.state.standing.changes_at = None;
         } else {
             let now = self.out.monotonic();
-            let due = self.s.standing.changes_at.unwrap_or_else(|| match *waits.end() {
+            let due = self.state.standing.changes_at.unwrap_or_else(|| match *waits.end() {
                 Span::ZERO => now,
                 most => now + Span(self.out.draw(&(waits.start().0..=most.0))),
             });
-            self.s.standing.changes_at = Some(due);
+            self.state.standing.changes_at = Some(due);
             if now >= due {
-                (self.s.standing.is_healthy, self.s.standing.changes_at) = (well, None);
+                (self.state.standing.is_healthy, self.state.standing.changes_at) = (well, None);
                 // Record the health change in the trace only if `withdraw_delay` is set. Without
                 // that setting, the callers record it when they stop routing to this instance.
                 if has_withdraw_delay {
-                    let by = WITHDRAWN;
+                    let by = SELF_UNHEALTHY;
                     let note = if well {
                         ProtocolEvent::Mended { by }
                     } else {
@@ -78,7 +78,7 @@ impl Step<'_> {
                 }
             }
         }
-        if self.s.standing.is_healthy && self.s.is_serving() {
+        if self.state.standing.is_healthy && self.state.is_serving() {
             self.service.callers.iter().for_each(|caller| self.out.send(*caller, Message::Well));
         }
     }
@@ -89,13 +89,13 @@ impl Step<'_> {
         if self.service.spec.ramp == Span::ZERO || !matches!(origin, WorkOrigin::User(..)) {
             return;
         }
-        let readiness = &mut self.s.standing;
+        let readiness = &mut self.state.standing;
         if !serves {
-            readiness.failed = readiness.failed.saturating_add(1);
-        } else if std::mem::take(&mut readiness.failed) >= OUTAGE_FAILURES_MIN
+            readiness.failed_requests = readiness.failed_requests.saturating_add(1);
+        } else if std::mem::take(&mut readiness.failed_requests) >= OUTAGE_FAILURES_MIN
             && readiness.ramp_started_at.replace(self.out.monotonic()).is_none()
         {
-            self.out.note(ProtocolEvent::Impaired { by: RAMPING });
+            self.out.note(ProtocolEvent::Impaired { by: RAMPING_UP });
         }
     }
 
@@ -103,19 +103,19 @@ impl Step<'_> {
     /// grows gradually. The choice uses a hash of the request ID, so a retry is treated like the
     /// original request.
     pub fn admits_request(&mut self, origin: WorkOrigin) -> bool {
-        let (ramp, readiness) = (self.service.spec.ramp.0, &mut self.s.standing);
+        let (ramp, readiness) = (self.service.spec.ramp.0, &mut self.state.standing);
         let WorkOrigin::User(call, _) = origin else { return true };
         // `open` is how long the traffic ramp-up has been running. It stays at 0 during an outage,
         // so only a small fraction of requests is admitted until one succeeds.
         let open = match readiness.ramp_started_at {
             _ if ramp == 0 => return true,
-            _ if readiness.failed >= OUTAGE_FAILURES_MIN => 0,
+            _ if readiness.failed_requests >= OUTAGE_FAILURES_MIN => 0,
             None => return true,
             Some(since) => self.out.monotonic().since(since).0,
         };
         if open >= ramp {
             readiness.ramp_started_at = None;
-            self.out.note(ProtocolEvent::Mended { by: RAMPING });
+            self.out.note(ProtocolEvent::Mended { by: RAMPING_UP });
             return true;
         }
         mix(call.key()) % ramp < open.max(ramp / INITIAL_ADMISSION_DIVISOR)

@@ -22,17 +22,17 @@ pub enum WorkOrigin {
     /// A request from another instance, with its address, call ID and request kind.
     Instance(Address, u32, Kind),
     /// Another instance's health probe. It occupies a worker but calls no dependencies.
-    Probe(Address, u32),
+    IncomingProbe(Address, u32),
     /// A request from a client.
     User(CallId, Kind),
     /// This instance is a message queue, and is delivering the message with this ID to its
     /// consumers.
-    Message(u64, Kind),
+    QueueDelivery(u64, Kind),
     /// One of this instance's own health probes, waiting for a worker. The number identifies the
     /// probe.
     QueuedProbe(ProbeKind, u32),
     /// One of this instance's own health probes, calling the dependencies that it checks.
-    Check(ProbeKind),
+    RunningProbe(ProbeKind),
     /// A cache revalidation, which checks that the dependencies still respond.
     CacheRevalidation,
     /// This instance is an admin tool, and is asking its dependencies to approve its command.
@@ -43,7 +43,7 @@ pub enum WorkOrigin {
     /// Operators trying out-of-band access after their tools have failed.
     OutOfBand,
     /// The renewal of this instance's lease.
-    Lease,
+    LeaseRenewal,
 }
 
 impl WorkOrigin {
@@ -53,9 +53,9 @@ impl WorkOrigin {
         matches!(
             self,
             WorkOrigin::Instance(..)
-                | WorkOrigin::Probe(..)
+                | WorkOrigin::IncomingProbe(..)
                 | WorkOrigin::User(..)
-                | WorkOrigin::Message(..)
+                | WorkOrigin::QueueDelivery(..)
         )
     }
 
@@ -63,7 +63,7 @@ impl WorkOrigin {
     /// internal tasks.
     pub const fn instance(self) -> Option<Address> {
         match self {
-            WorkOrigin::Instance(caller, ..) | WorkOrigin::Probe(caller, _) => Some(caller),
+            WorkOrigin::Instance(caller, ..) | WorkOrigin::IncomingProbe(caller, _) => Some(caller),
             _ => None,
         }
     }
@@ -73,7 +73,7 @@ impl WorkOrigin {
         match self {
             WorkOrigin::Instance(_, _, kind)
             | WorkOrigin::User(_, kind)
-            | WorkOrigin::Message(_, kind) => kind,
+            | WorkOrigin::QueueDelivery(_, kind) => kind,
             _ => Kind(0),
         }
     }
@@ -102,25 +102,33 @@ impl From<WorkOrigin> for Request {
 pub struct Job {
     pub request: Request,
     /// The position in the service's call order of the next dependency to call.
-    pub next: usize,
+    pub next_step: usize,
     /// Number of sequential calls to the current dependency that have not been started yet.
-    pub left: u32,
+    pub calls_left: u32,
     /// Number of dependency calls that are still outstanding.
-    pub open: u32,
+    pub calls_in_flight: u32,
     /// The worst status among the responses that the job has received from dependencies so far.
-    pub answer: Answer,
+    pub worst_status: Answer,
     /// The connections that the job keeps until its request ends, because of the `hold_connection`
     /// setting. Each entry is the index of the dependency that the connection goes to.
-    pub held: Vec<usize>,
+    pub held_connections: Vec<usize>,
     /// Whether the job's next call reuses the connection of its previous call (the last entry in
-    /// `held`). This happens when both calls go to the same dependency.
+    /// `held_connections`). This happens when both calls go to the same dependency.
     pub reuses_connection: bool,
 }
 
 impl Job {
     pub fn new(request: Request) -> Job {
-        let (answer, held) = (Answer::Whole, Vec::new());
-        Job { request, next: 0, left: 0, open: 0, answer, held, reuses_connection: false }
+        let (worst_status, held_connections) = (Answer::Whole, Vec::new());
+        Job {
+            request,
+            next_step: 0,
+            calls_left: 0,
+            calls_in_flight: 0,
+            worst_status,
+            held_connections,
+            reuses_connection: false,
+        }
     }
 }
 
@@ -130,9 +138,9 @@ pub struct Attempt {
     /// ID of the request or internal task (`Job`) that made the call.
     pub job: u32,
     /// Index of the called dependency in the service's `needs` list.
-    pub need: usize,
+    pub dependency: usize,
     /// Number of this attempt within its call, starting at 1.
-    pub tried: u16,
+    pub number: u16,
     /// Whether the attempt has a connection.
     pub connected: bool,
     /// The instance that this attempt was sent to. Until the attempt is sent, this is the instance
@@ -140,7 +148,7 @@ pub struct Attempt {
     pub target: Option<Address>,
     /// The failure to report if the attempt's timer expires, such as a timeout or an exceeded
     /// deadline.
-    pub expiry: CallFailure,
+    pub expiry_failure: CallFailure,
     /// The deadline of the call.
     pub deadline: Option<Instant>,
     /// Whether the dependency is optional, so that the request continues if the call fails.
@@ -156,7 +164,7 @@ impl Attempt {
 
     /// Returns why the attempt fails if its timer expires now.
     pub const fn timeout_reason(self) -> CallFailure {
-        if self.connected { self.expiry } else { CallFailure::PoolTimeout }
+        if self.connected { self.expiry_failure } else { CallFailure::PoolTimeout }
     }
 }
 
@@ -166,7 +174,7 @@ pub struct DependencyState {
     /// The load balancer over the dependency's healthy instances.
     pub balancer: LoadBalancer,
     /// Number of connections in use.
-    pub open: u32,
+    pub connections_in_use: u32,
     /// Attempts waiting for a connection.
     pub waiting: VecDeque<u32>,
     /// The retry policy and budget.
@@ -180,7 +188,7 @@ impl DependencyState {
     pub fn new(me: Address, part: &ResolvedService, need: &NeedSpec) -> DependencyState {
         DependencyState {
             balancer: part.load_balancer().from(me.index() as u64),
-            open: 0,
+            connections_in_use: 0,
             waiting: VecDeque::new(),
             retry: need.retry(),
             breaker: need.breaker(),
@@ -255,7 +263,7 @@ impl State {
             full: false,
             check: None,
             kept: CacheState::default(),
-            standing: Readiness::WELL,
+            standing: Readiness::HEALTHY,
             stopped: false,
             disconnected: false,
             people: People::default(),
@@ -285,9 +293,9 @@ impl State {
         self.jobs.clear();
         self.attempts.clear();
         for line in &mut self.lines {
-            line.open = 0;
+            line.connections_in_use = 0;
             line.waiting.clear();
-            line.balancer.forget_requests();
+            line.balancer.reset_outstanding();
         }
     }
 }

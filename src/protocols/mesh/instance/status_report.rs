@@ -5,15 +5,15 @@ use super::state::{DependencyState, Phase, State};
 use crate::protocols::mesh::{Mesh, ResolvedService};
 use crate::sim::{NodeStatus, Pool, Report, Role, Utilisation};
 
-pub(crate) fn status_summary(s: &State) -> NodeStatus {
+pub(crate) fn node_status(s: &State) -> NodeStatus {
     NodeStatus { role: Role::Member, length: u64::from(s.busy), ..NodeStatus::default() }
 }
 
 pub(crate) fn utilisation(part: &ResolvedService, s: &State) -> Utilisation {
     let pool = |(line, index): (&DependencyState, usize)| Pool {
-        taken: (u64::from(line.open), u64::from(part.need(index).pool)),
+        taken: (u64::from(line.connections_in_use), u64::from(part.need(index).pool)),
         waiting: line.waiting.len() as u64,
-        out: line.balancer.out().collect(),
+        out: line.balancer.unhealthy().collect(),
     };
     Utilisation {
         workers: (u64::from(s.busy), u64::from(s.workers(part))),
@@ -22,7 +22,7 @@ pub(crate) fn utilisation(part: &ResolvedService, s: &State) -> Utilisation {
     }
 }
 
-pub(crate) fn full_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Report {
+pub(crate) fn node_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Report {
     let spec = &part.spec;
     let needed = || part.needs.iter().map(|index| &mesh.layout.parts[*index]);
     let each = |of: &dyn Fn(usize, &ResolvedService) -> Option<String>| {
@@ -36,7 +36,8 @@ pub(crate) fn full_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Rep
             0 => String::new(),
             waiting => format!(" ({waiting} waiting)"),
         };
-        (line.open > 0).then(|| format!("{} of {pool} to {}{waiting}", line.open, part.name))
+        (line.connections_in_use > 0)
+            .then(|| format!("{} of {pool} to {}{waiting}", line.connections_in_use, part.name))
     });
     let in_rotation = each(&|at, part| {
         Some(format!("{} of {} {}", s.lines[at].balancer.ready(), part.spec.copies, part.name))
@@ -50,10 +51,10 @@ pub(crate) fn full_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Rep
         rows.extend([("connections", connections), ("in rotation", in_rotation)]);
     }
     if let Some(keeps) = &spec.keeps {
-        rows.push(("cache", format!("{} of {} keys", s.kept.keys, keeps.keys)));
+        rows.push(("cache", format!("{} of {} keys", s.kept.entry_count, keeps.keys)));
     }
     if let Some(limit) = spec.max_connections {
-        let (in_use, idle) = (s.connections.in_use, s.connections.idle());
+        let (in_use, idle) = (s.connections.in_use, s.connections.idle_count());
         rows.push(("accepted", format!("{} of {limit} connections ({idle} idle)", in_use + idle)));
     }
     if spec.message_queue.is_some() {
@@ -67,5 +68,5 @@ pub(crate) fn full_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Rep
         Phase::Starting => rows.push(("process", "starting".to_owned())),
         Phase::Standby => rows.push(("process", "on standby".to_owned())),
     }
-    Report { glance: status_summary(s), rows, ..Report::default() }
+    Report { glance: node_status(s), rows, ..Report::default() }
 }

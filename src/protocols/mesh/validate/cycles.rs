@@ -42,7 +42,7 @@ fn unbounded_calls(
 }
 
 /// Checks that requests of type `kind` cannot cycle back to the service at index `start` forever.
-pub(super) fn check(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checked {
+pub(super) fn check_cycles(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checked {
     // Walk the dependency graph from `start`. To be able to print a cycle, record how each service
     // was reached, as (calling service, index in that caller's dependency list).
     let mut predecessors: Vec<Option<(usize, usize)>> = vec![None; spec.parts.0.len()];

@@ -2,7 +2,9 @@
 
 use super::PathSegment::{Field, Item};
 use super::optional_features::{reject_on_traffic_source, require_dependency};
-use super::{Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown};
+use super::{
+    Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown_name_error,
+};
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec};
 use crate::sim::Span;
@@ -18,18 +20,19 @@ pub(super) fn check(graph: &MeshSpec, part: &PartSpec) -> Checked {
         ("updates", part.updates.is_some()),
     ];
     reject_on_traffic_source(part, &fields)?;
-    lease(part).map_err(|it| it.under(&[Field("lease")]))?;
-    replica(graph, part).map_err(|it| it.under(&[Field("replica_of")]))?;
-    updates(graph, part)?;
+    check_lease(part).map_err(|it| it.with_path_prefix(&[Field("lease")]))?;
+    check_replica(graph, part).map_err(|it| it.with_path_prefix(&[Field("replica_of")]))?;
+    check_updates(graph, part)?;
     let actions = part.repairs.as_ref().map_or(&[][..], |repairs| &repairs.actions);
     let path = [Field("repairs"), Field("actions")];
     check_range(&path, actions.len() as u32, 0..=ACTIONS_MAX)?;
     actions.iter().enumerate().try_for_each(|(index, it)| {
-        action(graph, it, &actions[..index]).map_err(|it| it.under(&[Item(index)]).under(&path))
+        check_action(graph, it, &actions[..index])
+            .map_err(|it| it.with_path_prefix(&[Item(index)]).with_path_prefix(&path))
     })
 }
 
-fn service<'a>(
+fn require_service<'a>(
     graph: &'a MeshSpec,
     path: &[PathSegment],
     name: &str,
@@ -37,10 +40,10 @@ fn service<'a>(
     let inside = || graph.parts.iter().filter(|(_, part)| part.calls.is_none());
     let known: Vec<&str> = inside().map(|(name, _)| name).collect();
     let found = inside().find(|(known, _)| *known == name).map(|(_, part)| part);
-    found.ok_or_else(|| unknown(path, name, "service", &known))
+    found.ok_or_else(|| unknown_name_error(path, name, "service", &known))
 }
 
-fn lease(part: &PartSpec) -> Checked {
+fn check_lease(part: &PartSpec) -> Checked {
     let Some(lease) = &part.lease else { return Ok(()) };
     require_dependency(part, &[Field("from")], &lease.from)?;
     check_duration(&[Field("renew_after")], lease.renew_after, INTERVAL_MIN)?;
@@ -50,10 +53,10 @@ fn lease(part: &PartSpec) -> Checked {
     require(waits, &[Field("from")], message, "a dependency with a `retry_delay` of at least 1ms")
 }
 
-fn replica(graph: &MeshSpec, part: &PartSpec) -> Checked {
+fn check_replica(graph: &MeshSpec, part: &PartSpec) -> Checked {
     let Some(replica) = &part.replica_of else { return Ok(()) };
     let path = [Field("primary")];
-    let primary = service(graph, &path, &replica.primary)?;
+    let primary = require_service(graph, &path, &replica.primary)?;
     let is_primary = primary.max_instances() == 1 && primary.replica_of.is_none();
     let message = format!("`{}` cannot be a primary", replica.primary);
     require(is_primary, &path, message, "a service with one instance and no `replica_of`")?;
@@ -72,9 +75,9 @@ fn replica(graph: &MeshSpec, part: &PartSpec) -> Checked {
     require(candidates == 1, &[Field("promote_after")], message, "one for each primary")
 }
 
-fn updates(graph: &MeshSpec, part: &PartSpec) -> Checked {
+fn check_updates(graph: &MeshSpec, part: &PartSpec) -> Checked {
     if let Some(updates) = &part.updates {
-        service(graph, &[Field("updates"), Field("from")], &updates.from)?;
+        require_service(graph, &[Field("updates"), Field("from")], &updates.from)?;
         check_duration(&[Field("updates"), Field("interval")], updates.interval, INTERVAL_MIN)?;
     }
     let Some(release) = &part.release else { return Ok(()) };
@@ -85,11 +88,11 @@ fn updates(graph: &MeshSpec, part: &PartSpec) -> Checked {
     require(release.stages.is_sorted(), &path, message, "growing fractions, such as [0.01, 0.1]")
 }
 
-fn action(graph: &MeshSpec, action: &ActionSpec, earlier: &[ActionSpec]) -> Checked {
+fn check_action(graph: &MeshSpec, action: &ActionSpec, earlier: &[ActionSpec]) -> Checked {
     let is_new = earlier.iter().all(|other| other.id != action.id);
     require(is_new, &[Field("id")], format!("`{}` is used twice", action.id), "a unique id")?;
     check_duration(&[Field("at")], action.at, earlier.last().map_or(Span::ZERO, |last| last.at))?;
-    service(graph, &[Field("on")], &action.on)?;
+    require_service(graph, &[Field("on")], &action.on)?;
     match action.does {
         Action::Workers(workers) => check_range(&[Field("does")], workers, 1..=100_000),
         Action::Restore(ServiceTime::Percentiles(time)) => {

@@ -12,7 +12,7 @@ use super::value_types::Named;
 #[doc(hidden)]
 pub use crate::compat::types::protocols_mesh_validate::*;
 use crate::protocols::InvalidSetting;
-use crate::sim::display_names::{list, thousands};
+use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, Span};
 
 /// Maximum length of a name, in characters.
@@ -27,7 +27,7 @@ const KINDS_MAX: usize = 16;
 const SOURCES_MAX: usize = 2_000;
 /// Lower limit on a traffic source's mean interval between requests. It corresponds to 10,000
 /// requests per second.
-const GAP_MIN: Span = Span::micros(100);
+const ARRIVAL_INTERVAL_MIN: Span = Span::micros(100);
 
 /// One segment of the path to a value in a service graph file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub struct InvalidGraph {
 
 impl InvalidGraph {
     /// Prepends `path`, the location of the enclosing value, to this error's path.
-    fn under(mut self, path: &[PathSegment]) -> InvalidGraph {
+    fn with_path_prefix(mut self, path: &[PathSegment]) -> InvalidGraph {
         self.path.splice(0..0, path.iter().copied());
         self
     }
@@ -113,10 +113,10 @@ impl MeshSpec {
         let sources = self.parts.iter().filter(|(_, part)| part.calls.is_some()).count();
         let expected = "a service such as `\"users\": (rate: \"100/s\", depends_on: [\"web\"])`";
         require(sources > 0, &[], "no service generates requests", expected)?;
-        let message = format!("the graph has {} traffic sources", thousands(sources as u64));
+        let message = format!("the graph has {} traffic sources", format_thousands(sources as u64));
         let expected = format!(
             "at most {}; one source can stand for many users",
-            thousands(SOURCES_MAX as u64)
+            format_thousands(SOURCES_MAX as u64)
         );
         require(sources <= SOURCES_MAX, &[], message, expected)?;
         // Collect the request types for which some service overrides its number of dependency
@@ -126,18 +126,20 @@ impl MeshSpec {
             kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();
         check_unique_names(&self.parts)?;
         for (index, (name, part)) in self.parts.iter().enumerate() {
-            let under = |error: InvalidGraph| error.under(&[PathSegment::Entry(index)]);
+            let under = |error: InvalidGraph| error.with_path_prefix(&[PathSegment::Entry(index)]);
             check_service_name(name).and_then(|()| self.check_service(part)).map_err(under)?;
             self.check_operational_settings(part).map_err(under)?;
             optional_features::check(part).map_err(under)?;
             long_outage::check(self, part).map_err(under)?;
         }
         for (index, (_, part)) in self.parts.iter().enumerate() {
-            let under = |error: InvalidGraph| error.under(&[PathSegment::Entry(index)]);
+            let under = |error: InvalidGraph| error.with_path_prefix(&[PathSegment::Entry(index)]);
             // Skip traffic sources: nothing can call them, so they cannot be part of a cycle.
             if part.calls.is_none() {
                 let mut kinds = std::iter::once(None).chain(kinds.iter().copied().map(Some));
-                kinds.try_for_each(|kind| cycles::check(self, index, kind)).map_err(under)?;
+                kinds
+                    .try_for_each(|kind| cycles::check_cycles(self, index, kind))
+                    .map_err(under)?;
             }
         }
         Ok(())
@@ -149,7 +151,7 @@ impl MeshSpec {
         check_range(&[Field("workers")], part.workers, 1..=100_000)?;
         check_range(&[Field("queue")], part.queue, 0..=1_000_000)?;
         check_duration(&[Field("takes")], part.takes, Span::ZERO)?;
-        let is_rate_allowed = part.calls.is_none_or(|calls| calls.gap() >= GAP_MIN);
+        let is_rate_allowed = part.calls.is_none_or(|calls| calls.gap() >= ARRIVAL_INTERVAL_MIN);
         require(
             is_rate_allowed,
             &[Field("calls")],
@@ -163,7 +165,8 @@ impl MeshSpec {
             "this service generates requests but has no dependencies",
             "a `depends_on` field",
         )?;
-        check_unique_names(&part.needs).map_err(|error| error.under(&[Field("needs")]))?;
+        check_unique_names(&part.needs)
+            .map_err(|error| error.with_path_prefix(&[Field("needs")]))?;
         for (index, (name, need)) in part.needs.iter().enumerate() {
             let path = [Field("needs"), Entry(index)];
             let known = || {
@@ -176,11 +179,11 @@ impl MeshSpec {
                 Some(true) => {
                     let message =
                         format!("`{name}` generates requests, so it cannot be a dependency");
-                    return require(false, &path, message, listed(&known()));
+                    return require(false, &path, message, format_choices(&known()));
                 }
-                None => return Err(unknown(&path, name, "service", &known())),
+                None => return Err(unknown_name_error(&path, name, "service", &known())),
             }
-            check_dependency(need).map_err(|error| error.under(&path))?;
+            check_dependency(need).map_err(|error| error.with_path_prefix(&path))?;
         }
         self.check_kinds(part)?;
         check_cache(part)?;
@@ -202,7 +205,7 @@ impl MeshSpec {
     /// Validates a service's request mix and its overrides for each request type.
     fn check_kinds(&self, part: &PartSpec) -> Checked {
         use PathSegment::{Entry, Field};
-        let under = |field| move |error: InvalidGraph| error.under(&[Field(field)]);
+        let under = |field| move |error: InvalidGraph| error.with_path_prefix(&[Field(field)]);
         check_unique_names(&part.asks).map_err(under("asks"))?;
         check_unique_names(&part.kinds).map_err(under("kinds"))?;
         let (asks, known) = ([Field("asks")], self.kinds());
@@ -220,12 +223,12 @@ impl MeshSpec {
         for (index, (name, kind)) in part.kinds.iter().enumerate() {
             let path = [Field("kinds"), Entry(index), Field("times")];
             if !known.contains(&name) {
-                return Err(unknown(&path[..2], name, "kind of request", &known));
+                return Err(unknown_name_error(&path[..2], name, "kind of request", &known));
             }
             for (index, (need, _)) in kind.times.iter().enumerate() {
                 if part.needs.place(need).is_none() {
                     let path = [&path[..], &[Entry(index)]].concat();
-                    return Err(unknown(
+                    return Err(unknown_name_error(
                         &path,
                         need,
                         "dependency of this service",
@@ -244,14 +247,19 @@ impl MeshSpec {
         let known: Vec<&str> = inside.map(|(name, _)| name).collect();
         for (index, name) in part.guards.iter().enumerate() {
             if !known.contains(&name.as_str()) {
-                return Err(unknown(&[Field("guards"), Item(index)], name, "service", &known));
+                return Err(unknown_name_error(
+                    &[Field("guards"), Item(index)],
+                    name,
+                    "service",
+                    &known,
+                ));
             }
         }
         check_duration(&[Field("ramp")], part.ramp, Span::ZERO)?;
         if let Some(order) = &part.command {
             let path = |field| [Field("command"), Field(field)];
             if !known.contains(&order.stops.as_str()) {
-                return Err(unknown(&path("stops"), &order.stops, "service", &known));
+                return Err(unknown_name_error(&path("stops"), &order.stops, "service", &known));
             }
             check_duration(&path("confirm"), order.confirm, Span::ZERO)?;
         }
@@ -269,7 +277,7 @@ impl MeshSpec {
         {
             if let Some(name) = name.as_ref().filter(|name| part.needs.place(name).is_none()) {
                 let what = "dependency of these operators";
-                return Err(unknown(&path(field), name, what, &part.needs.names()));
+                return Err(unknown_name_error(&path(field), name, what, &part.needs.names()));
             }
         }
         Ok(())
@@ -324,7 +332,12 @@ fn check_health_check(part: &PartSpec) -> Checked {
     for (index, asked) in part.check.asks.iter().enumerate() {
         if part.needs.place(asked).is_none() {
             let path = [Field("check"), Field("asks"), Item(index)];
-            return Err(unknown(&path, asked, "dependency of this service", &part.needs.names()));
+            return Err(unknown_name_error(
+                &path,
+                asked,
+                "dependency of this service",
+                &part.needs.names(),
+            ));
         }
     }
     check_duration(&path("every"), part.check.every, INTERVAL_MIN)?;
@@ -332,17 +345,25 @@ fn check_health_check(part: &PartSpec) -> Checked {
     check_range(&path("misses"), u32::from(part.check.misses), 1..=100)
 }
 
-fn unknown(path: &[PathSegment], name: &str, what: &str, known: &[&str]) -> InvalidGraph {
+fn unknown_name_error(
+    path: &[PathSegment],
+    name: &str,
+    what: &str,
+    known: &[&str],
+) -> InvalidGraph {
     let message = format!("there is no {what} called `{name}`");
-    let expected =
-        if known.is_empty() { "a name that the scenario defines".into() } else { listed(known) };
+    let expected = if known.is_empty() {
+        "a name that the scenario defines".into()
+    } else {
+        format_choices(known)
+    };
     let known = known.iter().map(|name| (*name).to_owned()).collect();
     InvalidGraph { path: path.to_vec(), message, expected, unknown: Some((name.to_owned(), known)) }
 }
 
-fn listed(names: &[&str]) -> String {
+fn format_choices(names: &[&str]) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
-    if quoted.is_empty() { "another service".to_owned() } else { list(&quoted, "or") }
+    if quoted.is_empty() { "another service".to_owned() } else { join_with_and(&quoted, "or") }
 }
 
 impl Named<PartSpec> {

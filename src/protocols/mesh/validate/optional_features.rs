@@ -2,7 +2,9 @@
 //! fallbacks, liveness probes, message queues and autoscaling.
 
 use super::PathSegment::{Entry, Field, Item};
-use super::{Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown};
+use super::{
+    Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown_name_error,
+};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{NeedSpec, PartSpec};
@@ -13,12 +15,14 @@ use crate::sim::{Rate, Span};
 const AUTOSCALED_MAX: u32 = 200;
 
 pub(super) fn check(part: &PartSpec) -> Checked {
-    service_time(part.service_time)?;
+    check_service_time(part.service_time)?;
     for (index, (_, kind)) in part.kinds.iter().enumerate() {
-        service_time(kind.service_time).map_err(|it| it.under(&[Field("kinds"), Entry(index)]))?;
+        check_service_time(kind.service_time)
+            .map_err(|it| it.with_path_prefix(&[Field("kinds"), Entry(index)]))?;
     }
     for (index, (_, need)) in part.needs.iter().enumerate() {
-        dependency(part, index, need).map_err(|it| it.under(&[Field("needs"), Entry(index)]))?;
+        check_dependency(part, index, need)
+            .map_err(|it| it.with_path_prefix(&[Field("needs"), Entry(index)]))?;
     }
     check_duration(&[Field("startup")], part.startup, Span::ZERO)?;
     if let Some(limit) = part.max_connections {
@@ -38,10 +42,10 @@ pub(super) fn check(part: &PartSpec) -> Checked {
             ("autoscale", part.autoscale.is_some()),
         ],
     )?;
-    call_order(part)?;
-    liveness(part)?;
-    message_queue(part)?;
-    autoscale(part)
+    check_call_order(part)?;
+    check_liveness(part)?;
+    check_message_queue(part)?;
+    check_autoscale(part)
 }
 
 /// Fails if `part` is a traffic source and any of `fields`, given as (name, whether it is set), is
@@ -56,18 +60,19 @@ pub(super) fn reject_on_traffic_source(
     require(part.calls.is_none(), &[Field(field)], message, expected)
 }
 
-fn service_time(time: Option<ServiceTime>) -> Checked {
+fn check_service_time(time: Option<ServiceTime>) -> Checked {
     let Some(ServiceTime::Percentiles(time)) = time else { return Ok(()) };
     check_duration(&[Field("service_time"), Field("p50")], time.p50, Span::micros(1))?;
     check_duration(&[Field("service_time"), Field("p99")], time.p99, time.p50)
 }
 
 pub(super) fn require_dependency(part: &PartSpec, path: &[PathSegment], name: &str) -> Checked {
-    let missing = || unknown(path, name, "dependency of this service", &part.needs.names());
+    let missing =
+        || unknown_name_error(path, name, "dependency of this service", &part.needs.names());
     part.needs.place(name).map(drop).ok_or_else(missing)
 }
 
-fn dependency(part: &PartSpec, index: usize, need: &NeedSpec) -> Checked {
+fn check_dependency(part: &PartSpec, index: usize, need: &NeedSpec) -> Checked {
     for (field, value, low) in [
         ("pool_timeout", need.pool_timeout, Span::ZERO),
         ("deadline", need.deadline, Span::millis(1)),
@@ -105,7 +110,7 @@ fn dependency(part: &PartSpec, index: usize, need: &NeedSpec) -> Checked {
     )
 }
 
-fn call_order(part: &PartSpec) -> Checked {
+fn check_call_order(part: &PartSpec) -> Checked {
     for (index, name) in part.call_order.iter().enumerate() {
         require_dependency(part, &[Field("call_order"), Item(index)], name)?;
     }
@@ -125,7 +130,7 @@ fn call_order(part: &PartSpec) -> Checked {
     }
 }
 
-fn liveness(part: &PartSpec) -> Checked {
+fn check_liveness(part: &PartSpec) -> Checked {
     let Some(probe) = &part.liveness else { return Ok(()) };
     let path = |field| [Field("liveness"), Field(field)];
     let message = "operators have no process to restart";
@@ -139,7 +144,7 @@ fn liveness(part: &PartSpec) -> Checked {
     check_range(&path("failure_threshold"), probe.failure_threshold.into(), 1..=100)
 }
 
-fn message_queue(part: &PartSpec) -> Checked {
+fn check_message_queue(part: &PartSpec) -> Checked {
     let Some(queue) = &part.message_queue else { return Ok(()) };
     let path = |field| [Field("message_queue"), Field(field)];
     let (whole, message) = ([Field("message_queue")], "this message queue has no consumer");
@@ -155,7 +160,7 @@ fn message_queue(part: &PartSpec) -> Checked {
     check_range(&path("max_deliveries"), queue.max_deliveries.unwrap_or(1).into(), 1..=1_000)
 }
 
-fn autoscale(part: &PartSpec) -> Checked {
+fn check_autoscale(part: &PartSpec) -> Checked {
     let Some(scale) = &part.autoscale else { return Ok(()) };
     let path = |field| [Field("autoscale"), Field(field)];
     check_range(&[Field("copies")], part.copies.into(), 1..=AUTOSCALED_MAX)?;

@@ -57,7 +57,7 @@ fn fabricate_command(command: Option<Command>) -> Option<Command> {
 }
 
 /// Flips a bit of a value in the store, the log or a message.
-pub(super) fn flip(what: Flip<'_, MultiPaxos>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, MultiPaxos>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit) || flip_log(&mut state.log, bit),
         Flip::Stable(stable) => flip_log(&mut stable.log, bit),

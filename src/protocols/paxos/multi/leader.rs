@@ -16,13 +16,13 @@ impl Step<'_> {
     // Phase 1: leader election.
 
     /// Suspects the current leader, if any, and starts an election.
-    pub(super) fn election_timeout(&mut self) {
-        if self.s.role == Role::Leader {
+    pub(super) fn on_election_timeout(&mut self) {
+        if self.state.role == Role::Leader {
             return;
         }
-        if let Some(leader) = self.s.leader.take() {
+        if let Some(leader) = self.state.leader.take() {
             let leader = Address::Node(leader);
-            if self.s.suspected.insert(leader) {
+            if self.state.suspected.insert(leader) {
                 self.out.note(ProtocolEvent::Suspects(leader));
             }
         }
@@ -33,19 +33,20 @@ impl Step<'_> {
     /// first, so that it is not reused after a restart (§2.5).
     pub(super) fn start_election(&mut self) {
         self.arm_election();
-        let above = self.s.heard.max(self.s.promised);
-        let Some(ballot) = above.next(self.s.me, self.paxos.nodes) else { return };
-        self.s.ballot = ballot;
-        (self.s.promises, self.s.reported) = (Voters::default(), BTreeMap::new());
+        let above = self.state.heard.max(self.state.promised);
+        let Some(ballot) = above.next(self.state.me, self.paxos.nodes) else { return };
+        self.state.ballot = ballot;
+        (self.state.promises, self.state.reported) = (Voters::default(), BTreeMap::new());
         self.set_role(Role::Candidate, ballot);
         self.promise(ballot);
         self.save_before_sending();
-        let first = self.s.decided + 1;
+        let first = self.state.decided + 1;
         self.send_to_others(&Message::Prepare { ballot, first });
         // Count the candidate's own promise without waiting for the disk. This is safe because
         // `Prepare` is sent only after the write, so no other promise can arrive before this one is
         // durable.
-        let (me, decided, accepted) = (self.s.me, self.s.decided, self.accepted_from(first));
+        let (me, decided, accepted) =
+            (self.state.me, self.state.decided, self.accepted_from(first));
         self.on_promise(me, ballot, decided, &accepted);
     }
 
@@ -62,13 +63,13 @@ impl Step<'_> {
         decided: u64,
         accepted: &Entries,
     ) {
-        if ballot != self.s.ballot || self.s.role == Role::Follower {
+        if ballot != self.state.ballot || self.state.role == Role::Follower {
             return self.report_containment("ballot check", from);
         }
-        if self.s.role == Role::Leader {
+        if self.state.role == Role::Leader {
             return; // The quorum is already complete.
         }
-        let highest = self.s.decided + 2 * AHEAD_MAX;
+        let highest = self.state.decided + 2 * AHEAD_MAX;
         if decided > highest || accepted.as_slice().iter().any(|(slot, _)| *slot > highest) {
             return; // A correct acceptor cannot be this far ahead.
         }
@@ -76,13 +77,13 @@ impl Step<'_> {
         // proposed again.
         self.learn_decided(accepted, decided);
         for (slot, entry) in accepted.as_slice().iter().filter(|(slot, _)| *slot > decided) {
-            let known = self.s.reported.entry(*slot).or_insert(*entry);
+            let known = self.state.reported.entry(*slot).or_insert(*entry);
             if known.ballot < entry.ballot {
                 *known = *entry;
             }
         }
-        self.s.promises.insert(from);
-        if self.s.promises.count() >= self.paxos.quorums().prepare {
+        self.state.promises.insert(from);
+        if self.state.promises.count() >= self.paxos.quorums().prepare {
             self.become_leader();
         }
     }
@@ -90,19 +91,19 @@ impl Step<'_> {
     /// Becomes leader after a quorum of promises. Re-proposes the reported values and fills the
     /// gaps between them with no-ops (§3).
     fn become_leader(&mut self) {
-        let ballot = self.s.ballot;
+        let ballot = self.state.ballot;
         self.set_role(Role::Leader, ballot);
-        self.s.leader = Some(self.s.me);
-        self.s.open = BTreeMap::new();
+        self.state.leader = Some(self.state.me);
+        self.state.open = BTreeMap::new();
         self.out.disarm(Timer::Election);
         self.arm_heartbeat();
-        let decided = self.s.decided;
-        let mut reported = std::mem::take(&mut self.s.reported);
+        let decided = self.state.decided;
+        let mut reported = std::mem::take(&mut self.state.reported);
         let last = reported.last_key_value().map_or(0, |(slot, _)| *slot).max(decided);
-        let last = self.s.chosen.last().map_or(last, |slot| last.max(*slot));
-        self.s.next = last + 1;
+        let last = self.state.chosen.last().map_or(last, |slot| last.max(*slot));
+        self.state.next = last + 1;
         for slot in decided + 1..=last {
-            if self.s.chosen.contains(&slot) {
+            if self.state.chosen.contains(&slot) {
                 continue;
             }
             let command = reported.remove(&slot).and_then(|entry| entry.command);
@@ -117,14 +118,14 @@ impl Step<'_> {
     /// Steps down if this node is a candidate or leader whose own ballot is lower than `ballot`.
     /// Returns `true` only if it stepped down and was a candidate, not a leader.
     pub(super) fn step_down_if_preempted(&mut self, ballot: Ballot) -> bool {
-        if self.s.role == Role::Follower || self.s.ballot >= ballot {
+        if self.state.role == Role::Follower || self.state.ballot >= ballot {
             return false;
         }
-        let was_leader = self.s.role == Role::Leader;
-        self.s.open = BTreeMap::new();
-        self.s.reported = BTreeMap::new();
-        if self.s.leader == Some(self.s.me) {
-            self.s.leader = None;
+        let was_leader = self.state.role == Role::Leader;
+        self.state.open = BTreeMap::new();
+        self.state.reported = BTreeMap::new();
+        if self.state.leader == Some(self.state.me) {
+            self.state.leader = None;
         }
         self.set_role(Role::Follower, ballot);
         if was_leader {
@@ -137,10 +138,10 @@ impl Step<'_> {
     /// Handles a `Refusal`: an acceptor has promised a higher ballot.
     pub(super) fn on_refusal(&mut self, ballot: Ballot, promised: Ballot) {
         let is_real = promised.owner(self.paxos.nodes).is_some();
-        if !is_real || ballot != self.s.ballot || self.s.role == Role::Follower {
+        if !is_real || ballot != self.state.ballot || self.state.role == Role::Follower {
             return;
         }
-        self.s.heard = self.s.heard.max(promised);
+        self.state.heard = self.state.heard.max(promised);
         if self.step_down_if_preempted(promised) && !self.paxos.spec.back_off {
             self.start_election();
         }
@@ -152,9 +153,9 @@ impl Step<'_> {
     /// write of the leader's own acceptance, which counts towards the quorum once it is durable
     /// (see `on_saved`).
     fn propose(&mut self, slot: u64, command: Option<Command>) {
-        let ballot = self.s.ballot;
+        let ballot = self.state.ballot;
         self.send_to_others(&Message::Accept { ballot, slot, command });
-        self.s.open.insert(slot, Open::default());
+        self.state.open.insert(slot, Open::default());
         self.accept(slot, Entry { ballot, command });
     }
 
@@ -171,9 +172,9 @@ impl Step<'_> {
     /// Handles a completed disk write. The leader's own acceptance of each proposal in that write
     /// is now durable, so it is counted towards the quorum.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
-        while let Some(own) = self.s.own.pop_front_if(|own| own.ticket <= write_id) {
-            let me = self.s.me;
-            if own.ballot == self.s.ballot && self.s.role == Role::Leader {
+        while let Some(own) = self.state.own.pop_front_if(|own| own.ticket <= write_id) {
+            let me = self.state.me;
+            if own.ballot == self.state.ballot && self.state.role == Role::Leader {
                 self.on_accepted(me, own.ballot, own.slot);
             }
         }
@@ -181,14 +182,14 @@ impl Step<'_> {
 
     /// Handles `Accepted` (phase 2b). The value is chosen once a quorum has accepted it.
     pub(super) fn on_accepted(&mut self, from: u16, ballot: Ballot, slot: u64) {
-        if ballot != self.s.ballot || self.s.role != Role::Leader {
+        if ballot != self.state.ballot || self.state.role != Role::Leader {
             return self.report_containment("ballot check", from);
         }
-        let Some(open) = self.s.open.get_mut(&slot) else { return };
+        let Some(open) = self.state.open.get_mut(&slot) else { return };
         open.accepted.insert(from);
         if open.accepted.count() >= self.paxos.quorums().accept {
-            self.s.open.remove(&slot);
-            self.choose(slot);
+            self.state.open.remove(&slot);
+            self.mark_chosen(slot);
             self.send_to_others(&Message::Learn { ballot, slot });
         }
     }
@@ -201,28 +202,30 @@ impl Step<'_> {
     }
 
     fn send_heartbeat(&mut self) {
-        let (ballot, decided) = (self.s.ballot, self.s.decided);
+        let (ballot, decided) = (self.state.ballot, self.state.decided);
         self.send_to_others(&Message::Heartbeat { ballot, decided });
     }
 
     /// Sends a heartbeat, and retransmits any proposal that was sent before the previous heartbeat
     /// and is still not chosen.
     pub(super) fn heartbeat_due(&mut self) {
-        if self.s.role != Role::Leader {
+        if self.state.role != Role::Leader {
             return;
         }
         self.arm_heartbeat();
         self.send_heartbeat();
-        let ballot = self.s.ballot;
+        let ballot = self.state.ballot;
         let mut to_resend: Vec<(u64, Voters)> = Vec::new();
-        for (slot, open) in &mut self.s.open {
+        for (slot, open) in &mut self.state.open {
             if std::mem::replace(&mut open.old, true) && to_resend.len() < RESENT_MAX {
                 to_resend.push((*slot, open.accepted.clone()));
             }
         }
         for (slot, accepted) in to_resend {
-            let Some(command) = self.s.log.get(&slot).map(|entry| entry.command) else { continue };
-            let me = self.s.me;
+            let Some(command) = self.state.log.get(&slot).map(|entry| entry.command) else {
+                continue;
+            };
+            let me = self.state.me;
             let silent = |node: &u16| *node != me && !accepted.contains(*node);
             for node in (1..=self.paxos.nodes).filter(silent) {
                 self.send(node, Message::Accept { ballot, slot, command });
@@ -234,24 +237,24 @@ impl Step<'_> {
 
     /// Proposes a client request, or redirects the client to the leader. Reads also go through the
     /// log.
-    pub(super) fn request(&mut self, call: CallId, op: Op) {
-        if self.s.role != Role::Leader {
-            let leader = self.s.leader_address();
+    pub(super) fn on_client_request(&mut self, call: CallId, op: Op) {
+        if self.state.role != Role::Leader {
+            let leader = self.state.leader_address();
             return self.out.answer(call, Outcome::Redirect(leader));
         }
         let once = self.paxos.spec.idempotency;
-        if once && let Some(before) = self.s.store.known(call) {
+        if once && let Some(before) = self.state.store.known(call) {
             self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
                 self.out.answer(call, outcome);
             }
             return;
         }
-        if self.s.next > self.s.decided + OPEN_MAX {
+        if self.state.next > self.state.decided + OPEN_MAX {
             return; // Drop the request; the client will retry.
         }
-        let slot = self.s.next;
-        self.s.next += 1;
+        let slot = self.state.next;
+        self.state.next += 1;
         self.propose(slot, Some(Command { call, op, once }));
         self.persist_proposals();
     }

@@ -10,15 +10,15 @@ use crate::sim::{Address, ProtocolEvent, Role};
 
 impl Step<'_> {
     /// Marks a slot's entry as chosen, and applies all chosen slots up to the first gap.
-    pub(super) fn choose(&mut self, slot: u64) {
-        if slot > self.s.decided && slot <= self.s.decided + AHEAD_MAX {
-            self.s.chosen.insert(slot);
+    pub(super) fn mark_chosen(&mut self, slot: u64) {
+        if slot > self.state.decided && slot <= self.state.decided + AHEAD_MAX {
+            self.state.chosen.insert(slot);
         }
-        while self.s.chosen.first() == Some(&(self.s.decided + 1)) {
-            let Some((entry, applied)) = self.s.apply_next() else { break };
-            self.s.chosen.pop_first();
-            self.out.note(ProtocolEvent::Decided { slot: self.s.decided, entry: entry.slot() });
-            let Some(command) = entry.command.filter(|_| self.s.role == Role::Leader) else {
+        while self.state.chosen.first() == Some(&(self.state.decided + 1)) {
+            let Some((entry, applied)) = self.state.apply_next() else { break };
+            self.state.chosen.pop_first();
+            self.out.note(ProtocolEvent::Decided { slot: self.state.decided, entry: entry.slot() });
+            let Some(command) = entry.command.filter(|_| self.state.role == Role::Leader) else {
                 continue;
             };
             // Send the result to the client. Only the leader gets here; a client that sent its
@@ -40,60 +40,60 @@ impl Step<'_> {
     /// Handles `Learn`. If this node accepted the slot in the same ballot, it already has the
     /// value, because a leader proposes only one value per slot and ballot.
     pub(super) fn learn(&mut self, ballot: Ballot, slot: u64) {
-        if self.s.log.get(&slot).is_some_and(|entry| entry.ballot == ballot) {
-            self.choose(slot);
+        if self.state.log.get(&slot).is_some_and(|entry| entry.ballot == ballot) {
+            self.mark_chosen(slot);
         }
     }
 
     /// Handles the leader's heartbeat: resets the election timer, and learns or requests the log
     /// entries up to the leader's `decided` slot.
-    pub(super) fn heartbeat(&mut self, from: u16, ballot: Ballot, decided: u64) {
-        if !self.belongs_to(ballot, from) {
+    pub(super) fn on_heartbeat(&mut self, from: u16, ballot: Ballot, decided: u64) {
+        if !self.owns_ballot(ballot, from) {
             return;
         }
-        if ballot < self.s.promised {
+        if ballot < self.state.promised {
             return self.refuse(from, ballot, 0);
         }
         self.follow_leader(from, ballot);
-        while self.s.decided < decided {
-            let slot = self.s.decided + 1;
-            match self.s.log.get(&slot) {
-                Some(entry) if entry.ballot == ballot => self.choose(slot),
+        while self.state.decided < decided {
+            let slot = self.state.decided + 1;
+            match self.state.log.get(&slot) {
+                Some(entry) if entry.ballot == ballot => self.mark_chosen(slot),
                 _ => break,
             }
         }
-        if self.s.decided < decided {
-            self.send(from, Message::Ask { first: self.s.decided + 1 });
+        if self.state.decided < decided {
+            self.send(from, Message::Ask { first: self.state.decided + 1 });
         }
     }
 
     /// Recognises `from` as the leader of `ballot` and resets the election timer.
     pub(super) fn follow_leader(&mut self, from: u16, ballot: Ballot) {
-        self.s.heard = self.s.heard.max(ballot);
+        self.state.heard = self.state.heard.max(ballot);
         self.step_down_if_preempted(ballot);
-        if self.s.role == Role::Follower {
-            self.s.leader = Some(from);
+        if self.state.role == Role::Follower {
+            self.state.leader = Some(from);
             self.arm_election();
         }
     }
 
     /// Sends a lagging node a batch of decided entries, starting at slot `first`.
     pub(super) fn send_catch_up(&mut self, to: u16, first: u64) {
-        let upto = self.s.decided;
+        let upto = self.state.decided;
         if first == 0 || first > upto {
             return;
         }
-        let known = self.s.log.range(first..=upto).take(TAUGHT_MAX);
+        let known = self.state.log.range(first..=upto).take(TAUGHT_MAX);
         let entries: Entries = known.map(|(slot, entry)| (*slot, *entry)).collect();
         self.send(to, Message::Teach { entries });
     }
 
     /// Handles a catch-up batch, and requests another if the batch was full.
     pub(super) fn on_catch_up(&mut self, from: u16, entries: &Entries) {
-        let before = self.s.decided;
+        let before = self.state.decided;
         self.learn_decided(entries, u64::MAX);
-        if self.s.decided > before && entries.as_slice().len() >= TAUGHT_MAX {
-            self.out.send(Address::Node(from), Message::Ask { first: self.s.decided + 1 });
+        if self.state.decided > before && entries.as_slice().len() >= TAUGHT_MAX {
+            self.out.send(Address::Node(from), Message::Ask { first: self.state.decided + 1 });
         }
     }
 
@@ -102,14 +102,14 @@ impl Step<'_> {
     /// cannot overwrite the entry.
     pub(super) fn learn_decided(&mut self, entries: &Entries, upto: u64) {
         for (slot, entry) in entries.as_slice() {
-            if *slot > self.s.decided && *slot <= upto && !self.s.chosen.contains(slot) {
-                if *slot > self.s.decided + AHEAD_MAX {
+            if *slot > self.state.decided && *slot <= upto && !self.state.chosen.contains(slot) {
+                if *slot > self.state.decided + AHEAD_MAX {
                     return;
                 }
                 self.promise(entry.ballot);
                 self.step_down_if_preempted(entry.ballot);
                 self.accept(*slot, *entry);
-                self.choose(*slot);
+                self.mark_chosen(*slot);
             }
         }
     }

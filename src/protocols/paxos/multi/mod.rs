@@ -159,8 +159,8 @@ impl MultiPaxosSpec {
     /// Fails if a timer or quorum is invalid, or `heartbeat` is not shorter than the election
     /// timeout.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        crate::protocols::timers("election_timeout", &self.election_timeout)?;
-        crate::protocols::timer("heartbeat", self.heartbeat)?;
+        crate::protocols::check_timer_range("election_timeout", &self.election_timeout)?;
+        crate::protocols::check_timer("heartbeat", self.heartbeat)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)?;
         let (heartbeat, shortest) = (self.heartbeat, *self.election_timeout.0.start());
         if heartbeat < shortest {
@@ -290,6 +290,6 @@ impl Protocol for MultiPaxos {
     }
 
     fn flip(what: Flip<'_, MultiPaxos>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }

@@ -24,7 +24,7 @@ impl MultiPaxos {
             ("leader", leader),
             ("decided", format!("up to slot {}", s.decided)),
             ("last accepted", format!("slot {}", s.last_slot())),
-            ("waiting for", self.waits_for(s)),
+            ("waiting for", self.describe_wait(s)),
         ];
         let quorums = self.quorums();
         match s.role {
@@ -58,7 +58,7 @@ impl MultiPaxos {
         }
     }
 
-    fn waits_for(&self, s: &State) -> String {
+    fn describe_wait(&self, s: &State) -> String {
         let timeout = &self.spec.election_timeout;
         match s.role {
             Role::Candidate => format!("promises; retries with a higher ballot after {timeout}"),

@@ -12,7 +12,7 @@ use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, WriteId};
 /// changes to write to disk.
 pub(super) struct Step<'a> {
     pub paxos: &'a MultiPaxos,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<MultiPaxos>,
     /// Whether the promised ballot has changed since the last disk write.
     promise_unsaved: bool,
@@ -23,19 +23,19 @@ pub(super) struct Step<'a> {
 impl<'a> Step<'a> {
     pub fn new(
         paxos: &'a MultiPaxos,
-        s: &'a mut State,
+        state: &'a mut State,
         out: &'a mut Outbox<MultiPaxos>,
     ) -> Step<'a> {
-        Step { paxos, s, out, promise_unsaved: false, unsaved: SmallVec::new() }
+        Step { paxos, state, out, promise_unsaved: false, unsaved: SmallVec::new() }
     }
 
     /// Dispatches one event to its handler, then writes any unsaved state changes to disk.
     pub fn handle(mut self, event: Event<MultiPaxos>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
-            Event::Timeout(Timer::Election) => self.election_timeout(),
+            Event::Timeout(Timer::Election) => self.on_election_timeout(),
             Event::Timeout(Timer::Heartbeat) => self.heartbeat_due(),
-            Event::Request { call, op } => self.request(call, op),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(write_id) => self.on_saved(write_id),
         }
         self.save();
@@ -43,7 +43,7 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.paxos.nodes) else { return };
-        if !self.s.suspected.is_empty() && self.s.suspected.remove(&from) {
+        if !self.state.suspected.is_empty() && self.state.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
         match msg {
@@ -57,7 +57,7 @@ impl<'a> Step<'a> {
             Message::Accepted { ballot, slot } => self.on_accepted(node, ballot, slot),
             Message::Refusal { ballot, promised, .. } => self.on_refusal(ballot, promised),
             Message::Learn { ballot, slot } => self.learn(ballot, slot),
-            Message::Heartbeat { ballot, decided } => self.heartbeat(node, ballot, decided),
+            Message::Heartbeat { ballot, decided } => self.on_heartbeat(node, ballot, decided),
             Message::Ask { first } => self.send_catch_up(node, first),
             Message::Teach { entries } => self.on_catch_up(node, &entries),
         }
@@ -70,7 +70,7 @@ impl<'a> Step<'a> {
     }
 
     pub fn send_to_others(&mut self, msg: &Message) {
-        let me = self.s.me;
+        let me = self.state.me;
         for node in (1..=self.paxos.nodes).filter(|node| *node != me) {
             self.send(node, msg.clone());
         }
@@ -92,16 +92,16 @@ impl<'a> Step<'a> {
         }
         self.promise_unsaved = false;
         let entries = std::mem::take(&mut self.unsaved);
-        let leads = self.s.role == Role::Leader;
-        let ballot = self.s.ballot;
+        let leads = self.state.role == Role::Leader;
+        let ballot = self.state.ballot;
         let own: SmallVec<[u64; 1]> = entries
             .iter()
             .filter(|(_, entry)| leads && entry.ballot == ballot)
             .map(|(slot, _)| *slot)
             .collect();
-        let (promised, decided) = (self.s.promised, self.s.decided);
+        let (promised, decided) = (self.state.promised, self.state.decided);
         let write_id = self.out.save(Delta { promised, decided, entries });
-        self.s.own.extend(own.into_iter().map(|slot| SelfAcceptance {
+        self.state.own.extend(own.into_iter().map(|slot| SelfAcceptance {
             ticket: write_id,
             ballot,
             slot,
@@ -115,12 +115,12 @@ impl<'a> Step<'a> {
 
     /// Changes this node's role and records the change in the trace.
     pub fn set_role(&mut self, role: Role, ballot: Ballot) {
-        self.s.role = role;
+        self.state.role = role;
         self.out.note(ProtocolEvent::Role { role, epoch: ballot.0 });
     }
 
     /// Returns whether `node` owns `ballot`. Only a Byzantine node uses another node's ballot.
-    pub fn belongs_to(&self, ballot: Ballot, node: u16) -> bool {
+    pub fn owns_ballot(&self, ballot: Ballot, node: u16) -> bool {
         ballot.owner(self.paxos.nodes) == Some(node)
     }
 
@@ -129,20 +129,20 @@ impl<'a> Step<'a> {
     /// Phase 1b: promises `ballot` for all slots, and reports the entries accepted from slot
     /// `first` onwards (§3).
     fn handle_prepare(&mut self, from: u16, ballot: Ballot, first: u64) {
-        if !self.belongs_to(ballot, from) {
+        if !self.owns_ballot(ballot, from) {
             return;
         }
-        if ballot < self.s.promised {
+        if ballot < self.state.promised {
             return self.refuse(from, ballot, 0);
         }
-        if self.s.decided.saturating_sub(first) >= ENTRIES_MAX {
+        if self.state.decided.saturating_sub(first) >= ENTRIES_MAX {
             return self.send_catch_up(from, first); // The proposer must catch up first.
         }
         self.promise(ballot);
         self.arm_election();
         self.save_before_sending();
         let accepted = self.accepted_from(first);
-        let decided = self.s.decided;
+        let decided = self.state.decided;
         self.send(from, Message::Promise { ballot, decided, accepted });
         if self.step_down_if_preempted(ballot) && !self.paxos.spec.back_off {
             self.start_election();
@@ -151,22 +151,22 @@ impl<'a> Step<'a> {
 
     /// Returns the entries accepted from slot `first` onwards.
     pub fn accepted_from(&self, first: u64) -> Entries {
-        let entries = self.s.log.range(first..);
+        let entries = self.state.log.range(first..);
         entries.map(|(slot, entry)| (*slot, *entry)).collect()
     }
 
     /// Phase 2b: accepts the proposal unless a higher ballot was promised.
     fn handle_accept(&mut self, from: u16, slot: u64, entry: Entry) {
         let ballot = entry.ballot;
-        if !self.belongs_to(ballot, from) {
+        if !self.owns_ballot(ballot, from) {
             return;
         }
-        if ballot < self.s.promised {
+        if ballot < self.state.promised {
             return self.refuse(from, ballot, slot);
         }
         self.promise(ballot);
         self.follow_leader(from, ballot);
-        if slot == 0 || slot > self.s.decided + AHEAD_MAX {
+        if slot == 0 || slot > self.state.decided + AHEAD_MAX {
             return; // Too far behind; the next heartbeat starts a catch-up.
         }
         self.accept(slot, entry);
@@ -175,9 +175,9 @@ impl<'a> Step<'a> {
     }
 
     pub fn promise(&mut self, ballot: Ballot) {
-        self.s.heard = self.s.heard.max(ballot);
-        if ballot > self.s.promised {
-            (self.s.promised, self.promise_unsaved) = (ballot, true);
+        self.state.heard = self.state.heard.max(ballot);
+        if ballot > self.state.promised {
+            (self.state.promised, self.promise_unsaved) = (ballot, true);
             if let Some(owner) = ballot.owner(self.paxos.nodes) {
                 let candidate = Address::Node(owner);
                 self.out.note(ProtocolEvent::Voted { epoch: ballot.0, candidate });
@@ -187,12 +187,13 @@ impl<'a> Step<'a> {
 
     /// Stores an entry that was accepted or learnt to be chosen.
     pub fn accept(&mut self, slot: u64, entry: Entry) {
-        let before = self.s.log.insert(slot, entry);
+        let before = self.state.log.insert(slot, entry);
         if before == Some(entry) {
             return;
         }
         self.unsaved.push((slot, entry));
-        if slot <= self.s.decided && before.is_none_or(|before| before.command != entry.command) {
+        if slot <= self.state.decided && before.is_none_or(|before| before.command != entry.command)
+        {
             // An already decided slot was overwritten, which cannot happen in a correct run. Report
             // it, but do not roll back the command that was applied.
             self.out.note(ProtocolEvent::Other("decided slot overwritten", [slot, entry.ballot.0]));
@@ -201,7 +202,7 @@ impl<'a> Step<'a> {
 
     pub fn refuse(&mut self, from: u16, ballot: Ballot, slot: u64) {
         self.report_containment("ballot check", from);
-        let promised = self.s.promised;
+        let promised = self.state.promised;
         self.send(from, Message::Refusal { ballot, promised, slot });
     }
 }

@@ -11,7 +11,7 @@ const FORGED_VALUE_OFFSET: u64 = 1_000_000_000_000;
 const FORGED_SERIAL_BIT: u32 = 1 << 31;
 /// Number of low bits of a proposed value that a bit-flip fault can hit. Limited so that the
 /// corrupted value is still plausible.
-const BITS: u64 = 24;
+const FLIPPABLE_BITS: u64 = 24;
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any. The forgery depends on
 /// `lie_kind`.
@@ -49,9 +49,9 @@ fn fabricate_value(mut value: Value) -> Value {
 
 /// Flips a bit of the proposed value in a node's memory, on its disk or in a message. Returns
 /// `false` if the target contains no value.
-pub(super) fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
+pub(super) fn flip_bit(what: Flip<'_, Paxos>, bit: u64) -> bool {
     let place = match what {
-        Flip::State(state) => pick_value_in_memory(state, bit / BITS),
+        Flip::State(state) => pick_value_in_memory(state, bit / FLIPPABLE_BITS),
         Flip::Stable(stable) => stable.accepted.as_mut().map(|last| &mut last.value),
         Flip::Msg(
             Message::Accept(proposal)
@@ -61,7 +61,7 @@ pub(super) fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
         ) => Some(&mut proposal.value),
         Flip::Msg(_) => None,
     };
-    place.map(|value| value.value ^= 1 << (bit % BITS)).is_some()
+    place.map(|value| value.value ^= 1 << (bit % FLIPPABLE_BITS)).is_some()
 }
 
 /// Selects the node's decided, accepted or currently proposed value, using the random number

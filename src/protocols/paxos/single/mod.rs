@@ -112,8 +112,8 @@ impl PaxosSpec {
     /// # Errors
     /// Fails if a timer or quorum is invalid.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        crate::protocols::timers("timeout", &self.timeout)?;
-        crate::protocols::timers("wait", &self.wait)?;
+        crate::protocols::check_timer_range("timeout", &self.timeout)?;
+        crate::protocols::check_timer_range("wait", &self.wait)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)
     }
 
@@ -166,18 +166,18 @@ impl Paxos {
     }
 
     /// Returns the backoff range after `failures` consecutive failed rounds.
-    fn back_off(&self, failures: u8) -> RangeInclusive<Span> {
-        doubled(&self.spec.wait, failures.min(DOUBLINGS_MAX))
+    fn backoff_range(&self, failures: u8) -> RangeInclusive<Span> {
+        exponential_range(&self.spec.wait, failures.min(DOUBLINGS_MAX))
     }
 
     /// Returns the quorum timeout range after `failures` consecutive failed rounds.
     fn quorum_timeout(&self, failures: u8) -> RangeInclusive<Span> {
         let doublings = if self.spec.back_off { failures.min(PATIENCE_DOUBLINGS_MAX) } else { 0 };
-        doubled(&self.spec.timeout, doublings)
+        exponential_range(&self.spec.timeout, doublings)
     }
 }
 
-fn doubled(range: &SpanRange, times: u8) -> RangeInclusive<Span> {
+fn exponential_range(range: &SpanRange, times: u8) -> RangeInclusive<Span> {
     Span(range.0.start().0 << times)..=Span(range.0.end().0 << times)
 }
 
@@ -198,7 +198,7 @@ impl Protocol for Paxos {
     }
 
     fn step(&self, state: &mut State, event: Event<Paxos>, out: &mut Outbox<Paxos>) {
-        Step { paxos: self, s: state, out, unsaved: false }.handle(&event);
+        Step { paxos: self, state: state, out, unsaved: false }.handle(&event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -248,6 +248,6 @@ impl Protocol for Paxos {
     }
 
     fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
-        byzantine::flip(what, bit)
+        byzantine::flip_bit(what, bit)
     }
 }

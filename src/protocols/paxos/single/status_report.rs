@@ -21,21 +21,25 @@ impl Paxos {
     pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let nothing = || "none".to_owned();
         let named = |proposal: &Proposal| {
-            format!("{} in ballot {}", text(proposal), self.format_ballot(proposal.ballot))
+            format!(
+                "{} in ballot {}",
+                format_proposal(proposal),
+                self.format_ballot(proposal.ballot)
+            )
         };
         let lines = vec![
             ("promised", self.format_ballot(s.promised)),
             ("accepted", s.accepted.as_ref().map_or_else(nothing, named)),
-            ("chosen", s.decided.as_ref().map_or_else(|| "unknown".to_owned(), text)),
+            ("chosen", s.decided.as_ref().map_or_else(|| "unknown".to_owned(), format_proposal)),
             ("proposal", self.describe_round(s)),
-            ("waiting for", self.waits_for(s)),
+            ("waiting for", self.describe_wait(s)),
             ("requests", s.waiting.len().to_string()),
         ];
         let known = s.decided.as_ref().or(s.accepted.as_ref()).filter(|_| rows > 0);
         let row = known.map(|proposal| LogRow {
             slot: 1,
             epoch: proposal.ballot.0,
-            text: text(proposal),
+            text: format_proposal(proposal),
             decided: s.decided.is_some(),
         });
         let store = s.decided.iter().map(|decided| (decided.value.key, decided.value.value));
@@ -66,7 +70,7 @@ impl Paxos {
         }
     }
 
-    fn waits_for(&self, s: &State) -> String {
+    fn describe_wait(&self, s: &State) -> String {
         match &s.round {
             Some(_) => format!("a quorum; retries after {}", self.spec.timeout),
             None if s.backing_off => "its backoff to end, then retries".to_owned(),
@@ -75,6 +79,6 @@ impl Paxos {
     }
 }
 
-fn text(proposal: &Proposal) -> String {
+fn format_proposal(proposal: &Proposal) -> String {
     format!("k{} := {}", proposal.value.key, proposal.value.value)
 }

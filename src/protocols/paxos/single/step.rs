@@ -13,7 +13,7 @@ const SLOT: u64 = 1;
 /// A node's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
     pub paxos: &'a Paxos,
-    pub s: &'a mut State,
+    pub state: &'a mut State,
     pub out: &'a mut Outbox<Paxos>,
     /// Whether the promised ballot or accepted proposal has changed since the last disk write.
     pub unsaved: bool,
@@ -24,12 +24,12 @@ impl Step<'_> {
     pub fn handle(mut self, event: &Event<Paxos>) {
         match *event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
-            Event::Timeout(Timer::Round) => self.round_timeout(),
+            Event::Timeout(Timer::Round) => self.on_round_timeout(),
             Event::Timeout(Timer::BackOff) => {
-                self.s.backing_off = false;
+                self.state.backing_off = false;
                 self.begin_round();
             }
-            Event::Request { call, op } => self.request(call, op),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(write_id) => self.on_saved(write_id),
         }
         self.save();
@@ -54,7 +54,7 @@ impl Step<'_> {
     }
 
     fn send_to_others(&mut self, msg: Message) {
-        let me = self.s.me;
+        let me = self.state.me;
         for node in (1..=self.paxos.nodes).filter(|node| *node != me) {
             self.send(node, msg);
         }
@@ -74,7 +74,7 @@ impl Step<'_> {
         if !std::mem::take(&mut self.unsaved) {
             return None;
         }
-        Some(self.out.save(Stable { promised: self.s.promised, accepted: self.s.accepted }))
+        Some(self.out.save(Stable { promised: self.state.promised, accepted: self.state.accepted }))
     }
 
     fn report_containment(&mut self, by: &'static str, from: u16) {
@@ -84,13 +84,13 @@ impl Step<'_> {
     /// Ignores a response that arrives after its round has ended. If this node has since promised a
     /// higher ballot, records the rejection in the trace.
     fn on_late_response(&mut self, from: u16, ballot: Ballot) {
-        if ballot < self.s.promised {
+        if ballot < self.state.promised {
             self.report_containment("ballot check", from);
         }
     }
 
     /// Returns whether `node` owns `ballot`. Only a Byzantine node uses another node's ballot.
-    fn belongs_to(&self, ballot: Ballot, node: u16) -> bool {
+    fn owns_ballot(&self, ballot: Ballot, node: u16) -> bool {
         ballot.owner(self.paxos.nodes) == Some(node)
     }
 
@@ -98,27 +98,27 @@ impl Step<'_> {
 
     /// Phase 1b: promises the ballot unless a higher one has been promised (§2.2).
     fn on_prepare(&mut self, from: u16, ballot: Ballot) {
-        if !self.belongs_to(ballot, from) {
+        if !self.owns_ballot(ballot, from) {
             return;
         }
-        if ballot < self.s.promised {
+        if ballot < self.state.promised {
             return self.refuse(from, ballot);
         }
         self.promise(ballot);
         self.save_before_sending();
-        self.send(from, Message::Promise { ballot, accepted: self.s.accepted });
+        self.send(from, Message::Promise { ballot, accepted: self.state.accepted });
         self.abandon_if_preempted(ballot);
     }
 
     /// Phase 2b: accepts the proposal unless a higher ballot has been promised (P1a, §2.2).
     fn on_accept(&mut self, from: u16, proposal: Proposal) {
-        if !self.belongs_to(proposal.ballot, from) {
+        if !self.owns_ballot(proposal.ballot, from) {
             return;
         }
-        if proposal.ballot < self.s.promised {
+        if proposal.ballot < self.state.promised {
             return self.refuse(from, proposal.ballot);
         }
-        if self.s.accepted.is_some_and(|last| {
+        if self.state.accepted.is_some_and(|last| {
             last.ballot == proposal.ballot && last.value.call.key() != proposal.value.call.key()
         }) {
             // Reject a second value for the same ballot. A correct proposer proposes only one, so
@@ -133,18 +133,18 @@ impl Step<'_> {
     }
 
     fn promise(&mut self, ballot: Ballot) {
-        if ballot > self.s.promised {
-            (self.s.promised, self.unsaved) = (ballot, true);
-            self.s.heard = self.s.heard.max(ballot);
+        if ballot > self.state.promised {
+            (self.state.promised, self.unsaved) = (ballot, true);
+            self.state.heard = self.state.heard.max(ballot);
             let candidate = ballot.owner(self.paxos.nodes).map(Address::Node);
-            let candidate = candidate.unwrap_or(Address::Node(self.s.me));
+            let candidate = candidate.unwrap_or(Address::Node(self.state.me));
             self.out.note(ProtocolEvent::Voted { epoch: ballot.0, candidate });
         }
     }
 
     fn accept(&mut self, proposal: Proposal) {
-        if self.s.accepted != Some(proposal) {
-            (self.s.accepted, self.unsaved) = (Some(proposal), true);
+        if self.state.accepted != Some(proposal) {
+            (self.state.accepted, self.unsaved) = (Some(proposal), true);
         }
     }
 
@@ -152,8 +152,8 @@ impl Step<'_> {
     /// value in a `Learn` instead, so that the proposer need not win a round to learn it (§2.3).
     fn refuse(&mut self, from: u16, ballot: Ballot) {
         self.report_containment("ballot check", from);
-        let refusal = Message::Refusal { ballot, promised: self.s.promised };
-        self.send(from, self.s.decided.map_or(refusal, Message::Learn));
+        let refusal = Message::Refusal { ballot, promised: self.state.promised };
+        self.send(from, self.state.decided.map_or(refusal, Message::Learn));
     }
 
     // Proposer rules.
@@ -161,30 +161,30 @@ impl Step<'_> {
     /// Phase 1a: picks a ballot higher than any seen and sends `Prepare` (§2.2). The ballot is
     /// persisted first, so that it is not reused for another value after a restart (§2.5).
     fn begin_round(&mut self) {
-        if self.s.decided.is_some() || self.s.waiting.is_empty() {
+        if self.state.decided.is_some() || self.state.waiting.is_empty() {
             return;
         }
-        let above = self.s.heard.max(self.s.promised);
-        let Some(ballot) = above.next(self.s.me, self.paxos.nodes) else { return };
-        self.s.waiting.iter_mut().for_each(|waiting| waiting.before_round = true);
+        let above = self.state.heard.max(self.state.promised);
+        let Some(ballot) = above.next(self.state.me, self.paxos.nodes) else { return };
+        self.state.waiting.iter_mut().for_each(|waiting| waiting.before_round = true);
         self.out.note(ProtocolEvent::Role { role: Role::Proposer, epoch: ballot.0 });
         self.promise(ballot);
-        self.out.arm(Timer::Round, self.paxos.quorum_timeout(self.s.failures));
+        self.out.arm(Timer::Round, self.paxos.quorum_timeout(self.state.failures));
         self.save_before_sending();
         self.send_to_others(Message::Prepare { ballot });
         let (promises, highest) = (Voters::default(), None);
-        self.s.round = Some(Round { ballot, phase: Phase::Prepare { promises, highest } });
+        self.state.round = Some(Round { ballot, phase: Phase::Prepare { promises, highest } });
         // Count this node's own promise without waiting for the disk. This is safe because
         // `Prepare` is sent only after the write, so no other promise can arrive before this one is
         // durable.
-        let (me, accepted) = (self.s.me, self.s.accepted);
+        let (me, accepted) = (self.state.me, self.state.accepted);
         self.on_promise(me, ballot, accepted);
     }
 
     /// Handles a `Promise` (phase 1b).
     fn on_promise(&mut self, from: u16, ballot: Ballot, accepted: Option<Proposal>) {
         let quorum = self.paxos.quorums().prepare;
-        let Some(round) = self.s.round.as_mut().filter(|round| round.ballot == ballot) else {
+        let Some(round) = self.state.round.as_mut().filter(|round| round.ballot == ballot) else {
             return self.on_late_response(from, ballot);
         };
         let Phase::Prepare { promises, highest } = &mut round.phase else { return };
@@ -199,7 +199,7 @@ impl Step<'_> {
     /// Picks the value to propose: that of the highest-numbered reported proposal, or the node's
     /// own value if none was reported (P2c, §2.2).
     fn choose_value(&mut self, ballot: Ballot, highest: Option<Proposal>) {
-        let own = self.s.waiting.iter().find_map(|waiting| match waiting.op {
+        let own = self.state.waiting.iter().find_map(|waiting| match waiting.op {
             Op::Write { key, value } => Some(Value { call: waiting.call, key, value }),
             Op::Read { .. } => None,
         });
@@ -207,7 +207,7 @@ impl Step<'_> {
             (Some(bound), own) => {
                 let key = |value: Value| value.call.key();
                 if own.is_some_and(|own| key(own) != key(bound.value)) {
-                    let proposer = bound.ballot.owner(self.paxos.nodes).unwrap_or(self.s.me);
+                    let proposer = bound.ballot.owner(self.paxos.nodes).unwrap_or(self.state.me);
                     self.report_containment("adopted value", proposer);
                 }
                 bound.value
@@ -223,13 +223,13 @@ impl Step<'_> {
     fn answer_empty_reads(&mut self) {
         self.end_round();
         let out = &mut *self.out;
-        self.s.waiting.retain(|waiting| {
+        self.state.waiting.retain(|waiting| {
             if waiting.before_round {
                 out.answer(waiting.call, Outcome::Read(None));
             }
             !waiting.before_round
         });
-        self.s.failures = 0;
+        self.state.failures = 0;
         self.begin_round();
     }
 
@@ -243,9 +243,9 @@ impl Step<'_> {
         let own = self.save().unwrap_or_default();
         let accepted = Voters::default();
         let phase = Phase::Accept { value: proposal.value, accepted, own };
-        self.s.round = Some(Round { ballot: proposal.ballot, phase });
+        self.state.round = Some(Round { ballot: proposal.ballot, phase });
         if !self.paxos.spec.sync_first || own == WriteId::default() {
-            let me = self.s.me;
+            let me = self.state.me;
             self.on_accepted(me, proposal);
         }
     }
@@ -253,11 +253,12 @@ impl Step<'_> {
     /// Handles a completed disk write. If this node's acceptance of its own proposal is now
     /// durable, counts that acceptance towards the quorum.
     fn on_saved(&mut self, write_id: WriteId) {
-        let Some(Round { ballot, phase: Phase::Accept { value, own, .. } }) = &self.s.round else {
+        let Some(Round { ballot, phase: Phase::Accept { value, own, .. } }) = &self.state.round
+        else {
             return;
         };
         if write_id >= *own {
-            let (me, proposal) = (self.s.me, Proposal { ballot: *ballot, value: *value });
+            let (me, proposal) = (self.state.me, Proposal { ballot: *ballot, value: *value });
             self.on_accepted(me, proposal);
         }
     }
@@ -266,43 +267,44 @@ impl Step<'_> {
     /// a new round. The retry waits for a backoff if `back_off` is set; otherwise two dueling
     /// proposers can livelock (§2.4).
     fn abandon_if_preempted(&mut self, ballot: Ballot) {
-        if self.s.round.as_ref().is_none_or(|round| round.ballot >= ballot) {
+        if self.state.round.as_ref().is_none_or(|round| round.ballot >= ballot) {
             return;
         }
         self.end_round();
         if !self.paxos.spec.back_off {
             return self.begin_round();
         }
-        self.out.arm(Timer::BackOff, self.paxos.back_off(self.s.failures));
-        self.s.backing_off = true;
+        self.out.arm(Timer::BackOff, self.paxos.backoff_range(self.state.failures));
+        self.state.backing_off = true;
         self.count_failure();
     }
 
     fn count_failure(&mut self) {
-        self.s.failures = (self.s.failures + 1).min(DOUBLINGS_MAX);
+        self.state.failures = (self.state.failures + 1).min(DOUBLINGS_MAX);
     }
 
     /// Handles a `Refusal`: an acceptor has promised a higher ballot.
     fn on_refusal(&mut self, ballot: Ballot, promised: Ballot) {
         let is_real = promised.owner(self.paxos.nodes).is_some();
-        if is_real && self.s.round.as_ref().is_some_and(|round| round.ballot == ballot) {
-            self.s.heard = self.s.heard.max(promised);
+        if is_real && self.state.round.as_ref().is_some_and(|round| round.ballot == ballot) {
+            self.state.heard = self.state.heard.max(promised);
             self.abandon_if_preempted(promised);
         }
     }
 
     /// Retries with a higher ballot after a round reaches no quorum in time, because messages were
     /// lost or acceptors are down. The same ballot could be retried, but a higher one is simpler.
-    fn round_timeout(&mut self) {
-        self.s.round = None;
+    fn on_round_timeout(&mut self) {
+        self.state.round = None;
         self.count_failure();
         self.begin_round();
     }
 
     fn end_round(&mut self) {
-        if self.s.round.take().is_some() {
+        if self.state.round.take().is_some() {
             self.out.disarm(Timer::Round);
-            self.out.note(ProtocolEvent::Role { role: Role::Acceptor, epoch: self.s.promised.0 });
+            self.out
+                .note(ProtocolEvent::Role { role: Role::Acceptor, epoch: self.state.promised.0 });
         }
     }
 
@@ -311,7 +313,7 @@ impl Step<'_> {
     /// Handles an `Accepted` (phase 2b). The value is chosen once a quorum has accepted it (§2.3).
     fn on_accepted(&mut self, from: u16, proposal: Proposal) {
         let (quorum, by_quorum) = (self.paxos.quorums().accept, self.paxos.spec.learn_by_quorum);
-        let round = self.s.round.as_mut().filter(|round| round.ballot == proposal.ballot);
+        let round = self.state.round.as_mut().filter(|round| round.ballot == proposal.ballot);
         let Some(Phase::Accept { value, accepted, .. }) = round.map(|round| &mut round.phase)
         else {
             return self.on_late_response(from, proposal.ballot);
@@ -320,7 +322,7 @@ impl Step<'_> {
             return self.report_containment("learning quorum", from);
         }
         accepted.insert(from);
-        if accepted.count() >= quorum || !by_quorum && from != self.s.me {
+        if accepted.count() >= quorum || !by_quorum && from != self.state.me {
             self.learn(proposal);
             self.send_to_others(Message::Learn(proposal));
         }
@@ -328,7 +330,7 @@ impl Step<'_> {
 
     /// Records the chosen proposal and responds to all pending requests.
     fn learn(&mut self, proposal: Proposal) {
-        if let Some(known) = self.s.decided {
+        if let Some(known) = self.state.decided {
             if known.value != proposal.value {
                 // A second, different value was chosen, which cannot happen in a correct run.
                 // Report it and keep the first value, which clients may have seen.
@@ -339,13 +341,13 @@ impl Step<'_> {
             }
             return;
         }
-        self.s.decided = Some(proposal);
+        self.state.decided = Some(proposal);
         self.out.note(ProtocolEvent::Decided { slot: SLOT, entry: proposal.slot() });
         self.end_round();
-        if std::mem::take(&mut self.s.backing_off) {
+        if std::mem::take(&mut self.state.backing_off) {
             self.out.disarm(Timer::BackOff);
         }
-        for waiting in std::mem::take(&mut self.s.waiting) {
+        for waiting in std::mem::take(&mut self.state.waiting) {
             self.out.answer(waiting.call, outcome(&proposal.value, waiting.call, waiting.op));
         }
     }
@@ -353,17 +355,17 @@ impl Step<'_> {
     // Client request handling.
 
     /// Handles a client request: responds if the decision is known, and queues it otherwise.
-    fn request(&mut self, call: CallId, op: Op) {
-        if let Some(decided) = self.s.decided {
+    fn on_client_request(&mut self, call: CallId, op: Op) {
+        if let Some(decided) = self.state.decided {
             return self.out.answer(call, outcome(&decided.value, call, op));
         }
         let same = |waiting: &&mut Waiting| waiting.call.key() == call.key();
-        if let Some(known) = self.s.waiting.iter_mut().find(same) {
+        if let Some(known) = self.state.waiting.iter_mut().find(same) {
             known.call = call; // A retry: respond to the newest attempt.
-        } else if self.s.waiting.len() < WAITING_MAX {
-            self.s.waiting.push(Waiting { call, op, before_round: false });
+        } else if self.state.waiting.len() < WAITING_MAX {
+            self.state.waiting.push(Waiting { call, op, before_round: false });
         }
-        if self.s.round.is_none() && !self.s.backing_off {
+        if self.state.round.is_none() && !self.state.backing_off {
             self.begin_round();
         }
     }

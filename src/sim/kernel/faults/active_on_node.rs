@@ -1,6 +1,6 @@
 //! The faults active on one node. Each applied primitive is stored until its fault heals.
 
-use super::gray_reads::Cache;
+use super::gray_reads::GrayReadState;
 use super::misconfiguration::Setting;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
@@ -24,10 +24,10 @@ pub(crate) struct Omission {
 
 /// An active fault that adds processing time to each event.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Slowness {
+pub(crate) struct ActiveSlowdown {
     pub fault: FaultId,
     pub applied: EventId,
-    pub time: Span,
+    pub extra_time: Span,
 }
 
 /// An active fault that changes which writes a disk keeps in a crash. If there are several, the one
@@ -71,7 +71,7 @@ pub(crate) struct ActiveRejection {
     pub fault: FaultId,
     pub applied: EventId,
     pub rate: Rate,
-    pub how: Rejection,
+    pub kind: Rejection,
 }
 
 /// An active fault that returns stale or wrong values for a fraction of the keys.
@@ -79,9 +79,9 @@ pub(crate) struct ActiveRejection {
 pub(crate) struct ActiveContentFault {
     pub fault: FaultId,
     pub applied: EventId,
-    pub keys: Rate,
+    pub key_fraction: Rate,
     pub content: Content,
-    pub cache: Cache,
+    pub cache: GrayReadState,
 }
 
 /// An active fault that lets messages leave before preceding writes are durable.
@@ -121,7 +121,7 @@ impl SwitchOverride {
 
 /// An active misconfiguration.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ActiveSetting {
+pub(crate) struct ActiveMisconfig {
     pub fault: FaultId,
     pub applied: EventId,
     pub setting: Setting,
@@ -133,7 +133,7 @@ pub(crate) struct ActiveByzantineFault {
     pub fault: FaultId,
     pub applied: EventId,
     /// The Byzantine behavior, with all node selectors resolved.
-    pub lie: Lie,
+    pub behavior: Lie,
     /// Creates signatures for this Byzantine node and for the nodes that it colludes with.
     pub signer: ByzantineSigner,
 }
@@ -141,7 +141,7 @@ pub(crate) struct ActiveByzantineFault {
 impl ActiveByzantineFault {
     /// Returns whether this fault alters messages sent to `receiver`.
     pub fn alters_messages_to(&self, receiver: Address) -> bool {
-        match &self.lie {
+        match &self.behavior {
             Lie::Tell { to: None, .. } => true,
             Lie::Tell { to: Some(target), .. } => target.members().contains(&receiver),
             _ => false,
@@ -151,7 +151,7 @@ impl ActiveByzantineFault {
 
 /// An active fault that flips bits in a fraction of a node's outgoing messages.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Flips {
+pub(crate) struct ActiveBitFlips {
     pub fault: FaultId,
     pub applied: EventId,
     pub site: CorruptionSite,
@@ -162,19 +162,19 @@ pub(crate) struct Flips {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ActiveFaults {
     pub omissions: Vec<Omission>,
-    pub slowdowns: Vec<Slowness>,
+    pub slowdowns: Vec<ActiveSlowdown>,
     pub gray_faults: Vec<ActiveGrayFault>,
     pub rejections: Vec<ActiveRejection>,
-    pub contents: Vec<ActiveContentFault>,
-    pub early: Vec<ActiveEarlySend>,
-    pub settings: Vec<ActiveSetting>,
+    pub content_faults: Vec<ActiveContentFault>,
+    pub early_sends: Vec<ActiveEarlySend>,
+    pub settings: Vec<ActiveMisconfig>,
     pub switch_overrides: Vec<SwitchOverride>,
     pub process_faults: Vec<ActiveProcessFault>,
     pub durability_faults: Vec<ActiveDurabilityFault>,
-    pub writes: Vec<ActiveWriteFault>,
+    pub write_faults: Vec<ActiveWriteFault>,
     pub drifts: Vec<ActiveDrift>,
     pub byzantine_faults: Vec<ActiveByzantineFault>,
-    pub flips: Vec<Flips>,
+    pub flips: Vec<ActiveBitFlips>,
 }
 
 impl ActiveFaults {
@@ -198,13 +198,13 @@ impl ActiveFaults {
                 });
             }
             FaultPrimitive::Write { trouble, .. } => {
-                self.writes.push(ActiveWriteFault { fault, applied, kind: trouble });
+                self.write_faults.push(ActiveWriteFault { fault, applied, kind: trouble });
             }
             FaultPrimitive::Clock { drift_ppm: ppm, .. } => {
                 self.drifts.push(ActiveDrift { fault, applied, ppm });
             }
             FaultPrimitive::Service { time, .. } => {
-                self.slowdowns.push(Slowness { fault, applied, time });
+                self.slowdowns.push(ActiveSlowdown { fault, applied, extra_time: time });
             }
             FaultPrimitive::Gray { rate, delay, .. } => {
                 let drops = |delay: Span| delay == Span::ZERO;
@@ -213,55 +213,63 @@ impl ActiveFaults {
                 self.gray_faults.push(ActiveGrayFault { fault, applied, rate, delay });
             }
             FaultPrimitive::Reject { rate, how, .. } => {
-                self.rejections.push(ActiveRejection { fault, applied, rate, how });
+                self.rejections.push(ActiveRejection { fault, applied, rate, kind: how });
             }
             FaultPrimitive::Content { keys, content, .. } => {
-                let cache = Cache::default();
-                self.contents.push(ActiveContentFault { fault, applied, keys, content, cache });
+                let cache = GrayReadState::default();
+                self.content_faults.push(ActiveContentFault {
+                    fault,
+                    applied,
+                    key_fraction: keys,
+                    content,
+                    cache,
+                });
             }
             FaultPrimitive::Setting { setting, .. } => {
-                self.settings.push(ActiveSetting { fault, applied, setting });
+                self.settings.push(ActiveMisconfig { fault, applied, setting });
             }
-            FaultPrimitive::Early { .. } => self.early.push(ActiveEarlySend { fault, applied }),
+            FaultPrimitive::Early { .. } => {
+                self.early_sends.push(ActiveEarlySend { fault, applied })
+            }
             _ => {}
         }
     }
 
     /// Returns the active durability fault that loses the most data in a crash. It takes precedence
     /// over milder ones.
-    pub fn worst_disk(&self) -> Option<&ActiveDurabilityFault> {
+    pub fn worst_durability(&self) -> Option<&ActiveDurabilityFault> {
         self.durability_faults.iter().max_by_key(|active| active.durability)
     }
 
     /// Removes a healed fault's simple effects, such as omissions and slowdowns, from this node.
     /// The kernel removes crashes, pauses, durability changes, Byzantine behavior and bit flips
     /// itself, because they need further cleanup.
-    pub fn release(&mut self, fault: FaultId) {
+    pub fn remove_fault(&mut self, fault: FaultId) {
         self.omissions.retain(|active| active.fault != fault);
         self.slowdowns.retain(|active| active.fault != fault);
-        self.writes.retain(|active| active.fault != fault);
+        self.write_faults.retain(|active| active.fault != fault);
         self.drifts.retain(|active| active.fault != fault);
         self.gray_faults.retain(|active| active.fault != fault);
         self.rejections.retain(|active| active.fault != fault);
-        self.contents.retain(|active| active.fault != fault);
-        self.early.retain(|active| active.fault != fault);
+        self.content_faults.retain(|active| active.fault != fault);
+        self.early_sends.retain(|active| active.fault != fault);
         self.settings.retain(|active| active.fault != fault);
         self.switch_overrides.retain(|active| active.fault != fault);
     }
 
     /// Returns the IDs of the active faults, possibly with duplicates.
-    pub fn faults(&self) -> Vec<FaultId> {
+    pub fn fault_ids(&self) -> Vec<FaultId> {
         let mut faults: Vec<FaultId> =
             self.process_faults.iter().map(|active| active.fault).collect();
         faults.extend(self.omissions.iter().map(|active| active.fault));
         faults.extend(self.slowdowns.iter().map(|active| active.fault));
         faults.extend(self.durability_faults.iter().map(|active| active.fault));
-        faults.extend(self.writes.iter().map(|active| active.fault));
+        faults.extend(self.write_faults.iter().map(|active| active.fault));
         faults.extend(self.drifts.iter().map(|active| active.fault));
         faults.extend(self.gray_faults.iter().map(|active| active.fault));
         faults.extend(self.rejections.iter().map(|active| active.fault));
-        faults.extend(self.contents.iter().map(|active| active.fault));
-        faults.extend(self.early.iter().map(|active| active.fault));
+        faults.extend(self.content_faults.iter().map(|active| active.fault));
+        faults.extend(self.early_sends.iter().map(|active| active.fault));
         faults.extend(self.settings.iter().map(|active| active.fault));
         faults.extend(self.switch_overrides.iter().map(|active| active.fault));
         faults.extend(self.byzantine_faults.iter().map(|active| active.fault));
@@ -282,25 +290,25 @@ impl ActiveFaults {
 
     /// Returns the base processing time `own` plus any delay added by faults.
     pub fn processing_time(&self, own: Span) -> Span {
-        self.slowdowns.iter().fold(own, |sum, active| sum + active.time)
+        self.slowdowns.iter().fold(own, |sum, active| sum + active.extra_time)
     }
 
     /// Returns the base write latency `own` plus any delay added by faults.
     pub fn write_latency(&self, own: Span) -> Span {
-        self.writes.iter().fold(own, |sum, active| match active.kind {
+        self.write_faults.iter().fold(own, |sum, active| match active.kind {
             DiskFault::Slow(by) => sum + by,
             DiskFault::Hangs | DiskFault::Full => sum,
         })
     }
 
     /// Returns whether the disk has stopped completing writes.
-    pub fn hangs(&self) -> bool {
-        self.writes.iter().any(|active| active.kind == DiskFault::Hangs)
+    pub fn is_disk_hung(&self) -> bool {
+        self.write_faults.iter().any(|active| active.kind == DiskFault::Hangs)
     }
 
     /// Returns whether no fault slows the node's processing or disk writes.
-    pub fn is_prompt(&self) -> bool {
-        self.slowdowns.is_empty() && self.writes.is_empty()
+    pub fn has_no_slowdown(&self) -> bool {
+        self.slowdowns.is_empty() && self.write_faults.is_empty()
     }
 
     /// Returns the timer duration `wait`, scaled by any misconfiguration.
@@ -323,7 +331,7 @@ impl ActiveFaults {
 
     /// Returns the fault that drops this message in direction `way`, if any.
     #[inline]
-    pub fn omits(
+    pub fn omission_fault(
         &self,
         way: Direction,
         identity: Identity,
@@ -342,8 +350,8 @@ impl ActiveFaults {
 
     /// Returns the Byzantine fault that withholds messages from `to`, if any.
     #[inline]
-    pub fn withholds_from(&self, to: Address) -> Option<(FaultId, EventId)> {
-        let silent = |active: &&ActiveByzantineFault| match &active.lie {
+    pub fn withholding_fault(&self, to: Address) -> Option<(FaultId, EventId)> {
+        let silent = |active: &&ActiveByzantineFault| match &active.behavior {
             Lie::Withhold { from } => from.members().contains(&to),
             _ => false,
         };

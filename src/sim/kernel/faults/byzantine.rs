@@ -12,7 +12,7 @@ use crate::sim::client::{CallId, Outcome};
 use crate::sim::injection::fault_primitive::{FaultId, Lie};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::MessageHandle;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::model::node_state::CrashDurability;
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
@@ -63,7 +63,7 @@ impl Kernel {
     /// Returns the address under which others know `who`. The second instance of an equivocating
     /// node has an internal address, which maps to that of the node. Other addresses are unchanged.
     pub(crate) fn public_address(&self, who: Address) -> Address {
-        if who.is_node() && who.index() >= self.size {
+        if who.is_node() && who.index() >= self.node_count {
             let instance =
                 self.second_instances.iter().find(|instance| instance.internal_address == who);
             return instance.map_or(who, |instance| instance.public_address);
@@ -90,12 +90,13 @@ impl Kernel {
         lie: &Lie,
     ) {
         let (fault, applied) = active;
-        if !who.is_node() || who.index() >= self.size {
+        if !who.is_node() || who.index() >= self.node_count {
             return;
         }
         let lie_kind = if let Lie::Tell { says, .. } = lie { *says } else { LieKind::Contrary };
         let byzantine = ByzantineSigner::new(who, lie_kind, all.to_vec());
-        let active = ActiveByzantineFault { fault, applied, lie: lie.clone(), signer: byzantine };
+        let active =
+            ActiveByzantineFault { fault, applied, behavior: lie.clone(), signer: byzantine };
         self.nodes[who.index()].faults.byzantine_faults.push(active);
         if let Lie::Equivocate { second } = lie
             && !self.second_instances.iter().any(|instance| instance.public_address == who)
@@ -114,9 +115,9 @@ impl Kernel {
     ) {
         let mut node = self.nodes[public_address.index()].clone();
         let internal_address = Address::Node(self.nodes.len() as u16 + 1);
-        node.held.clear();
+        node.held_messages.clear();
         node.inbox.clear();
-        node.synced = node.written;
+        node.last_synced = node.last_write;
         for pending in node.workers.iter_mut().flat_map(Worker::iter_mut) {
             self.duplicate_handles(pending);
         }
@@ -131,8 +132,8 @@ impl Kernel {
                 .expect("it was listed as armed");
             armed.identity = armed.identity.child(u64::from(fault.0));
             armed.due = armed.due.max(self.now);
-            armed.queued = armed.due;
-            self.queue.push(armed.due, Pending::Timer { node: internal_address, timer });
+            armed.scheduled_for = armed.due;
+            self.queue.push(armed.due, PendingEvent::Timer { node: internal_address, timer });
         }
         self.nodes.push(node);
         let seen_by = seen_by.to_vec();
@@ -154,7 +155,7 @@ impl Kernel {
                 .faults
                 .byzantine_faults
                 .iter()
-                .any(|active| matches!(active.lie, Lie::Replay { .. }))
+                .any(|active| matches!(active.behavior, Lie::Replay { .. }))
             {
                 node.replay_history.drain(..).for_each(|(_, handle)| self.program.discard(handle));
             }
@@ -167,8 +168,8 @@ impl Kernel {
             self.program.disarm_all(body);
             self.program.disk_mut(body).crash_in(CrashDurability::Wiped, self.now);
             let node = &mut self.nodes[body];
-            (node.is_retired, node.written, node.synced) = (true, WriteId(0), WriteId(0));
-            for held in std::mem::take(&mut node.held) {
+            (node.is_retired, node.last_write, node.last_synced) = (true, WriteId(0), WriteId(0));
+            for held in std::mem::take(&mut node.held_messages) {
                 self.discard_payload(held.envelope.payload);
             }
         }
@@ -255,7 +256,7 @@ impl Kernel {
 
     /// If a replay fault is active, remembers an outgoing message and, at the fault's rate, resends
     /// a random remembered one.
-    pub(crate) fn replay(
+    pub(crate) fn replay_message(
         &mut self,
         me: Address,
         to: Address,
@@ -266,7 +267,7 @@ impl Kernel {
     ) {
         let node = &mut self.nodes[me.index()];
         let Some((active, rate)) =
-            node.faults.byzantine_faults.iter().find_map(|active| match active.lie {
+            node.faults.byzantine_faults.iter().find_map(|active| match active.behavior {
                 Lie::Replay { rate } => Some(((active.fault, active.applied), rate)),
                 _ => None,
             })

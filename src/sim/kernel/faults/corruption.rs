@@ -4,14 +4,14 @@
 //! read. It does not detect a wrong computation or corrupted memory. A scrubber reads disks in the
 //! background and repairs checksum failures from a mirror.
 
-use super::active_on_node::{ActiveProcessFault, Flips};
+use super::active_on_node::{ActiveBitFlips, ActiveProcessFault};
 use super::disk_writes::WATCHDOG;
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::injection::fault_primitive::{CorruptionSite, FaultId};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::MessageHandle;
-use crate::sim::kernel::schedule::pending_event::Pending;
+use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::model::node_state::ProcessState;
 use crate::sim::model::work_queue::INBOX_FIRST;
 use crate::sim::protocol::events::ProtocolEvent;
@@ -57,7 +57,7 @@ impl Kernel {
             }
             CorruptionSite::Disk => self.program.disk_mut(who.index()).flip_at(self.now, bit),
             CorruptionSite::Transit | CorruptionSite::Core => {
-                node.faults.flips.push(Flips { fault, applied, site: site, rate });
+                node.faults.flips.push(ActiveBitFlips { fault, applied, site: site, rate });
                 return;
             }
         };
@@ -68,11 +68,11 @@ impl Kernel {
         let id = self.emit(sink, Some(who), because, EventKind::Corrupted { spot: site });
         let node = &mut self.nodes[who.index()];
         if site == CorruptionSite::Memory {
-            node.tainted = Some(id);
+            node.state_corrupted_by = Some(id);
         } else {
             node.corrupted_by = Some((fault, id));
-            if self.guards.scrub {
-                self.queue.push(self.now + SCRUB_ROUND, Pending::Scrub { node: who });
+            if self.safeguards.scrub {
+                self.queue.push(self.now + SCRUB_ROUND, PendingEvent::Scrub { node: who });
             }
         }
     }
@@ -145,8 +145,8 @@ impl Kernel {
             return true;
         }
         let Some((fault, id)) = node.corrupted_by else { return true };
-        if !self.guards.checksum {
-            node.tainted = Some(id);
+        if !self.safeguards.checksum {
+            node.state_corrupted_by = Some(id);
             return true;
         }
         node.faults.process_faults.push(ActiveProcessFault {
@@ -164,7 +164,7 @@ impl Kernel {
     pub(crate) fn scrub(&mut self, who: Address, sink: &mut TraceSink) {
         let node = &mut self.nodes[who.index()];
         let disk = self.program.disk_mut(who.index());
-        let Some((_, id)) = node.corrupted_by.filter(|_| self.guards.scrub && !disk.is_sound())
+        let Some((_, id)) = node.corrupted_by.filter(|_| self.safeguards.scrub && !disk.is_sound())
         else {
             return;
         };
@@ -176,7 +176,7 @@ impl Kernel {
     }
 
     /// Stops a healed fault's bit flips and repairs the disks that it corrupted.
-    pub(super) fn release_corruption(&mut self, fault: FaultId) {
+    pub(super) fn heal_corruption(&mut self, fault: FaultId) {
         for (instance, node) in self.nodes.iter_mut().enumerate() {
             node.faults.flips.retain(|flips| flips.fault != fault);
             if node.corrupted_by.is_some_and(|(by, _)| by == fault) {
@@ -190,18 +190,18 @@ impl Kernel {
     /// off by name. Returns whether the name is known.
     pub(crate) fn set_safeguard(&mut self, switch: &str, on: bool) -> bool {
         match switch {
-            CHECKSUM => self.guards.checksum = on,
+            CHECKSUM => self.safeguards.checksum = on,
             SCRUB => {
-                self.guards.scrub = on;
+                self.safeguards.scrub = on;
                 for k in 0..self.nodes.len() {
                     if on && self.nodes[k].corrupted_by.is_some() {
                         let node = Address::Node(k as u16 + 1);
-                        self.queue.push(self.now + SCRUB_ROUND, Pending::Scrub { node });
+                        self.queue.push(self.now + SCRUB_ROUND, PendingEvent::Scrub { node });
                     }
                 }
             }
-            WATCHDOG => self.guards.watchdog = on,
-            INBOX_FIRST => self.guards.timers_first = !on,
+            WATCHDOG => self.safeguards.watchdog = on,
+            INBOX_FIRST => self.safeguards.timers_first = !on,
             _ => return false,
         }
         true

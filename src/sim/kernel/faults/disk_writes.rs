@@ -9,7 +9,7 @@ use super::active_on_node::ActiveProcessFault;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::DiskFault;
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::model::node_state::ProcessState;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::{MessageClass, WriteId};
@@ -40,7 +40,7 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) -> bool {
-        let mut holds = self.nodes[me.index()].faults.writes.iter();
+        let mut holds = self.nodes[me.index()].faults.write_faults.iter();
         let Some(active) = holds.find(|active| active.kind == DiskFault::Full).copied() else {
             return false;
         };
@@ -56,12 +56,12 @@ impl Kernel {
     pub(crate) fn stall_write(
         &mut self,
         me: Address,
-        confirmation: Pending,
+        confirmation: PendingEvent,
         (write_id, saved): (WriteId, EventId),
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        let applied = node.faults.writes.last().map(|active| active.applied);
+        let applied = node.faults.write_faults.last().map(|active| active.applied);
         let is_first = node.stalled_writes.is_empty();
         node.stalled_writes.push(confirmation);
         if is_first {
@@ -78,7 +78,7 @@ impl Kernel {
     /// Completes the held-back writes if the disk is no longer hung.
     pub(super) fn complete_stalled_writes(&mut self, me: Address) {
         let node = &mut self.nodes[me.index()];
-        if !node.faults.hangs() {
+        if !node.faults.is_disk_hung() {
             for pending in std::mem::take(&mut node.stalled_writes) {
                 self.queue.push(self.now, pending);
             }
@@ -87,16 +87,16 @@ impl Kernel {
 
     /// Starts the watchdog timer for a write.
     pub(crate) fn set_watchdog(&mut self, me: Address, write_id: WriteId) {
-        if self.guards.watchdog {
+        if self.safeguards.watchdog {
             let incarnation = self.nodes[me.index()].incarnation;
-            let pending = Pending::Watchdog { node: me, ticket: write_id, incarnation };
+            let pending = PendingEvent::Watchdog { node: me, ticket: write_id, incarnation };
             self.queue.push(self.now + PATIENCE, pending);
         }
     }
 
     /// Crashes a node whose write did not complete in time, so that the cluster can fail over. The
     /// node stays down until the disk fault heals.
-    pub(crate) fn watch_disk(
+    pub(crate) fn on_watchdog_timeout(
         &mut self,
         me: Address,
         write_id: WriteId,
@@ -104,9 +104,9 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &self.nodes[me.index()];
-        let waits = node.incarnation == incarnation && node.synced < write_id;
-        let Some(active) = node.faults.writes.last().copied() else { return };
-        if !self.guards.watchdog || !waits || node.process_state != ProcessState::Up {
+        let waits = node.incarnation == incarnation && node.last_synced < write_id;
+        let Some(active) = node.faults.write_faults.last().copied() else { return };
+        if !self.safeguards.watchdog || !waits || node.process_state != ProcessState::Up {
             return;
         }
         self.count_event(Identity(mix(me.index() as u64)));

@@ -8,7 +8,7 @@ use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::HostEvent;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::model::node_state::ProcessState;
 use crate::sim::protocol::service_events::{Exit, Rejection};
 use crate::sim::rng::{Identity, Purpose, mix};
@@ -21,7 +21,7 @@ impl Kernel {
         let holds = &self.nodes[envelope.to.index()].faults;
         let hits = |active: &&ActiveRejection| {
             let purpose = Purpose::Fault(active.fault.0);
-            active.how == Rejection::Error
+            active.kind == Rejection::Error
                 && self.rng.hits(envelope.identity.child(9), purpose, active.rate)
         };
         holds
@@ -36,7 +36,7 @@ impl Kernel {
     pub(crate) fn is_request(&self, envelope: &Envelope) -> bool {
         match envelope.payload {
             Payload::Request(..) => true,
-            Payload::Peer(handle) => self.services && self.program.is_request(handle),
+            Payload::Peer(handle) => self.is_service_graph && self.program.is_request(handle),
             Payload::Response(..) | Payload::Health(_) => false,
         }
     }
@@ -46,7 +46,10 @@ impl Kernel {
     fn refuses_connections(&self, who: Address) -> bool {
         let holds = &self.nodes[who.index()].faults;
         let refuses = |down: &ActiveProcessFault| {
-            holds.rejections.iter().any(|it| it.fault == down.fault && it.how == Rejection::Refused)
+            holds
+                .rejections
+                .iter()
+                .any(|it| it.fault == down.fault && it.kind == Rejection::Refused)
         };
         !holds.rejections.is_empty()
             && holds.process_faults.iter().filter(|it| it.state == ProcessState::Down).all(refuses)
@@ -61,7 +64,8 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let refuses = self.refuses_connections(envelope.to);
-        let response = refuses.then(|| self.rejection(envelope, Rejection::Refused)).flatten();
+        let response =
+            refuses.then(|| self.rejection_response(envelope, Rejection::Refused)).flatten();
         let dropped = self.drop_at_receiver(envelope, DropReason::Down, stop, sink);
         if let Some(response) = response {
             self.respond(envelope, response, &[dropped], sink);
@@ -70,7 +74,11 @@ impl Kernel {
 
     /// Creates the error or "connection refused" response to a message. Returns `None` if the
     /// message is not a request.
-    pub(crate) fn rejection(&mut self, envelope: &Envelope, how: Rejection) -> Option<Payload> {
+    pub(crate) fn rejection_response(
+        &mut self,
+        envelope: &Envelope,
+        how: Rejection,
+    ) -> Option<Payload> {
         match (envelope.payload, how) {
             (Payload::Request(call, _), Rejection::Error) => {
                 Some(Payload::Response(call, Outcome::Refused))
@@ -114,7 +122,7 @@ impl Kernel {
             (_, ProcessState::Paused) => {
                 if let Some(limit) = self.program.hang_limit(self.public_address(who)) {
                     self.queue
-                        .push(self.now + limit, Pending::KillHung { node: who, since: event });
+                        .push(self.now + limit, PendingEvent::KillHung { node: who, since: event });
                 }
             }
             _ => {}
@@ -125,11 +133,11 @@ impl Kernel {
         let identity = Identity(mix(self.now.0)).child(who.index() as u64);
         self.step_node(who, &HostEvent::Exit(why), (cause, identity), None, sink);
         let unread = self.nodes[who.index()].inbox.iter().filter_map(|pending| match pending {
-            Pending::Deliver(envelope) => Some(envelope.clone()),
+            PendingEvent::Deliver(envelope) => Some(envelope.clone()),
             _ => None,
         });
         for envelope in unread.collect::<Vec<_>>() {
-            if let Some(response) = self.rejection(&envelope, Rejection::Refused) {
+            if let Some(response) = self.rejection_response(&envelope, Rejection::Refused) {
                 self.respond(&envelope, response, &[envelope.sent, cause], sink);
             }
         }
@@ -140,7 +148,7 @@ impl Kernel {
     pub(crate) fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
         let node = &self.nodes[who.index()];
         let still_hangs = node.process_state == ProcessState::Paused
-            && node.stopped.is_some_and(|(_, id)| id == since);
+            && node.impaired_since.is_some_and(|(_, id)| id == since);
         let Some(active) = node.faults.process_faults.first().copied().filter(|_| still_hangs)
         else {
             return;
@@ -152,6 +160,6 @@ impl Kernel {
         self.update_process_state(who, since, sink);
         self.nodes[who.index()].faults.process_faults.clear();
         self.update_process_state(who, since, sink);
-        self.refresh_stopped();
+        self.refresh_impaired();
     }
 }

@@ -26,7 +26,7 @@ const OUTSTANDING_READS_MAX: usize = 1 << 12;
 /// State that a node needs to serve stale or wrong reads under a gray fault: its outstanding reads,
 /// and the old value of each key.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Cache {
+pub(crate) struct GrayReadState {
     /// The key of each outstanding read.
     outstanding_reads: BTreeMap<CallId, u64>,
     /// The value that each key had when it was first read under the fault. Stale reads keep
@@ -43,7 +43,7 @@ pub fn strikes(keys: Rate, key: u64) -> bool {
 }
 
 impl ActiveContentFault {
-    fn answer(&mut self, call: CallId, value: Option<u64>) -> Option<u64> {
+    fn alter_read(&mut self, call: CallId, value: Option<u64>) -> Option<u64> {
         let Some(key) = self.cache.outstanding_reads.remove(&call) else { return value };
         match self.content {
             Content::Wrong => Some(value.unwrap_or(0) + WRONG_VALUE_OFFSET),
@@ -57,8 +57,8 @@ impl Kernel {
     /// that the response can be altered later.
     pub(crate) fn track_read(&mut self, me: Address, call: CallId, op: Op) {
         let Op::Read { key } = op else { return };
-        for active in &mut self.nodes[me.index()].faults.contents {
-            if strikes(active.keys, key) {
+        for active in &mut self.nodes[me.index()].faults.content_faults {
+            if strikes(active.key_fraction, key) {
                 active.cache.outstanding_reads.insert(call, key);
                 if active.cache.outstanding_reads.len() > OUTSTANDING_READS_MAX {
                     active.cache.outstanding_reads.pop_first();
@@ -77,8 +77,8 @@ impl Kernel {
     ) -> (Outcome, Option<EventId>) {
         let Outcome::Read(truth) = outcome else { return (outcome, None) };
         let (mut value, mut altered_by) = (truth, None);
-        for active in &mut self.nodes[me.index()].faults.contents {
-            let returned = active.answer(call, value);
+        for active in &mut self.nodes[me.index()].faults.content_faults {
+            let returned = active.alter_read(call, value);
             if returned != value {
                 (value, altered_by) = (returned, Some(active.applied));
             }

@@ -26,16 +26,16 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         for who in clients.iter().copied().filter(|who| !who.is_node()) {
-            let Some(caller) = self.callers.get_mut(who.index()) else { continue };
+            let Some(caller) = self.client_hosts.get_mut(who.index()) else { continue };
             caller.surges.push(surge);
             self.update_surge_factor(who, surge.fault, surge.applied, sink);
         }
     }
 
     /// Removes the extra load of a healed fault.
-    pub(super) fn release_surge(&mut self, fault: FaultId, healed: EventId, sink: &mut TraceSink) {
-        for k in 0..self.callers.len() {
-            let surges = &mut self.callers[k].surges;
+    pub(super) fn heal_surge(&mut self, fault: FaultId, healed: EventId, sink: &mut TraceSink) {
+        for k in 0..self.client_hosts.len() {
+            let surges = &mut self.client_hosts[k].surges;
             let before = surges.len();
             surges.retain(|surge| surge.fault != fault);
             if surges.len() < before {
@@ -51,17 +51,17 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
-        let caller = &mut self.callers[who.index()];
+        let caller = &mut self.client_hosts[who.index()];
         let more = caller.surges.iter().map(|surge| surge.factor.saturating_sub(1));
         let factor = more.fold(1_u32, u32::saturating_add);
         let identity = surge_identity(fault, who).child(u64::from(factor));
-        self.client_outbox.reuse(self.now, identity);
+        self.client_outbox.reset(self.now, identity);
         caller.client.surge(factor, &mut self.client_outbox);
         self.apply_client_effects(who, cause, identity, sink);
     }
 
     /// Sends `calls` requests at once, divided evenly among `clients`.
-    pub(crate) fn burst(
+    pub(crate) fn send_burst(
         &mut self,
         clients: &[Address],
         calls: u32,
@@ -70,13 +70,13 @@ impl Kernel {
     ) {
         let senders = clients.iter().copied().filter(|who| !who.is_node());
         let senders: Vec<Address> =
-            senders.filter(|who| who.index() < self.callers.len()).collect();
+            senders.filter(|who| who.index() < self.client_hosts.len()).collect();
         let among = senders.len() as u32;
         for (k, who) in (0..).zip(senders) {
             let share = calls / among + u32::from(k < calls % among);
             let identity = surge_identity(fault, who);
-            self.client_outbox.reuse(self.now, identity);
-            self.callers[who.index()].client.burst(share, &mut self.client_outbox);
+            self.client_outbox.reset(self.now, identity);
+            self.client_hosts[who.index()].client.burst(share, &mut self.client_outbox);
             self.apply_client_effects(who, applied, identity, sink);
         }
     }

@@ -5,12 +5,12 @@
 //! loss, and the fraction of requests that it served. It misses any fault that does not affect
 //! those metrics.
 
-use super::active_on_node::{ActiveProcessFault, ActiveSetting};
+use super::active_on_node::{ActiveMisconfig, ActiveProcessFault};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::injection::fault_primitive::{FaultId, FaultPrimitive};
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::Pending;
+use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::model::node_state::ProcessState;
 use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, EventId, TraceSink};
@@ -47,9 +47,9 @@ pub(crate) struct TrafficCounters {
     /// Messages to or from the node that were lost.
     pub lost: u64,
     /// Client requests received.
-    pub calls: u64,
+    pub requests: u64,
     /// Number of client requests that the node served or redirected to a known node.
-    pub answered: u64,
+    pub served: u64,
 }
 
 /// A node that a staged rollout has changed. Records the node's incarnation and traffic counters at
@@ -59,7 +59,7 @@ pub(crate) struct ChangedNode {
     address: Address,
     applied: EventId,
     incarnation: u32,
-    tally: TrafficCounters,
+    baseline_counters: TrafficCounters,
 }
 
 /// Name of the on/off setting that enables health checks and automatic rollback during a staged
@@ -91,7 +91,7 @@ impl Kernel {
     }
 
     /// Returns a node's software bug, if it has one.
-    pub(crate) fn bug(&self, me: Address) -> Option<&ActiveSetting> {
+    pub(crate) fn bug(&self, me: Address) -> Option<&ActiveMisconfig> {
         self.nodes[me.index()].faults.settings.iter().find(|active| active.setting == Setting::Bug)
     }
 
@@ -103,7 +103,7 @@ impl Kernel {
         else {
             return false;
         };
-        let ActiveSetting { fault, applied, .. } = active;
+        let ActiveMisconfig { fault, applied, .. } = active;
         self.crash_and_schedule_restart(me, (fault, applied), sink);
         true
     }
@@ -121,7 +121,7 @@ impl Kernel {
             sink,
         );
         let incarnation = self.nodes[me.index()].incarnation;
-        self.queue.push(self.now + RESTART, Pending::Restart { node: me, fault, incarnation });
+        self.queue.push(self.now + RESTART, PendingEvent::Restart { node: me, fault, incarnation });
     }
 
     /// Restarts a process that crashed itself.
@@ -160,18 +160,18 @@ impl Kernel {
     /// redirect without a known target.
     pub(crate) fn count_response(&mut self, me: Address, outcome: Outcome) {
         let good = !matches!(outcome, Outcome::Redirect(None) | Outcome::Refused | Outcome::Busy);
-        self.nodes[me.index()].counters.answered += u64::from(good);
+        self.nodes[me.index()].counters.served += u64::from(good);
     }
 
     /// If the fault is a staged rollout, records the current state of the nodes that it has just
     /// changed, as the baseline for later health checks.
-    pub(super) fn note_change(
+    pub(super) fn record_baseline(
         &mut self,
         fault: FaultId,
         primitive: &FaultPrimitive,
         applied: EventId,
     ) {
-        let Some(injected) = self.faults.get_mut(&fault).filter(|f| f.guard.is_some()) else {
+        let Some(injected) = self.faults.get_mut(&fault).filter(|f| f.bake_time.is_some()) else {
             return;
         };
         for address in
@@ -179,8 +179,13 @@ impl Kernel {
         {
             let Some(node) = self.nodes.get(address.index()) else { continue };
             if injected.changed.iter().all(|changed| changed.address != address) {
-                let (incarnation, tally) = (node.incarnation, node.counters);
-                injected.changed.push(ChangedNode { address, applied, incarnation, tally });
+                let (incarnation, baseline_counters) = (node.incarnation, node.counters);
+                injected.changed.push(ChangedNode {
+                    address,
+                    applied,
+                    incarnation,
+                    baseline_counters,
+                });
             }
         }
     }
@@ -188,7 +193,7 @@ impl Kernel {
     /// Rolls a change back on all nodes if any changed node is unhealthy. Returns whether it did.
     pub(super) fn roll_back_if_unhealthy(&mut self, fault: FaultId, sink: &mut TraceSink) -> bool {
         let Some(injected) = self.faults.get(&fault) else { return false };
-        if injected.guard.is_none() || !self.checks_rollouts {
+        if injected.bake_time.is_none() || !self.checks_rollouts {
             return false;
         }
         let Some(unhealthy) =
@@ -226,15 +231,15 @@ impl Kernel {
         if node.process_state != ProcessState::Up || node.incarnation != since.incarnation {
             return true;
         }
-        let (now, then) = (node.counters, since.tally);
+        let (now, then) = (node.counters, since.baseline_counters);
         let (received, lost) = (now.received - then.received, now.lost - then.lost);
-        let (calls, answered) = (now.calls - then.calls, now.answered - then.answered);
+        let (calls, answered) = (now.requests - then.requests, now.served - then.served);
         (received + lost >= MESSAGES_MIN && lost > received)
             || (calls >= CALLS_MIN && answered * 2 < calls)
     }
 
     /// Returns the fault events that misconfigured a node's timers.
-    pub(crate) fn slow_timers(&self, me: Address) -> impl Iterator<Item = CausalParent> {
+    pub(crate) fn timer_fault_causes(&self, me: Address) -> impl Iterator<Item = CausalParent> {
         let settings = self.nodes[me.index()].faults.settings.iter();
         let timers = settings.filter(|active| matches!(active.setting, Setting::Timers { .. }));
         timers.map(|active| CausalParent::Of(active.applied))

@@ -13,12 +13,12 @@ pub mod misconfiguration;
 use std::sync::Arc;
 
 use active_on_node::ActiveProcessFault;
-use gray_reads::Cache;
+use gray_reads::GrayReadState;
 use load_surge::ActiveSurge;
 
-use super::schedule::pending_event::Pending;
+use super::schedule::pending_event::PendingEvent;
 use super::service_nodes::Degradations;
-use super::{AwaitingLeader, Injected, Kernel};
+use super::{AwaitingLeader, InjectedFault, Kernel};
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
     FaultId, FaultPrimitive, Lie, NodeSelector, Of, Plan, StartCondition,
@@ -36,10 +36,12 @@ impl Kernel {
         let injected = self.emit(sink, None, Causes::new, EventKind::Injected(fault));
         let follow_ups = plan.then.clone();
         let duration = plan.holds_for;
-        let guard = plan.guard;
+        let bake_time = plan.guard;
         let changed = Vec::new();
-        self.faults
-            .insert(fault, Injected { record: injected, duration, follow_ups, guard, changed });
+        self.faults.insert(
+            fault,
+            InjectedFault { record: injected, duration, follow_ups, bake_time, changed },
+        );
         match plan.after {
             Some(remaining) => {
                 self.awaiting_trigger.push(AwaitingTrigger {
@@ -52,7 +54,7 @@ impl Kernel {
             None => self.begin_fault((fault, injected), plan, sink),
         }
         if let Some(after) = plan.heal_after {
-            self.queue.push(self.now + after, Pending::Heal { fault });
+            self.queue.push(self.now + after, PendingEvent::Heal { fault });
         }
     }
 
@@ -72,7 +74,7 @@ impl Kernel {
                     let primitive = Arc::new(primitive.clone());
                     self.queue.push(
                         self.now + *span,
-                        Pending::ApplyPrimitive { fault, injected, primitive },
+                        PendingEvent::ApplyPrimitive { fault, injected, primitive },
                     );
                 }
                 StartCondition::OnLeader => {
@@ -91,7 +93,8 @@ impl Kernel {
                 StartCondition::OnLeader => None,
             });
             let last = after.max().unwrap_or_default();
-            self.queue.push(self.now + last + watched, Pending::CheckRollout { fault, injected });
+            self.queue
+                .push(self.now + last + watched, PendingEvent::CheckRollout { fault, injected });
         }
     }
 
@@ -109,7 +112,7 @@ impl Kernel {
         if self.roll_back_if_unhealthy(fault, sink) {
             return;
         }
-        let Some(primitive) = self.resolve(primitive) else {
+        let Some(primitive) = self.resolve_primitive(primitive) else {
             let primitive = Arc::new(primitive.clone());
             self.awaiting_leader.push(AwaitingLeader { fault, injected, primitive: primitive });
             return;
@@ -119,17 +122,17 @@ impl Kernel {
         let what = EventKind::Pulled { fault, lever: primitive.clone() };
         let applied = self.emit(sink, None, because, what);
         self.activate(fault, applied, &primitive, sink);
-        self.note_change(fault, &primitive, applied);
+        self.record_baseline(fault, &primitive, applied);
         let Some(held) = self.faults.get_mut(&fault) else { return };
         let (holds_for, then) = (held.duration.take(), std::mem::take(&mut held.follow_ups));
         if let Some(span) = holds_for {
-            self.queue.push(self.now + span, Pending::Heal { fault });
+            self.queue.push(self.now + span, PendingEvent::Heal { fault });
         }
         for (span, mut next) in then {
             *next.groups_mut().0 = primitive.groups().0.clone();
             let primitive = Arc::new(next);
             self.queue
-                .push(self.now + span, Pending::ApplyPrimitive { fault, injected, primitive });
+                .push(self.now + span, PendingEvent::ApplyPrimitive { fault, injected, primitive });
         }
     }
 
@@ -161,7 +164,7 @@ impl Kernel {
                 self.apply_surge(client.members(), active, sink);
             }
             FaultPrimitive::Burst { client, calls } => {
-                self.burst(client.members(), *calls, (fault, applied), sink);
+                self.send_burst(client.members(), *calls, (fault, applied), sink);
             }
             FaultPrimitive::Lie { node, lie } => {
                 for who in node.members() {
@@ -193,30 +196,32 @@ impl Kernel {
                 }
             }
         }
-        self.refresh_stopped();
+        self.refresh_impaired();
     }
 
-    pub(crate) fn refresh_stopped(&mut self) {
-        let nodes = self.nodes.iter().take(self.size).enumerate();
-        let stopped = nodes.filter(|(_, node)| node.stopped.is_some());
-        self.stopped = stopped.map(|(k, _)| k as u16).collect();
+    pub(crate) fn refresh_impaired(&mut self) {
+        let nodes = self.nodes.iter().take(self.node_count).enumerate();
+        let stopped = nodes.filter(|(_, node)| node.impaired_since.is_some());
+        self.impaired_nodes = stopped.map(|(k, _)| k as u16).collect();
     }
 
     /// Heals a fault by removing all its active effects.
     pub(crate) fn heal(&mut self, fault: FaultId, sink: &mut TraceSink) {
-        let Some(Injected { record: injected, .. }) = self.faults.remove(&fault) else { return };
+        let Some(InjectedFault { record: injected, .. }) = self.faults.remove(&fault) else {
+            return;
+        };
         let because = || Causes::from_slice(&[CausalParent::Of(injected)]);
         let healed = self.emit(sink, None, because, EventKind::Healed(fault));
         self.link_faults.release(fault);
-        self.release_surge(fault, healed, sink);
+        self.heal_surge(fault, healed, sink);
         self.awaiting_leader.retain(|waiting| waiting.fault != fault);
         self.awaiting_trigger.retain(|awaited| awaited.fault != fault);
         self.heal_byzantine_fault(fault);
-        self.release_corruption(fault);
+        self.heal_corruption(fault);
         for k in 0..self.nodes.len() {
             let (now, base) = (self.now, self.disk.mood);
             let node = &mut self.nodes[k];
-            node.faults.release(fault);
+            node.faults.remove_fault(fault);
             node.update_drift(now);
             let who = Address::Node(k as u16 + 1);
             if node.faults.process_faults.iter().any(|active| active.fault == fault) {
@@ -227,14 +232,15 @@ impl Kernel {
             // must boot from the disk as the fault left it.
             let node = &mut self.nodes[k];
             node.faults.durability_faults.retain(|active| active.fault != fault);
-            node.durability = node.faults.worst_disk().map_or(base, |active| active.durability);
-            if node.process_state == ProcessState::Up && node.faults.is_prompt() {
-                node.stopped = node.degradations.oldest();
+            node.durability =
+                node.faults.worst_durability().map_or(base, |active| active.durability);
+            if node.process_state == ProcessState::Up && node.faults.has_no_slowdown() {
+                node.impaired_since = node.degradations.oldest();
             }
             self.complete_stalled_writes(who);
             self.apply_switch_overrides(who);
         }
-        self.refresh_stopped();
+        self.refresh_impaired();
     }
 
     pub(super) fn apply_process_fault(
@@ -267,13 +273,13 @@ impl Kernel {
         }
         let causes = || Causes::from_slice(&[CausalParent::Of(because)]);
         let id = self.emit(sink, Some(who), causes, EventKind::Life(after));
-        if self.services {
+        if self.is_service_graph {
             self.supervise(who, (before, after), id, sink);
         }
         let node = &mut self.nodes[who.index()];
-        let stop = node.stopped.map(|(_, id)| id);
+        let stop = node.impaired_since.map(|(_, id)| id);
         node.process_state = after;
-        node.stopped = if after == ProcessState::Up {
+        node.impaired_since = if after == ProcessState::Up {
             node.degradations.oldest()
         } else {
             Some((self.now, id))
@@ -288,11 +294,12 @@ impl Kernel {
             let node = &mut self.nodes[who.index()];
             node.incarnation += 1;
             let mut causes = Causes::from_slice(&[CausalParent::Of(id)]);
-            causes.extend(node.lost_writes.take().or(node.tainted).map(CausalParent::Of));
+            causes
+                .extend(node.lost_writes.take().or(node.state_corrupted_by).map(CausalParent::Of));
             self.start_node(who, causes, sink);
             self.count_trigger(TriggerEvent::Returns);
         } else if before == ProcessState::Paused && after == ProcessState::Up {
-            self.wake(who, stop);
+            self.requeue_inbox(who, stop);
         }
     }
 
@@ -302,15 +309,20 @@ impl Kernel {
         let node = &mut self.nodes[who.index()];
         self.program.disarm_all(who.index());
         node.stalled_writes.clear();
-        node.faults.contents.iter_mut().for_each(|active| active.cache = Cache::default());
+        node.faults
+            .content_faults
+            .iter_mut()
+            .for_each(|active| active.cache = GrayReadState::default());
         node.missed_messages.clear();
         node.degradations = Degradations::default();
         node.incarnation += 1;
         let gone = self.program.disk_mut(who.index()).crash_in(node.durability, self.now);
-        (node.written, node.synced, node.sync_due) = (WriteId(0), WriteId(0), self.now);
-        let (unsent, unread) = (std::mem::take(&mut node.held), std::mem::take(&mut node.inbox));
+        (node.last_write, node.last_synced, node.sync_due) = (WriteId(0), WriteId(0), self.now);
+        let (unsent, unread) =
+            (std::mem::take(&mut node.held_messages), std::mem::take(&mut node.inbox));
         let lines = std::mem::take(&mut node.workers);
-        let primitive = node.faults.worst_disk().map(|active| CausalParent::Of(active.applied));
+        let primitive =
+            node.faults.worst_durability().map(|active| CausalParent::Of(active.applied));
         if gone > 0 {
             let mut causes = Causes::from_slice(&[CausalParent::Of(process_state)]);
             causes.extend(primitive);
@@ -328,21 +340,22 @@ impl Kernel {
 
     /// Requeues the events that arrived while a node was paused, in arrival order. If the
     /// `timers_first` setting is on, expired timers go before messages.
-    fn wake(&mut self, who: Address, stop: Option<EventId>) {
-        let timers_first = self.guards.timers_first;
+    fn requeue_inbox(&mut self, who: Address, stop: Option<EventId>) {
+        let timers_first = self.safeguards.timers_first;
         let node = &mut self.nodes[who.index()];
         let mut inbox = std::mem::take(&mut node.inbox);
         if timers_first {
-            let is_message = |pending: &Pending| !matches!(pending, Pending::Timer { .. });
+            let is_message =
+                |pending: &PendingEvent| !matches!(pending, PendingEvent::Timer { .. });
             inbox.make_contiguous().sort_by_key(is_message);
         }
         for pending in inbox {
-            if let Pending::Timer { timer, .. } = pending {
+            if let PendingEvent::Timer { timer, .. } = pending {
                 let Some(armed) = self.program.armed(who.index(), timer) else {
                     self.program.release_timer_key(timer);
                     continue;
                 };
-                (armed.queued, armed.delayed) = (self.now, stop);
+                (armed.scheduled_for, armed.delayed_by) = (self.now, stop);
             }
             self.queue.push(self.now, pending);
         }
@@ -352,12 +365,12 @@ impl Kernel {
     pub(crate) fn set_switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
         let mut exists = self.program.set(switch, on)
             | self.set_safeguard(switch, on)
-            | self.service.set(switch, on)
+            | self.queueing.set(switch, on)
             | self.set_rollout_checks(switch, on);
         for k in 0..self.nodes.len() {
             self.apply_switch_overrides(Address::Node(k as u16 + 1));
         }
-        for caller in &mut self.callers {
+        for caller in &mut self.client_hosts {
             exists |= caller.client.set(switch, on);
         }
         if exists {
@@ -367,7 +380,7 @@ impl Kernel {
 
     /// Replaces the node selectors of a fault primitive, such as "the leader", with addresses.
     /// Returns `None` if a selector needs a leader and there is none.
-    fn resolve(&self, primitive: &FaultPrimitive) -> Option<FaultPrimitive> {
+    fn resolve_primitive(&self, primitive: &FaultPrimitive) -> Option<FaultPrimitive> {
         let mut primitive = primitive.clone();
         let (one, two) = primitive.groups_mut();
         for target in std::iter::once(one).chain(two) {
@@ -383,7 +396,7 @@ impl Kernel {
     fn resolve_byzantine(&self, lie: &Lie, byzantine_nodes: &[Address]) -> Option<Lie> {
         let name = |target: &NodeSelector| match target {
             NodeSelector::OtherHalf => {
-                let nodes = (1..=self.size as u16).map(Address::Node);
+                let nodes = (1..=self.node_count as u16).map(Address::Node);
                 let others: Vec<Address> =
                     nodes.filter(|who| !byzantine_nodes.contains(who)).collect();
                 Some(NodeSelector::Only(others[others.len() - others.len() / 2..].to_vec()))
@@ -400,7 +413,7 @@ impl Kernel {
     }
 
     fn resolve_selector(&self, target: &NodeSelector) -> Option<Vec<Address>> {
-        let nodes = 1..=self.size as u16;
+        let nodes = 1..=self.node_count as u16;
         Some(match target {
             NodeSelector::OtherHalf => Vec::new(),
             NodeSelector::Only(these) => these.clone(),
@@ -419,17 +432,17 @@ impl Kernel {
                 nodes.map(Address::Node).filter(|who| !chosen.contains(who)).collect()
             }
             NodeSelector::Nodes => nodes.map(Address::Node).collect(),
-            NodeSelector::Domain(domain, of) => self.domain(*domain, of)?,
+            NodeSelector::Domain(domain, of) => self.resolve_domain(*domain, of)?,
             NodeSelector::Outside(domain, of) => {
-                let inside = self.domain(*domain, of)?;
+                let inside = self.resolve_domain(*domain, of)?;
                 nodes.map(Address::Node).filter(|who| !inside.contains(who)).collect()
             }
-            NodeSelector::Clients => (1..=self.clients).map(Address::Client).collect(),
+            NodeSelector::Clients => (1..=self.client_count).map(Address::Client).collect(),
         })
     }
 
-    fn domain(&self, domain: Domain, of: &Of) -> Option<Vec<Address>> {
-        let nodes = self.size as u16;
+    fn resolve_domain(&self, domain: Domain, of: &Of) -> Option<Vec<Address>> {
+        let nodes = self.node_count as u16;
         Some(match of {
             Of::Name(name) => self.topology.named(domain, name, nodes),
             Of::Nodes(target) => self.topology.sharing(domain, target, nodes),
@@ -439,7 +452,7 @@ impl Kernel {
 
     /// Returns the leader with the highest epoch among the nodes that are not down.
     pub(crate) fn leader(&self) -> Option<Address> {
-        let alive = self.nodes.iter().take(self.size).enumerate();
+        let alive = self.nodes.iter().take(self.node_count).enumerate();
         let alive = alive.filter(|(_, node)| node.process_state != ProcessState::Down);
         let statuses = alive.map(|(k, _)| (self.program.status(k), k));
         let leaders = statuses.filter(|(status, _)| status.role.leads());

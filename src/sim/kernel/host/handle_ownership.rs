@@ -3,7 +3,7 @@
 
 use super::HostEffect;
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::{Payload, Pending};
+use crate::sim::kernel::schedule::pending_event::{Payload, PendingEvent};
 use crate::sim::model::work_queue::Worker;
 
 impl Kernel {
@@ -15,10 +15,10 @@ impl Kernel {
     }
 
     /// Frees the message or timer key that a queued event refers to, when the event is canceled.
-    pub(crate) fn discard(&mut self, pending: &Pending) {
+    pub(crate) fn discard(&mut self, pending: &PendingEvent) {
         match pending {
-            Pending::Deliver(envelope) => self.discard_payload(envelope.payload),
-            Pending::Timer { timer, .. } => self.program.release_timer_key(*timer),
+            PendingEvent::Deliver(envelope) => self.discard_payload(envelope.payload),
+            PendingEvent::Timer { timer, .. } => self.program.release_timer_key(*timer),
             _ => {}
         }
     }
@@ -45,10 +45,12 @@ impl Kernel {
 
     /// Gives a cloned queue event its own copy of the message or timer key that it refers to, since
     /// each handle must have a single owner.
-    pub(crate) fn duplicate_handles(&mut self, pending: &mut Pending) {
+    pub(crate) fn duplicate_handles(&mut self, pending: &mut PendingEvent) {
         match pending {
-            Pending::Deliver(envelope) => envelope.payload = self.copy_payload(envelope.payload),
-            Pending::Timer { timer, .. } => *timer = self.program.copy_key(*timer),
+            PendingEvent::Deliver(envelope) => {
+                envelope.payload = self.copy_payload(envelope.payload)
+            }
+            PendingEvent::Timer { timer, .. } => *timer = self.program.copy_key(*timer),
             _ => {}
         }
     }
@@ -57,15 +59,16 @@ impl Kernel {
     /// number of handles to them that the kernel still holds.
     pub(crate) fn has_no_leaked_handles(&self) -> bool {
         let is_peers = |load: &Payload| matches!(load, Payload::Peer(_));
-        let has_handle = |pending: &&Pending| match pending {
-            Pending::Deliver(envelope) => is_peers(&envelope.payload),
-            other => matches!(other, Pending::Timer { .. }),
+        let has_handle = |pending: &&PendingEvent| match pending {
+            PendingEvent::Deliver(envelope) => is_peers(&envelope.payload),
+            other => matches!(other, PendingEvent::Timer { .. }),
         };
         let mut handles = self.queue.iter().map(|(_, pending)| pending).filter(has_handle).count();
         for node in &self.nodes {
             let waiting = node.inbox.iter().chain(node.workers.iter().flat_map(Worker::iter));
             handles += waiting.filter(has_handle).count() + node.replay_history.len();
-            handles += node.held.iter().filter(|held| is_peers(&held.envelope.payload)).count();
+            handles +=
+                node.held_messages.iter().filter(|held| is_peers(&held.envelope.payload)).count();
         }
         handles == self.program.handle_count()
     }

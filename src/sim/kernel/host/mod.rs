@@ -61,8 +61,8 @@ pub(crate) enum HostEffect {
     Save,
     Arm {
         timer: TimerKey,
-        least: Span,
-        most: Span,
+        min_delay: Span,
+        max_delay: Span,
     },
     Disarm(TimerKey),
     Note(ProtocolEvent),

@@ -81,7 +81,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
 
     fn boot(&mut self, at: &StepContext, effects: &mut Vec<HostEffect>) {
         let instance = &mut self.instances[at.instance];
-        self.outbox.reuse(at, WriteId(0));
+        self.outbox.reset(at, WriteId(0));
         let protocol = instance.overridden_protocol.as_deref().unwrap_or(&self.protocol);
         instance.state = protocol.boot(at.address, instance.disk.stable(), &mut self.outbox);
         self.outbox.move_effects_to(effects);
@@ -94,12 +94,12 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         effects: &mut Vec<HostEffect>,
     ) -> StepResult {
         let instance = &mut self.instances[at.instance];
-        self.outbox.reuse(at, instance.disk.written());
+        self.outbox.reset(at, instance.disk.written());
         let event = match *host_event {
             HostEvent::Deliver { from, handle } => {
                 Event::Deliver { from, msg: self.outbox.messages.remove(handle.0) }
             }
-            HostEvent::Timeout(timer) => Event::Timeout(self.outbox.keys.remove(timer.0)),
+            HostEvent::Timeout(timer) => Event::Timeout(self.outbox.timer_slab.remove(timer.0)),
             HostEvent::Request { call, op } => {
                 self.outbox.receive_request(call, op);
                 Event::Request { call, op }
@@ -142,12 +142,12 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn write(&mut self, instance: usize) -> WriteId {
-        let delta = self.outbox.saves.pop_front().expect("each save is written once");
+        let delta = self.outbox.pending_writes.pop_front().expect("each save is written once");
         self.instances[instance].disk.write(delta)
     }
 
     fn discard_write(&mut self) {
-        self.outbox.saves.pop_front();
+        self.outbox.pending_writes.pop_front();
     }
 
     fn replies_before_fsync(&self, instance: usize) -> bool {
@@ -196,13 +196,13 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn arm(&mut self, instance: usize, timer: TimerKey, armed: &ArmedTimer) -> bool {
-        let key = &self.outbox.keys[timer.0];
+        let key = &self.outbox.timer_slab[timer.0];
         let timers = &mut self.instances[instance].timers;
         let Some(existing) = timers.get_mut(key) else {
             timers.add(key.clone(), *armed);
             return true;
         };
-        let keeps_place = existing.move_to(armed);
+        let keeps_place = existing.reschedule(armed);
         if keeps_place {
             self.release_timer_key(timer);
         }
@@ -210,11 +210,11 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn armed(&mut self, instance: usize, timer: TimerKey) -> Option<&mut ArmedTimer> {
-        self.instances[instance].timers.get_mut(&self.outbox.keys[timer.0])
+        self.instances[instance].timers.get_mut(&self.outbox.timer_slab[timer.0])
     }
 
     fn disarm(&mut self, instance: usize, timer: TimerKey) -> Option<(ArmedTimer, TimerKind)> {
-        let key = &self.outbox.keys[timer.0];
+        let key = &self.outbox.timer_slab[timer.0];
         Some((self.instances[instance].timers.remove(key)?, P::timer(key)))
     }
 
@@ -225,38 +225,38 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     fn timer_keys(&mut self, instance: usize) -> Vec<TimerKey> {
         let mut keys = Vec::new();
         for (timer, _) in self.instances[instance].timers.iter() {
-            keys.push(self.outbox.key(timer.clone()));
+            keys.push(self.outbox.store_timer(timer.clone()));
         }
         keys
     }
 
     fn copy_key(&mut self, timer: TimerKey) -> TimerKey {
-        self.outbox.key(self.outbox.keys[timer.0].clone())
+        self.outbox.store_timer(self.outbox.timer_slab[timer.0].clone())
     }
 
     fn release_timer_key(&mut self, timer: TimerKey) {
-        self.outbox.keys.remove(timer.0);
+        self.outbox.timer_slab.remove(timer.0);
     }
 
     fn timers(&self, instance: usize) -> Vec<RunningTimer> {
         let mut timers = Vec::new();
         for (timer, armed) in self.instances[instance].timers.iter() {
             let name = P::timer(timer).name;
-            timers.push(RunningTimer { name, started: armed.since, due: armed.due });
+            timers.push(RunningTimer { name, started: armed.armed_at, due: armed.due });
         }
         timers
     }
 
     fn handle_count(&self) -> usize {
-        self.outbox.messages.len() + self.outbox.keys.len()
+        self.outbox.messages.len() + self.outbox.timer_slab.len()
     }
 
     fn is_work_timer(&self, timer: TimerKey) -> bool {
-        P::works(&self.outbox.keys[timer.0])
+        P::works(&self.outbox.timer_slab[timer.0])
     }
 
     fn awaited(&self, instance: usize, timer: TimerKey) -> Option<Address> {
-        self.protocol.awaited(self.state(instance), &self.outbox.keys[timer.0])
+        self.protocol.awaited(self.state(instance), &self.outbox.timer_slab[timer.0])
     }
 
     fn depends_on(&self, who: Address, target: Address) -> bool {

@@ -35,7 +35,7 @@ pub(crate) struct Queue<T> {
     overflow: BinaryHeap<Reverse<Entry>>,
     /// The earliest entry outside the `near` wheel, that is, in the `far` wheel or the overflow
     /// heap.
-    later: Entry,
+    first_beyond_near: Entry,
     slab: Slab<T>,
     sequence: u64,
 }
@@ -43,23 +43,23 @@ pub(crate) struct Queue<T> {
 impl<T> Queue<T> {
     pub fn new() -> Self {
         let (near, far, overflow) = (Wheel::new(), Wheel::new(), BinaryHeap::new());
-        Queue { near, far, overflow, later: NEVER, slab: Slab::new(), sequence: 0 }
+        Queue { near, far, overflow, first_beyond_near: NEVER, slab: Slab::new(), sequence: 0 }
     }
 
     #[inline(always)]
     pub fn push(&mut self, at: Instant, pending: T) {
         let slot = self.slab.insert(pending);
-        self.enter(at, slot);
+        self.insert_entry(at, slot);
     }
 
-    fn enter(&mut self, at: Instant, slot: u32) {
+    fn insert_entry(&mut self, at: Instant, slot: u32) {
         assert!(slot < PENDING_MAX, "more is to come than any world needs");
         self.sequence += 1;
         debug_assert!(self.sequence < 1 << SEQUENCE_BITS, "a run ends before 2^40 events");
         let entry =
             Entry::from(at.0) << 64 | Entry::from(self.sequence << SLOT_BITS | u64::from(slot));
         if !self.near.try_insert(entry) {
-            self.later = self.later.min(entry);
+            self.first_beyond_near = self.first_beyond_near.min(entry);
             if !self.far.try_insert(entry) {
                 self.overflow.push(Reverse(entry));
             }
@@ -68,13 +68,17 @@ impl<T> Queue<T> {
 
     #[inline]
     pub fn pop(&mut self) -> Option<(Instant, T)> {
-        let entry = if self.near.first < self.later { self.near.pop() } else { self.pop_later()? };
+        let entry = if self.near.first < self.first_beyond_near {
+            self.near.pop()
+        } else {
+            self.pop_beyond_near()?
+        };
         self.near.advance_wheel(entry);
         self.far.advance_wheel(entry);
-        Some((at_of(entry), self.slab.remove(slot_of(entry))))
+        Some((time_of(entry), self.slab.remove(slot_of(entry))))
     }
 
-    fn pop_later(&mut self) -> Option<Entry> {
+    fn pop_beyond_near(&mut self) -> Option<Entry> {
         let first_of =
             |rest: &BinaryHeap<Reverse<Entry>>| rest.peek().map_or(NEVER, |first| first.0);
         let entry = if self.far.first < first_of(&self.overflow) {
@@ -82,13 +86,13 @@ impl<T> Queue<T> {
         } else {
             self.overflow.pop()?.0
         };
-        self.later = self.far.first.min(first_of(&self.overflow));
+        self.first_beyond_near = self.far.first.min(first_of(&self.overflow));
         Some(entry)
     }
 
     /// Returns the largest number of events that were ever pending at once.
-    pub fn peak(&self) -> usize {
-        self.slab.peak()
+    pub fn peak_len(&self) -> usize {
+        self.slab.peak_len()
     }
 
     /// Returns the number of pending events.
@@ -98,14 +102,14 @@ impl<T> Queue<T> {
 
     #[inline]
     pub fn next_at(&self) -> Option<Instant> {
-        (self.len() > 0).then_some(at_of(self.near.first).min(at_of(self.later)))
+        (self.len() > 0).then_some(time_of(self.near.first).min(time_of(self.first_beyond_near)))
     }
 
     /// Iterates over the pending events in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
         let rest = self.overflow.iter().map(|Reverse(entry)| *entry);
         let entries = self.near.iter().chain(self.far.iter()).chain(rest);
-        entries.map(|entry| (at_of(entry), &self.slab[slot_of(entry)]))
+        entries.map(|entry| (time_of(entry), &self.slab[slot_of(entry)]))
     }
 }
 
@@ -125,10 +129,10 @@ struct Wheel<const TICK_US: u64> {
 
 impl<const TICK_US: u64> Wheel<TICK_US> {
     const fn tick_of(entry: Entry) -> u64 {
-        at_of(entry).0 / TICK_US
+        time_of(entry).0 / TICK_US
     }
 
-    const fn place_of(entry: Entry) -> usize {
+    const fn bucket_of(entry: Entry) -> usize {
         (Self::tick_of(entry) % TICKS as u64) as usize
     }
 
@@ -141,7 +145,7 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     /// the same tick, or if the entry's time is outside the wheel's range.
     #[inline]
     fn try_insert(&mut self, entry: Entry) -> bool {
-        let place = Self::place_of(entry);
+        let place = Self::bucket_of(entry);
         if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_occupied(place) {
             return false;
         }
@@ -155,7 +159,7 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     /// Removes the earliest entry. The wheel must not be empty.
     #[inline]
     fn pop(&mut self) -> Entry {
-        let (first, place) = (self.first, Self::place_of(self.first));
+        let (first, place) = (self.first, Self::bucket_of(self.first));
         let (word, bit) = (place / 64, place % 64);
         self.occupied[word] &= !(1 << bit);
         self.nonzero_words &= !(u16::from(self.occupied[word] == 0) << word);
@@ -194,7 +198,7 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     }
 }
 
-const fn at_of(entry: Entry) -> Instant {
+const fn time_of(entry: Entry) -> Instant {
     Instant((entry >> 64) as u64)
 }
 

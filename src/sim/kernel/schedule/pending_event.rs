@@ -34,7 +34,7 @@ pub(crate) struct Envelope {
     pub sent_at: Instant,
     pub identity: Identity,
     /// The event that delayed the message, if any.
-    pub delayed: Option<EventId>,
+    pub delayed_by: Option<EventId>,
     /// Set if a gray failure delayed this request at its receiver. Holds the receiver's incarnation
     /// number at that time, which reveals whether the receiver crashed during the delay.
     pub delayed_in_incarnation: Option<u32>,
@@ -46,7 +46,7 @@ impl Envelope {
     /// Creates a message that has not been sent yet.
     pub const fn new(from: Address, to: Address, payload: Payload, identity: Identity) -> Envelope {
         let (sent, sent_at) = (EventId(0), Instant::ZERO);
-        let (delayed, delayed_in_incarnation, corrupted_by) = (None, None, None);
+        let (delayed_by, delayed_in_incarnation, corrupted_by) = (None, None, None);
         Envelope {
             from,
             to,
@@ -54,7 +54,7 @@ impl Envelope {
             sent,
             sent_at,
             identity,
-            delayed,
+            delayed_by,
             delayed_in_incarnation,
             corrupted_by,
         }
@@ -63,7 +63,7 @@ impl Envelope {
 
 /// An event in the queue.
 #[derive(Clone, Debug)]
-pub(crate) enum Pending {
+pub(crate) enum PendingEvent {
     /// A message arrives.
     Deliver(Envelope),
     /// The scrubber finishes reading a node's disk.
@@ -87,35 +87,35 @@ pub(crate) enum Pending {
     /// A staged rollout runs its final health check on the nodes that it changed.
     CheckRollout { fault: FaultId, injected: EventId },
     /// The event that a deferred fault was waiting for has occurred, so the fault starts.
-    Begin { fault: FaultId, injected: EventId, plan: Box<Plan> },
+    StartFault { fault: FaultId, injected: EventId, plan: Box<Plan> },
     /// A fault primitive is applied.
     ApplyPrimitive { fault: FaultId, injected: EventId, primitive: Arc<FaultPrimitive> },
     /// A fault heals automatically, because its duration has elapsed or operators have repaired it.
     Heal { fault: FaultId },
 }
 
-impl Pending {
+impl PendingEvent {
     /// Returns whether this is the delivery of a client request.
-    pub fn is_call(&self) -> bool {
-        matches!(self, Pending::Deliver(Envelope { payload: Payload::Request(..), .. }))
+    pub fn is_client_request(&self) -> bool {
+        matches!(self, PendingEvent::Deliver(Envelope { payload: Payload::Request(..), .. }))
     }
 
     /// Returns the node that must process this event. `None` if a client, a monitor or the kernel
     /// handles it.
     pub fn node(&self) -> Option<Address> {
         match self {
-            Pending::Deliver(envelope) => Some(envelope.to).filter(|to| to.is_node()),
-            Pending::Timer { node, .. } | Pending::Synced { node, .. } => Some(*node),
-            Pending::ClientTimer { .. }
-            | Pending::Scrub { .. }
-            | Pending::Watchdog { .. }
-            | Pending::WorkDone { .. }
-            | Pending::Restart { .. }
-            | Pending::KillHung { .. }
-            | Pending::CheckRollout { .. }
-            | Pending::Begin { .. }
-            | Pending::ApplyPrimitive { .. }
-            | Pending::Heal { .. } => None,
+            PendingEvent::Deliver(envelope) => Some(envelope.to).filter(|to| to.is_node()),
+            PendingEvent::Timer { node, .. } | PendingEvent::Synced { node, .. } => Some(*node),
+            PendingEvent::ClientTimer { .. }
+            | PendingEvent::Scrub { .. }
+            | PendingEvent::Watchdog { .. }
+            | PendingEvent::WorkDone { .. }
+            | PendingEvent::Restart { .. }
+            | PendingEvent::KillHung { .. }
+            | PendingEvent::CheckRollout { .. }
+            | PendingEvent::StartFault { .. }
+            | PendingEvent::ApplyPrimitive { .. }
+            | PendingEvent::Heal { .. } => None,
         }
     }
 }

@@ -23,12 +23,12 @@ impl<K: Ord> Timers<K> {
         Timers { list: Vec::new(), overflow: BTreeMap::new() }
     }
 
-    fn place(&self, key: &K) -> Option<usize> {
+    fn position(&self, key: &K) -> Option<usize> {
         self.list.iter().position(|(stored, _)| stored == key)
     }
 
     pub fn get_mut(&mut self, key: &K) -> Option<&mut ArmedTimer> {
-        match self.place(key) {
+        match self.position(key) {
             Some(place) => Some(&mut self.list[place].1),
             None if self.overflow.is_empty() => None,
             None => self.overflow.get_mut(key),
@@ -45,7 +45,7 @@ impl<K: Ord> Timers<K> {
     }
 
     pub fn remove(&mut self, key: &K) -> Option<ArmedTimer> {
-        match self.place(key) {
+        match self.position(key) {
             Some(place) => Some(self.list.swap_remove(place).1),
             None if self.overflow.is_empty() => None,
             None => self.overflow.remove(key),

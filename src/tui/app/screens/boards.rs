@@ -6,7 +6,7 @@ use crate::mechanisms;
 use crate::sim::Instant;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::boards::{Board, Remedies, Request, Taxonomy};
+use crate::tui::boards::{Board, BoardRequest, Remedies, Taxonomy};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::{Key, action};
 use crate::tui::lab::{Lab, new_branch_message};
@@ -59,7 +59,7 @@ pub(crate) fn click(state: &mut State, row: Option<usize>) {
 
 /// Closes the full-screen page and opens a run. If the run cannot be opened, stays on the page and
 /// shows why.
-fn start(state: &mut State, start: Result<Start, String>) {
+fn start_run(state: &mut State, start: Result<Start, String>) {
     if start.is_ok() {
         leave(state);
     }
@@ -75,7 +75,7 @@ fn toggle_mechanism(state: &mut State, selected: usize) {
     let how = if on { "off" } else { "on" };
     let branch =
         branched.map(|branch| format!(" {}", new_branch_message(&branch))).unwrap_or_default();
-    state.say(format!("Turned {how}: {}.{branch}", mechanisms::switch_title(switch)));
+    state.say(format!("Turned {how}: {}.{branch}", mechanisms::setting_title(switch)));
 }
 
 /// The virtual time at which a fault chosen on the taxonomy screen is injected into a new cluster.
@@ -84,28 +84,28 @@ const INJECT_AT: Instant = Instant(2_000_000);
 
 /// Starts the default cluster and injects the default fault of the failure class bound to the key
 /// `digit`.
-fn inject(state: &mut State, digit: char) {
+fn start_with_fault(state: &mut State, digit: char) {
     let Some(variant) = action::variants(digit).next() else { return };
     leave(state);
     let mut session = Session::new(startup_options::first_run(), 1);
     session.advance_to(INJECT_AT, u64::MAX);
-    state.enter(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
+    state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
     app::update(state, Action::Inject(digit, variant.letter));
 }
 
 /// Passes a key press to the open full-screen page, and carries out the request that it returns.
-pub(crate) fn key(state: &mut State, key: Key) {
+pub(crate) fn handle_key(state: &mut State, key: Key) {
     let switches = switch_count(state);
     let Some(Overlay::Board(board)) = &mut state.over else { return };
-    match board.key(key, switches) {
-        Request::Nothing => {}
-        Request::Notify(message) => state.say(message),
-        Request::Close => leave(state),
-        Request::Show(action) => show(state, action),
-        Request::Open(run) => start(state, run),
-        Request::Toggle(index) => toggle_mechanism(state, index),
-        Request::Inject(digit) => inject(state, digit),
-        Request::SearchGlossary => {
+    match board.handle_key(key, switches) {
+        BoardRequest::Nothing => {}
+        BoardRequest::Notify(message) => state.say(message),
+        BoardRequest::Close => leave(state),
+        BoardRequest::ShowBoard(action) => show(state, action),
+        BoardRequest::OpenRun(run) => start_run(state, run),
+        BoardRequest::ToggleMechanism(index) => toggle_mechanism(state, index),
+        BoardRequest::Inject(digit) => start_with_fault(state, digit),
+        BoardRequest::SearchGlossary => {
             leave(state);
             state.over = Some(Overlay::Palette(Palette::of_terms(&state.context())));
         }
@@ -113,17 +113,17 @@ pub(crate) fn key(state: &mut State, key: Key) {
 }
 
 /// Moves the selection on the open full-screen page.
-pub(crate) fn step(state: &mut State, direction: Arrow) {
+pub(crate) fn move_selection(state: &mut State, direction: Arrow) {
     let switches = switch_count(state);
     if let Some(Overlay::Board(board)) = &mut state.over {
-        board.step(direction, switches);
+        board.move_selection(direction, switches);
     }
 }
 
 /// Lets the open full-screen page compute its results until it is time to draw the next frame.
 pub(crate) fn tick(state: &mut State, out_of_time: &mut dyn FnMut() -> bool) {
     if let Some(Overlay::Board(board)) = &mut state.over {
-        board.work(out_of_time);
+        board.compute_results(out_of_time);
     }
 }
 

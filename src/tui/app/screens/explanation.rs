@@ -19,7 +19,7 @@ pub(crate) fn open(state: &mut State) {
     // Discard cached explanations of why a request is still pending, because that request may have
     // completed by now.
     lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
-    lab.step = None;
+    lab.selected_chain_event = None;
     let finding = lab.finding_in_question();
     if let Some(chain) = explain_pending_request(lab, finding.as_ref()) {
         (lab.inquiry, lab.helps) = (None, None);
@@ -115,15 +115,17 @@ pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
     let Some(lab) = state.shown_lab().filter(|lab| lab.guide.is_none()) else { return false };
     let times = explanation::step_times(lab);
     let Some(last) = times.len().checked_sub(1) else { return false };
-    match (action, lab.step) {
-        (Action::Move(Arrow::Down), step) => lab.step = Some(step.map_or(0, |it| last.min(it + 1))),
+    match (action, lab.selected_chain_event) {
+        (Action::Move(Arrow::Down), step) => {
+            lab.selected_chain_event = Some(step.map_or(0, |it| last.min(it + 1)))
+        }
         (Action::Move(Arrow::Up), step) => {
-            lab.step = Some(step.map_or(last, |it| it.saturating_sub(1)));
+            lab.selected_chain_event = Some(step.map_or(last, |it| it.saturating_sub(1)));
         }
         (Action::Open, Some(step)) => {
             let (at, here) = (times[step.min(last)], lab.session().position().moves);
             lab.seek(Seek::Time(at));
-            (lab.running, lab.jumped) = (false, Some((lab.session().position().moves, here)));
+            (lab.running, lab.jump_origin) = (false, Some((lab.session().position().moves, here)));
             lab.refresh();
             let back = state.keymap.key(Action::PreviousMilestone);
             state.over = None;
@@ -136,24 +138,24 @@ pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
 
 /// Handles the keys that jump from the explanation panel to the moment at which the failure's
 /// probability rose most steeply, and back again. Returns whether the action was handled.
-pub(crate) fn jump(state: &mut State, action: Action) -> bool {
+pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
     let is_asked = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return false };
     let here = lab.session().position().moves;
     let moment = lab.helps.as_ref().and_then(|search| search.odds.as_ref()?.1);
     let jumped = lab.helps.as_ref().and_then(|search| search.jumped);
-    let message = match (action, moment, lab.jumped.or(jumped)) {
+    let message = match (action, moment, lab.jump_origin.or(jumped)) {
         (Action::NextMilestone, Some(at), _) if is_asked => {
             lab.seek(Seek::Time(at));
             let there = lab.session().position().moves;
             lab.helps.iter_mut().for_each(|search| search.jumped = Some((there, here)));
-            lab.jumped = None;
+            lab.jump_origin = None;
             let back = state.keymap.key(Action::PreviousMilestone);
             format!("This is the turning point. Press {back} to go back.")
         }
         (Action::PreviousMilestone, _, Some((there, before))) if !is_asked && there == here => {
             lab.helps.iter_mut().for_each(|search| search.jumped = None);
-            lab.jumped = None;
+            lab.jump_origin = None;
             lab.seek(Seek::Moves(before));
             "back at the previous position".to_owned()
         }
@@ -168,12 +170,12 @@ pub(crate) fn jump(state: &mut State, action: Action) -> bool {
 }
 
 /// Restarts the current run with the most effective fix applied.
-pub(crate) fn open_remedy(state: &mut State) {
+pub(crate) fn rerun_with_fix(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     let Some((session, change)) = lab.helps.as_ref().and_then(RemedySearch::open) else {
         return state.say("no fix is known for this failure");
     };
     let (name, change) = (lab.name.clone(), change.to_string());
-    state.enter(Lab::new(session, name));
+    state.open_run(Lab::new(session, name));
     state.say(format!("rerunning from the start with {change}"));
 }

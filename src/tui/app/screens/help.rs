@@ -11,5 +11,5 @@ pub fn lines(state: &State, width: usize) -> Vec<(StyleRole, String)> {
 
 /// Returns the maximum scroll offset, in rows.
 pub fn scroll_max(state: &State) -> usize {
-    help::last_scroll(&state.context())
+    help::max_scroll(&state.context())
 }

@@ -37,8 +37,8 @@ pub(crate) fn choose(state: &mut State, index: usize) {
             open(state, &listed);
         }
         Target::Action(action) => return app::update(state, action),
-        Target::Incident(name) => state.open_or_report(builtin_content::incident(name)),
-        Target::Talk(name) => state.open_or_report(builtin_content::talk(name)),
+        Target::Incident(name) => state.open_or_report(builtin_content::open_incident(name)),
+        Target::Talk(name) => state.open_or_report(builtin_content::open_talk(name)),
         Target::EndTalk => {
             screens::talk::leave(state);
             state.lab = None;
@@ -66,14 +66,14 @@ pub(crate) fn back(state: &mut State) -> bool {
 }
 
 /// Moves the home screen's selection down its column by `by` entries, or up if `by` is negative.
-pub(crate) fn step(state: &mut State, by: isize) {
-    select(state, home::below(&state.home, &state.context(), by));
+pub(crate) fn move_selection(state: &mut State, by: isize) {
+    select(state, home::vertical_neighbour(&state.home, &state.context(), by));
 }
 
 /// Moves the selection to the home screen's other column. In a sub-list, left returns to the parent
 /// page.
-pub(crate) fn sideways(state: &mut State, direction: Arrow) {
-    select(state, home::beside(&state.home, &state.context(), direction));
+pub(crate) fn switch_column(state: &mut State, direction: Arrow) {
+    select(state, home::horizontal_neighbour(&state.home, &state.context(), direction));
 }
 
 fn select(state: &mut State, index: Option<usize>) {

@@ -8,11 +8,12 @@ use crate::tui::screen::OpenScreen;
 
 /// Handles an action that behaves differently while an incident is being replayed. Returns whether
 /// the action was handled.
-pub(crate) fn act(state: &mut State, action: Action) -> bool {
+pub(crate) fn handle_action(state: &mut State, action: Action) -> bool {
     let Some(lab) = state.lab.as_deref_mut().filter(|_| state.place == OpenScreen::Lab) else {
         return false;
     };
-    let Handled::Yes(message) = incident::act(lab, &state.theme, state.size, action) else {
+    let Handled::Yes(message) = incident::handle_action(lab, &state.theme, state.size, action)
+    else {
         return false;
     };
     message.into_iter().for_each(|text| state.say(text));

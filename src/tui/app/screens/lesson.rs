@@ -11,7 +11,7 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lesson::Lookup;
+use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::screen::builtin_content;
 use crate::tui::{home, lesson};
@@ -42,7 +42,7 @@ pub fn open(state: &mut State, name: &str) {
     let mut lab = Lab::new(session, home::file_stem(name).to_owned());
     lab.guide = Some(Box::new(controller));
     lab.reset_view();
-    state.enter(lab);
+    state.open_run(lab);
     ask_for_a_reason(state);
 }
 
@@ -55,7 +55,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         && code == Code::Char('i')
         && lesson.leads()
     {
-        let start = builtin_content::incident(name);
+        let start = builtin_content::open_incident(name);
         state.open_or_report(start);
         return true;
     }
@@ -63,7 +63,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         (Some(input), _) => step(state, input),
         (None, _) if !lesson.leads() => return false,
         (None, Code::Char(lesson::glossary::KEY)) => {
-            state.over = Some(Overlay::Glossary(Lookup::of(&lesson.page)));
+            state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
         }
         (None, Code::Up) => return scroll(state, -1),
         (None, Code::Down) => return scroll(state, 1),
@@ -140,7 +140,7 @@ pub(crate) fn reload(state: &mut State) {
     let changed = own.lesson.as_ref().filter(|lesson| *lesson != controller.tutor().lesson());
     match changed.cloned() {
         Some(lesson) => {
-            lab.revise_lesson(lesson);
+            lab.reload_lesson(lesson);
             save_progress(state);
         }
         None => lab.refresh(),
@@ -155,9 +155,9 @@ fn ask_for_a_reason(state: &mut State) {
 }
 
 /// Handles a key while the glossary is open.
-pub(crate) fn glossary_key(state: &mut State, key: Key) {
+pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
     if let Some(Overlay::Glossary(lookup)) = &mut state.over
-        && !lookup.key(key)
+        && !lookup.handle_key(key)
     {
         state.over = None;
     }

@@ -36,9 +36,9 @@ pub fn find(state: &State, query: &str) -> Vec<Item> {
 }
 
 /// Handles a key press while the search palette is open.
-pub(crate) fn key(state: &mut State, key: Key) {
+pub(crate) fn handle_key(state: &mut State, key: Key) {
     let Some(Overlay::Palette(palette)) = &mut state.over else { return };
-    match palette.key(key) {
+    match palette.handle_key(key) {
         Request::Nothing => {}
         Request::Close => state.over = None,
         Request::Choose(index) => choose(state, index),

@@ -15,10 +15,10 @@ use crate::tui::screen::startup_options::Start;
 
 /// Maximum length of a prompt's text, in characters. The longest input is a learner's justification
 /// of an answer.
-const ANSWER_MAX: usize = REASON_CHARS_MAX;
+const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
 
 /// Handles a key press in a list prompt.
-fn in_list(state: &mut State, code: Code) {
+fn handle_list_key(state: &mut State, code: Code) {
     let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
     let (count, selected) = match prompt {
         Prompt::Branch { items, selected } => (items.len(), selected),
@@ -52,7 +52,7 @@ pub(crate) fn choose(state: &mut State, place: usize) {
             }
         }
         Some(Overlay::Prompt(Prompt::Variant(digit))) => {
-            if let Some((_, variant)) = action::offered(digit, state.scenario()).nth(place) {
+            if let Some((_, variant)) = action::menu_variants(digit, state.scenario()).nth(place) {
                 app::update(state, Action::Inject(digit, variant.letter));
             }
         }
@@ -61,12 +61,12 @@ pub(crate) fn choose(state: &mut State, place: usize) {
 }
 
 /// Handles a key press in the open prompt.
-pub(crate) fn key(state: &mut State, key: Key) {
+pub(crate) fn handle_key(state: &mut State, key: Key) {
     let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
     match prompt {
         Prompt::Variant(digit) => {
             let digit = *digit;
-            variant(state, digit, key.code);
+            handle_variant_key(state, digit, key.code);
         }
         Prompt::Text { ask, input, wrong } => match key.code {
             Code::Esc if *ask == Ask::Reason => submit(state, Ask::Reason, ""),
@@ -76,20 +76,20 @@ pub(crate) fn key(state: &mut State, key: Key) {
                 submit(state, ask, &answer);
             }
             _ => {
-                let full = input.value().chars().count() >= ANSWER_MAX;
+                let full = input.value().chars().count() >= INPUT_LEN_MAX;
                 if !(full && matches!(key.code, Code::Char(_))) {
                     type_into(input, key);
                 }
                 *wrong = None;
             }
         },
-        Prompt::Branch { .. } | Prompt::Other { .. } => in_list(state, key.code),
+        Prompt::Branch { .. } | Prompt::Other { .. } => handle_list_key(state, key.code),
         Prompt::Leave(action) => {
             let (wanted, asked) = (*action, state.keymap.action(key));
             state.over = None;
             if asked == Some(wanted) || matches!(key.code, Code::Enter | Code::Char('y')) {
                 if let Some(lab) = &mut state.lab {
-                    lab.kept = lab.session().acts().len();
+                    lab.kept = lab.session().commands().len();
                 }
                 if wanted == Action::Quit {
                     screens::talk::leave(state);
@@ -102,7 +102,7 @@ pub(crate) fn key(state: &mut State, key: Key) {
     }
 }
 
-fn variant(state: &mut State, digit: char, code: Code) {
+fn handle_variant_key(state: &mut State, digit: char, code: Code) {
     state.over = None;
     let wanted = match code {
         Code::Esc => return,
@@ -130,7 +130,7 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
         }
         Ask::Time => Span::parse(answer).map(|span| {
             if let Some(lab) = state.shown_lab() {
-                go_to(lab, Instant(span.0));
+                seek_to_time(lab, Instant(span.0));
             }
         }),
         Ask::Hands => screens::talk::record_votes(state, answer),
@@ -149,7 +149,7 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
     }
 }
 
-fn go_to(lab: &mut Lab, at: Instant) {
+fn seek_to_time(lab: &mut Lab, at: Instant) {
     lab.seek(Seek::Time(at));
     lab.refresh();
 }
@@ -157,7 +157,7 @@ fn go_to(lab: &mut Lab, at: Instant) {
 /// Asks for confirmation if `action` would discard unsaved user commands or end a talk. Returns
 /// whether a prompt was opened.
 pub(crate) fn confirm_if_unsaved(state: &mut State, action: Action) -> bool {
-    let loses = |lab: &Lab| lab.guide.is_none() && lab.session().acts().len() > lab.kept;
+    let loses = |lab: &Lab| lab.guide.is_none() && lab.session().commands().len() > lab.kept;
     let ends_talk = state.show.is_some() && action == Action::Quit;
     let asks = ends_talk || state.lab.as_deref().is_some_and(loses);
     if asks {

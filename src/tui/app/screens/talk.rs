@@ -21,7 +21,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
     if !keeps_prompt && !submit_counts(state) {
         return;
     }
-    let is_asking = is_asking(state);
+    let is_asking = is_at_question(state);
     let Some(show) = &mut state.show else { return };
     match action {
         TalkAction::Next => advance(state),
@@ -64,12 +64,12 @@ pub(super) fn is_in_front(state: &State) -> bool {
 }
 
 /// Returns whether the talk is paused at a question.
-pub(super) fn is_asking(state: &State) -> bool {
+pub(super) fn is_at_question(state: &State) -> bool {
     is_on_script(state) && state.show.as_ref().is_some_and(|show| show.stop.phase == Phase::Begins)
 }
 
 /// Returns whether the prompt for entering the audience's vote counts is open.
-pub(crate) fn is_counting(state: &State) -> bool {
+pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
     matches!(state.over, Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
 }
 
@@ -97,7 +97,7 @@ fn submit_counts(state: &mut State) -> bool {
 /// Returns to the talk's current step, unless it is already shown.
 pub(crate) fn resume(state: &mut State) {
     let Some(stop) = state.show.as_ref().map(|show| show.stop) else { return };
-    if !is_in_front(state) && !is_counting(state) {
+    if !is_in_front(state) && !is_vote_prompt_open(state) {
         stand(state, stop);
     }
 }
@@ -156,7 +156,7 @@ fn play(state: &mut State, stop: TalkPosition) {
         return stand(state, stop);
     }
     let mut session = show.run_at(begins);
-    let applied = session.acts().len();
+    let applied = session.commands().len();
     for (at, command) in show.talk.done(stop).into_iter().skip(applied) {
         if at > session.clock().0 + 1 {
             // A talk step can be animated only if all its commands are due at its start. This
@@ -173,7 +173,7 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, cue: Playba
     let Some(show) = &mut state.show else { return };
     let lab = show.go_to(stop, session, cue);
     let kept = show.kept();
-    state.enter(lab);
+    state.open_run(lab);
     state.toast = None;
     save_progress(state, &kept);
 }
@@ -197,7 +197,7 @@ pub(crate) fn pause_if_reached(state: &mut State) {
     if lab.session().clock() == until {
         // Playback stopped exactly at the talk's pause, with all events up to it processed. Cache
         // this state, so that `stand` does not have to simulate it again.
-        show.remember(lab.session());
+        show.cache_session(lab.session());
     }
     stand(state, stop);
 }
@@ -227,7 +227,7 @@ pub(crate) fn run_notes_command(state: &mut State) -> bool {
     let Some(show) = &state.show else { return false };
     match crate::tui::talk::notes_window_commands::parse(&asked) {
         Some(action) => perform(state, action),
-        None if show.answers() > 0 => {
+        None if show.answer_count() > 0 => {
             if let Err(wrong) = record_votes(state, &asked) {
                 state.say(wrong);
             }

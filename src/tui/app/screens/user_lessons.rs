@@ -8,7 +8,7 @@ use crate::tui::screen::startup_options::HomeEntry;
 
 /// Returns the home screen entries for the user's lessons.
 pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
-    state.own.iter().map(UserLesson::listed)
+    state.own.iter().map(UserLesson::home_entry)
 }
 
 /// Finds a user's lesson by name.

@@ -9,10 +9,10 @@ use crate::tui::input::action;
 
 /// How many failure classes are drawn as nested boxes, each class including the next (Byzantine
 /// down to crash-stop). They are the first entries of `PROFILES`.
-pub(super) const NESTED: usize = 5;
+pub(super) const NESTED_CLASS_COUNT: usize = 5;
 
 /// The description of one failure class: its symptoms, detection, remedies and an example.
-pub(super) struct Profile {
+pub(super) struct ClassDescription {
     pub(super) digit: char,
     /// Name of the glossary entry that defines this failure class.
     term: &'static str,
@@ -30,7 +30,7 @@ pub(super) struct Profile {
     pub(super) source: &'static str,
 }
 
-impl Profile {
+impl ClassDescription {
     /// Returns the fault catalogue's entry for this failure class: the first entry with the same
     /// digit key.
     pub(super) fn class(&self) -> &'static Class {
@@ -42,12 +42,12 @@ impl Profile {
     }
 }
 
-const CRISTIAN: &str = "Cristian, CACM 1991";
+const CRISTIAN_CITATION: &str = "Cristian, CACM 1991";
 
 /// The failure classes in screen order: first those drawn as nested boxes, from the outermost in,
 /// then the others.
-pub(super) static PROFILES: [Profile; 9] = [
-    Profile {
+pub(super) static PROFILES: [ClassDescription; 9] = [
+    ClassDescription {
         digit: '6',
         term: "Byzantine failure",
         behaviour: ["may do anything, including lying", "may do anything"],
@@ -61,7 +61,7 @@ pub(super) static PROFILES: [Profile; 9] = [
         incident: None,
         source: "Lamport et al., TOPLAS 1982",
     },
-    Profile {
+    ClassDescription {
         digit: '4',
         term: "timing failure",
         behaviour: ["may respond too late or too early", "may be late"],
@@ -73,9 +73,9 @@ pub(super) static PROFILES: [Profile; 9] = [
         remedies: "epochs, fencing tokens",
         example: "a GC pause that outlasts the leader's lease",
         incident: Some("dynamodb-2015"),
-        source: CRISTIAN,
+        source: CRISTIAN_CITATION,
     },
-    Profile {
+    ClassDescription {
         digit: '3',
         term: "omission failure",
         behaviour: ["may drop messages", "may drop messages"],
@@ -89,7 +89,7 @@ pub(super) static PROFILES: [Profile; 9] = [
         incident: Some("facebook-2021"),
         source: "Hadzilacos and Toueg, 1994",
     },
-    Profile {
+    ClassDescription {
         digit: '2',
         term: "crash-recovery",
         behaviour: ["may stop, then restart", "restarts"],
@@ -101,9 +101,9 @@ pub(super) static PROFILES: [Profile; 9] = [
         remedies: "fsync, catch-up, epochs",
         example: "a process that is restarted after an OOM kill",
         incident: Some("crowdstrike-2024"),
-        source: CRISTIAN,
+        source: CRISTIAN_CITATION,
     },
-    Profile {
+    ClassDescription {
         digit: '1',
         term: "crash-stop",
         behaviour: ["may stop forever", "stops"],
@@ -115,9 +115,9 @@ pub(super) static PROFILES: [Profile; 9] = [
         remedies: "2f+1 replicas, failover",
         example: "a machine that loses power and is never restarted",
         incident: None,
-        source: CRISTIAN,
+        source: CRISTIAN_CITATION,
     },
-    Profile {
+    ClassDescription {
         digit: '5',
         term: "gray failure",
         behaviour: ["passes health checks, fails clients", "fails undetected"],
@@ -131,7 +131,7 @@ pub(super) static PROFILES: [Profile; 9] = [
         incident: None,
         source: "Huang et al., HotOS 2017",
     },
-    Profile {
+    ClassDescription {
         digit: '7',
         term: "correlated failure",
         behaviour: ["one cause takes down many replicas", "one cause, many nodes"],
@@ -145,7 +145,7 @@ pub(super) static PROFILES: [Profile; 9] = [
         incident: Some("crowdstrike-2024"),
         source: "Avizienis et al., TDSC 2004",
     },
-    Profile {
+    ClassDescription {
         digit: '8',
         term: "network partition",
         behaviour: ["running nodes cannot reach each other", "network is split"],
@@ -159,7 +159,7 @@ pub(super) static PROFILES: [Profile; 9] = [
         incident: Some("github-2018"),
         source: "Alquraan et al., OSDI 2018",
     },
-    Profile {
+    ClassDescription {
         digit: '9',
         term: "overload",
         behaviour: ["more work arrives than can be done", "too much work"],

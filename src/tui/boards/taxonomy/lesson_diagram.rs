@@ -3,34 +3,34 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::class_descriptions::{PROFILES, Profile};
+use super::class_descriptions::{ClassDescription, PROFILES};
 use super::view::{draw_nested, draw_others, nest_height};
 use crate::lessons::glossary::See;
 use crate::lessons::{COURSE, LESSONS};
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::paragraphs::split;
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width for drawing the nested boxes of failure classes beside the list of the remaining
 /// classes.
-const TWO_COLUMNS: u16 = 76;
+const TWO_COLUMN_WIDTH: u16 = 76;
 /// Minimum width at which the table of failure classes gets a column for what clients see.
 const WIDE_TABLE: u16 = 112;
 
 pub(in crate::tui) fn overview_height(width: u16) -> u16 {
-    let others = if width < TWO_COLUMNS { PROFILES.len() as u16 / 2 + 1 } else { 0 };
+    let others = if width < TWO_COLUMN_WIDTH { PROFILES.len() as u16 / 2 + 1 } else { 0 };
     2 + nest_height(false) + others
 }
 
 pub(in crate::tui) fn draw_overview(theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (rule, area) = split(area, 1);
+    let (rule, area) = split_top(area, 1);
     Row::new(theme).say(StyleRole::Border, "─".repeat(area.width.into())).draw(rule, buf);
     let table_height = PROFILES.len() as u16 + 2;
     let roomy = area.width >= WIDE_TABLE && area.height > nest_height(true) + table_height;
-    let (upper, lower) = split(area, 1 + nest_height(roomy));
+    let (upper, lower) = split_top(area, 1 + nest_height(roomy));
     let drawn = &mut Drawn::default();
-    if area.width < TWO_COLUMNS {
+    if area.width < TWO_COLUMN_WIDTH {
         draw_nested(theme, None, false, upper, buf, drawn);
         return draw_others(theme, None, lower, buf, drawn);
     }
@@ -39,9 +39,9 @@ pub(in crate::tui) fn draw_overview(theme: &Theme, area: Rect, buf: &mut Buffer)
     let right = Rect { x: upper.x + width + 1, width: upper.width - width - 1, ..upper };
     draw_others(theme, None, right, buf, drawn);
     let note = Row::new(theme).say(StyleRole::Muted, "The digits are the keys in the lab.");
-    note.draw(split(right, 6).1, buf);
+    note.draw(split_top(right, 6).1, buf);
     if lower.height >= table_height {
-        draw_table(theme, split(lower, 1).1, buf);
+        draw_table(theme, split_top(lower, 1).1, buf);
     }
 }
 
@@ -52,7 +52,7 @@ fn draw_table(theme: &Theme, area: Rect, buf: &mut Buffer) {
         row.add(inks[1], format!("{lesson:<8}{remedies:<41}"));
         if area.width >= WIDE_TABLE { row.say(inks[1], clients.to_owned()) } else { row }
     };
-    let mut profiles: Vec<&Profile> = PROFILES.iter().collect();
+    let mut profiles: Vec<&ClassDescription> = PROFILES.iter().collect();
     profiles.sort_by_key(|profile| profile.digit);
     let classes = profiles.into_iter().map(|profile| {
         let own = if let See::Lesson(name) = &profile.term().see { name.as_str() } else { "" };

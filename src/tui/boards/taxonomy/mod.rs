@@ -10,8 +10,8 @@ mod view;
 
 pub(in crate::tui) use lesson_diagram::{draw_overview, overview_height};
 
-use self::class_descriptions::{NESTED, PROFILES, Profile};
-use super::{NOT_YET, Request, Table};
+use self::class_descriptions::{ClassDescription, NESTED_CLASS_COUNT, PROFILES};
+use super::{BoardRequest, NOT_FINISHED_MESSAGE, Table};
 use crate::faults::describe;
 use crate::lab::Origin;
 use crate::tui::input::Code;
@@ -21,7 +21,7 @@ use crate::tui::screen::builtin_content;
 
 /// The protocols listed first in the table of protocols and failure classes: one from each protocol
 /// family.
-const FEATURED: [&str; 4] = ["raft", "pbft", "two-phase-commit", "gossip"];
+const FEATURED_PROTOCOLS: [&str; 4] = ["raft", "pbft", "two-phase-commit", "gossip"];
 
 /// The state of the taxonomy screen.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub struct Taxonomy {
     selected: usize,
     /// The selected row in the table of protocols, or `None` while the list of failure classes has
     /// the focus.
-    row: Option<usize>,
+    selected_row: Option<usize>,
 }
 
 impl Taxonomy {
@@ -40,71 +40,71 @@ impl Taxonomy {
     pub(in crate::tui) fn new(table: Box<Table>, lab: Option<&Lab>) -> Taxonomy {
         let faults = lab.into_iter().flat_map(|lab| &lab.faults);
         let last = faults.rev().find(|(fault, _)| fault.origin == Origin::Hand);
-        let selected = last.and_then(|(fault, _)| position(describe::class(&fault.spec).digit));
-        Taxonomy { table, selected: selected.unwrap_or(NESTED - 1), row: None }
+        let selected = last.and_then(|(fault, _)| class_index(describe::class(&fault.spec).digit));
+        Taxonomy { table, selected: selected.unwrap_or(NESTED_CLASS_COUNT - 1), selected_row: None }
     }
 
-    fn profile(&self) -> &'static Profile {
+    fn profile(&self) -> &'static ClassDescription {
         &PROFILES[self.selected]
     }
 
     /// Lists the protocols in the order of the table's rows.
     fn protocols(&self) -> Vec<&'static str> {
         let mut protocols = self.table.protocols();
-        protocols.sort_by_key(|protocol| featured(protocol));
+        protocols.sort_by_key(|protocol| protocol_rank(protocol));
         protocols
     }
 
     /// Returns the protocol of the selected cell and its runs, if the table has the focus.
-    fn cell(&self) -> Option<(&'static str, Vec<usize>)> {
-        let protocol = *self.protocols().get(self.row?)?;
+    fn selected_cell(&self) -> Option<(&'static str, Vec<usize>)> {
+        let protocol = *self.protocols().get(self.selected_row?)?;
         Some((protocol, self.table.runs(protocol, self.profile().class().name)))
     }
 
     /// Computes more of the table's results, giving priority to the protocols in the first rows and
     /// to the selected failure class.
-    pub(super) fn work(&mut self) {
+    pub(super) fn simulate_slice(&mut self) {
         let class = self.profile().class().name;
-        self.table.work_by(|cell| {
-            let row = featured(cell.protocol);
-            (row == FEATURED.len(), cell.class != class, row)
+        self.table.simulate_by_priority(|cell| {
+            let row = protocol_rank(cell.protocol);
+            (row == FEATURED_PROTOCOLS.len(), cell.class != class, row)
         });
     }
 
     /// Selects a failure class by its index in screen order.
     pub(in crate::tui) fn select(&mut self, index: usize) {
-        (self.selected, self.row) = (index.min(PROFILES.len() - 1), None);
+        (self.selected, self.selected_row) = (index.min(PROFILES.len() - 1), None);
     }
 
-    pub(super) fn step(&mut self, direction: Arrow) {
+    pub(super) fn move_selection(&mut self, direction: Arrow) {
         let last_row = self.table.protocols().len().saturating_sub(1);
-        match (self.row, direction) {
+        match (self.selected_row, direction) {
             (None, Arrow::Up) => self.select(self.selected.saturating_sub(1)),
             (None, Arrow::Down) => self.select(self.selected + 1),
-            (None, Arrow::Right) => self.row = Some(0),
+            (None, Arrow::Right) => self.selected_row = Some(0),
             (None, Arrow::Left) => {}
-            (Some(row), Arrow::Up) => self.row = Some(row.saturating_sub(1)),
-            (Some(row), Arrow::Down) => self.row = Some((row + 1).min(last_row)),
+            (Some(row), Arrow::Up) => self.selected_row = Some(row.saturating_sub(1)),
+            (Some(row), Arrow::Down) => self.selected_row = Some((row + 1).min(last_row)),
             // The table's columns are ordered by each class's digit key, so the neighbouring column
             // is the class with the next or previous digit.
             (Some(_), Arrow::Left | Arrow::Right) => {
                 let digit = self.profile().digit as u8;
                 let digit = if direction == Arrow::Left { digit - 1 } else { digit + 1 };
-                self.selected = position(char::from(digit)).unwrap_or(self.selected);
+                self.selected = class_index(char::from(digit)).unwrap_or(self.selected);
             }
         }
     }
 
     /// Returns the footer label for the Enter key.
-    pub(super) const fn enter(&self) -> &'static str {
-        if self.row.is_some() { "open the run" } else { "inject" }
+    pub(super) const fn enter_label(&self) -> &'static str {
+        if self.selected_row.is_some() { "open the run" } else { "inject" }
     }
 
     /// Lists the keys specific to the taxonomy screen with their footer labels, the most useful
     /// first.
-    pub(super) fn keys(&self) -> Vec<(&'static str, &'static str)> {
+    pub(super) fn key_hints(&self) -> Vec<(&'static str, &'static str)> {
         let mut keys = vec![
-            ("Tab", if self.row.is_some() { "classes" } else { "who tolerates it" }),
+            ("Tab", if self.selected_row.is_some() { "classes" } else { "who tolerates it" }),
             ("/", "glossary"),
             ("L", "lattice"),
             ("l", "lesson"),
@@ -115,48 +115,54 @@ impl Taxonomy {
     }
 
     /// Handles a key, or returns `None` if the key has no special meaning on the taxonomy screen.
-    pub(super) fn key(&mut self, code: Code) -> Option<Request> {
+    pub(super) fn handle_key(&mut self, code: Code) -> Option<BoardRequest> {
         let profile = self.profile();
         match code {
-            Code::Char(digit @ '1'..='9') => self.selected = position(digit).unwrap_or(0),
-            Code::Tab | Code::Esc if self.row.is_some() => self.row = None,
-            Code::Tab => self.row = Some(0),
+            Code::Char(digit @ '1'..='9') => self.selected = class_index(digit).unwrap_or(0),
+            Code::Tab | Code::Esc if self.selected_row.is_some() => self.selected_row = None,
+            Code::Tab => self.selected_row = Some(0),
             Code::Char('l') => {
-                return Some(Request::Open(builtin_content::see(&profile.term().see)));
+                return Some(BoardRequest::OpenRun(builtin_content::open_example(
+                    &profile.term().see,
+                )));
             }
             Code::Char('i') => {
                 return Some(match profile.incident {
-                    Some(name) => Request::Open(builtin_content::incident(name)),
-                    None => Request::Notify("No built-in incident shows this class."),
+                    Some(name) => BoardRequest::OpenRun(builtin_content::open_incident(name)),
+                    None => BoardRequest::Notify("No built-in incident shows this class."),
                 });
             }
-            Code::Char('/' | ':') => return Some(Request::SearchGlossary),
+            Code::Char('/' | ':') => return Some(BoardRequest::SearchGlossary),
             _ => return None,
         }
-        Some(Request::Nothing)
+        Some(BoardRequest::Nothing)
     }
 
     /// Handles Enter: opens the run with the worst outcome in the selected table cell or, if no
     /// cell is selected, injects a fault of the selected failure class.
-    pub(super) fn open(&self) -> Request {
-        let Some((_, runs)) = self.cell() else { return Request::Inject(self.profile().digit) };
+    pub(super) fn open(&self) -> BoardRequest {
+        let Some((_, runs)) = self.selected_cell() else {
+            return BoardRequest::Inject(self.profile().digit);
+        };
         let table = &self.table;
         if runs.iter().any(|run| table.outcome(*run).is_none()) {
-            return Request::Notify(NOT_YET);
+            return BoardRequest::Notify(NOT_FINISHED_MESSAGE);
         }
         let worst = runs.into_iter().rev().max_by_key(|run| table.outcome(*run));
         let start = worst.and_then(|run| table.open(run));
-        Request::Open(start.ok_or_else(|| "No built-in scenario covers this cell.".to_owned()))
+        BoardRequest::OpenRun(
+            start.ok_or_else(|| "No built-in scenario covers this cell.".to_owned()),
+        )
     }
 }
 
 /// Returns the index in `PROFILES` of the failure class bound to this digit key.
-fn position(digit: char) -> Option<usize> {
+fn class_index(digit: char) -> Option<usize> {
     PROFILES.iter().position(|profile| profile.digit == digit)
 }
 
-/// Returns a protocol's sort rank in the table. Those in `FEATURED` come first, in that order, and
+/// Returns a protocol's sort rank in the table. Those in `FEATURED_PROTOCOLS` come first, in that order, and
 /// all others rank last.
-fn featured(protocol: &str) -> usize {
-    FEATURED.iter().position(|name| *name == protocol).unwrap_or(FEATURED.len())
+fn protocol_rank(protocol: &str) -> usize {
+    FEATURED_PROTOCOLS.iter().position(|name| *name == protocol).unwrap_or(FEATURED_PROTOCOLS.len())
 }

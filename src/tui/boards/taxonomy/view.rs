@@ -7,7 +7,7 @@ use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::Taxonomy;
-use super::class_descriptions::{NESTED, PROFILES, Profile};
+use super::class_descriptions::{ClassDescription, NESTED_CLASS_COUNT, PROFILES};
 use crate::faults::{Class, Variant};
 use crate::lessons::glossary::See;
 use crate::tui::boards;
@@ -18,12 +18,12 @@ use crate::tui::input::action;
 use crate::tui::screen::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::paragraphs::{Prose, split};
+use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width for drawing the failure classes beside the panel that describes the selection.
-const TWO_COLUMNS: u16 = 76;
+const TWO_COLUMN_WIDTH: u16 = 76;
 /// Minimum height of the table of protocols below the failure classes: title, headings, four rows,
 /// scroll hint and legend.
 const TABLE_MIN: u16 = 8;
@@ -37,7 +37,7 @@ const PANEL_MIN: u16 = 12;
 const VARIANT_LIST_WIDTH_MIN: u16 = 60;
 /// A note shown below the nested boxes of failure classes. The boxes imply that each class includes
 /// the next, and the note lists the exceptions.
-const EXCEPTIONS: &str = "Exceptions: a restart that loses state is not an omission, and timing \
+const NESTING_NOTE: &str = "Exceptions: a restart that loses state is not an omission, and timing \
      failures need a time bound. Press L for the lattice.";
 
 impl Taxonomy {
@@ -51,15 +51,15 @@ impl Taxonomy {
         let theme = context.theme;
         let count = context.lab.map_or(0, |lab| lab.injected_classes().len());
         let injected = format!("you have injected {count} of {} classes", PROFILES.len());
-        let body = boards::title(theme, "The failure taxonomy", &injected, area, buf);
-        let is_wide = body.width >= TWO_COLUMNS;
+        let body = boards::draw_title(theme, "The failure taxonomy", &injected, area, buf);
+        let is_wide = body.width >= TWO_COLUMN_WIDTH;
         let width = if is_wide { (body.width * 2 / 5 + 6).min(72) } else { body.width };
         let needs = |roomy| classes_height(theme, width, roomy);
         let with_table = [true, false]
             .into_iter()
             .find(|roomy| is_wide && needs(*roomy) + TABLE_MIN <= body.height);
-        if with_table.is_none() && self.row.is_some() {
-            let (table, panel) = split(body, (body.height * 3 / 5).min(TABLE_MAX));
+        if with_table.is_none() && self.selected_row.is_some() {
+            let (table, panel) = split_top(body, (body.height * 3 / 5).min(TABLE_MAX));
             self.draw_table(theme, table, buf);
             return self.draw_panel(context, panel, buf);
         }
@@ -67,15 +67,18 @@ impl Taxonomy {
         let mut upper = body;
         if with_table.is_some() {
             let (top, table) =
-                split(body, needs(roomy).max(body.height.saturating_sub(TABLE_MAX + 1)));
+                split_top(body, needs(roomy).max(body.height.saturating_sub(TABLE_MAX + 1)));
             upper = top;
-            self.draw_table(theme, split(table, u16::from(table.height > TABLE_MIN)).1, buf);
+            self.draw_table(theme, split_top(table, u16::from(table.height > TABLE_MIN)).1, buf);
         }
         let (classes, panel) = if is_wide {
             let panel = Rect { x: upper.x + width + 1, width: upper.width - width - 1, ..upper };
             (Rect { width, ..upper }, panel)
         } else {
-            split(upper, if needs(false) + PANEL_MIN <= upper.height { needs(false) } else { 0 })
+            split_top(
+                upper,
+                if needs(false) + PANEL_MIN <= upper.height { needs(false) } else { 0 },
+            )
         };
         self.draw_classes(theme, roomy, classes, buf, drawn);
         self.draw_panel(context, panel, buf);
@@ -91,10 +94,10 @@ impl Taxonomy {
         buf: &mut Buffer,
         drawn: &mut Drawn,
     ) {
-        let (nested, rest) = split(area, 1 + nest_height(roomy));
+        let (nested, rest) = split_top(area, 1 + nest_height(roomy));
         draw_nested(theme, Some(self.selected), roomy, nested, buf, drawn);
-        let note = exceptions(theme, area.width);
-        let (place, rest) = split(rest, note.height() + 1);
+        let note = nesting_note(theme, area.width);
+        let (place, rest) = split_top(rest, note.height() + 1);
         note.draw(place, buf);
         draw_others(theme, Some(self.selected), rest, buf, drawn);
     }
@@ -105,9 +108,9 @@ impl Taxonomy {
         let (theme, profile) = (context.theme, self.profile());
         let inner = area.inner(Margin::new(2, 1));
         let mut prose = Prose::new(theme, inner.width);
-        let title = if let Some((protocol, runs)) = self.cell() {
+        let title = if let Some((protocol, runs)) = self.selected_cell() {
             if runs.is_empty() {
-                prose.text(0, StyleRole::Muted, "No built-in scenario covers this cell.");
+                prose.add_paragraph(0, StyleRole::Muted, "No built-in scenario covers this cell.");
             }
             let worst = runs.iter().rev().max_by_key(|run| self.table.outcome(**run));
             for run in &runs {
@@ -119,7 +122,7 @@ impl Taxonomy {
                 );
             }
             if prose.height() > inner.height {
-                prose.text(
+                prose.add_paragraph(
                     0,
                     StyleRole::Muted,
                     &format!("Press t to see all {} runs.", runs.len()),
@@ -137,16 +140,18 @@ impl Taxonomy {
     }
 
     fn draw_table(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let area = boards::title(theme, "WHO TOLERATES WHAT", &self.table.progress(), area, buf);
-        let mut classes: Vec<&Class> = PROFILES.iter().map(Profile::class).collect();
+        let area =
+            boards::draw_title(theme, "WHO TOLERATES WHAT", &self.table.progress(), area, buf);
+        let mut classes: Vec<&Class> = PROFILES.iter().map(ClassDescription::class).collect();
         classes.sort_by_key(|class| class.digit);
         let column = classes.iter().position(|class| class.digit == self.profile().digit);
         let grid = self.table.grid(&self.protocols(), &classes);
-        let grid = Grid { row: self.row, column: column.unwrap_or(0), ..grid };
+        let grid =
+            Grid { selected_row: self.selected_row, selected_column: column.unwrap_or(0), ..grid };
         let mut legend = Prose::new(theme, area.width);
-        legend.text(1, StyleRole::Muted, LEGEND);
+        legend.add_paragraph(1, StyleRole::Muted, LEGEND);
         let rows = area.height.saturating_sub(legend.height()).max(3).min(grid.height());
-        let (top, below) = split(area, rows);
+        let (top, below) = split_top(area, rows);
         grid.draw(theme, top, buf);
         legend.draw(below, buf);
     }
@@ -162,13 +167,13 @@ pub(super) fn draw_nested(
     drawn: &mut Drawn,
 ) {
     put(buf, area, 0, "EACH MODEL INCLUDES THOSE INSIDE IT", theme.ink(StyleRole::Title));
-    let (mut frame, step) = (split(area, 1).1, 1 + u16::from(roomy));
-    for (index, profile) in PROFILES.iter().enumerate().take(NESTED) {
+    let (mut frame, step) = (split_top(area, 1).1, 1 + u16::from(roomy));
+    for (index, profile) in PROFILES.iter().enumerate().take(NESTED_CLASS_COUNT) {
         let is_selected = selected == Some(index);
         let style = if is_selected { StyleRole::Active } else { StyleRole::Border };
         let block = Block::bordered().border_type(BorderType::Rounded);
         block.border_style(theme.ink(style)).render(frame, buf);
-        let place = split(frame, step).0.inner(Margin::new(step, 0));
+        let place = split_top(frame, step).0.inner(Margin::new(step, 0));
         let name = format!(" {} {} ", profile.digit, profile.class().title());
         label(theme, is_selected, name, Some(profile).filter(|_| !roomy), place.width)
             .draw(place, buf);
@@ -176,7 +181,7 @@ pub(super) fn draw_nested(
             put(buf, place, 1, &format!(" {}", profile.behaviour[0]), theme.ink(StyleRole::Muted));
         }
         drawn.rows.push((place, index));
-        frame = split(frame, step).1.inner(Margin::new(step, 0));
+        frame = split_top(frame, step).1.inner(Margin::new(step, 0));
         frame.height = frame.height.saturating_sub(1);
     }
 }
@@ -192,7 +197,7 @@ pub(super) fn draw_others(
 ) {
     put(buf, area, 0, "ALSO SEEN IN PRODUCTION", theme.ink(StyleRole::Title));
     for (place, (index, profile)) in
-        area.rows().skip(1).zip(PROFILES.iter().enumerate().skip(NESTED))
+        area.rows().skip(1).zip(PROFILES.iter().enumerate().skip(NESTED_CLASS_COUNT))
     {
         let name = format!(" {} {:<11}", profile.digit, profile.class().title());
         label(theme, selected == Some(index), name, Some(profile), place.width).draw(place, buf);
@@ -206,7 +211,7 @@ fn label<'a>(
     theme: &'a Theme,
     is_selected: bool,
     name: String,
-    profile: Option<&Profile>,
+    profile: Option<&ClassDescription>,
     width: u16,
 ) -> Row<'a> {
     let room = usize::from(width).saturating_sub(name.width() + 2);
@@ -222,26 +227,34 @@ fn label<'a>(
 /// Returns the height of the nested boxes of failure classes. If `roomy` is set, each box has an
 /// extra row for its description.
 pub(super) fn nest_height(roomy: bool) -> u16 {
-    NESTED as u16 * (2 + u16::from(roomy))
+    NESTED_CLASS_COUNT as u16 * (2 + u16::from(roomy))
 }
 
 /// Returns the height of the whole list of failure classes: the nested boxes, the note on
 /// exceptions to the nesting, and the remaining classes, with headings.
 fn classes_height(theme: &Theme, width: u16, roomy: bool) -> u16 {
-    nest_height(roomy) + exceptions(theme, width).height() + (PROFILES.len() - NESTED) as u16 + 3
+    nest_height(roomy)
+        + nesting_note(theme, width).height()
+        + (PROFILES.len() - NESTED_CLASS_COUNT) as u16
+        + 3
 }
 
-fn exceptions(theme: &Theme, width: u16) -> Prose<'_> {
+fn nesting_note(theme: &Theme, width: u16) -> Prose<'_> {
     let mut prose = Prose::new(theme, width);
-    prose.text(0, StyleRole::Muted, EXCEPTIONS);
+    prose.add_paragraph(0, StyleRole::Muted, NESTING_NOTE);
     prose
 }
 
 /// Appends to `prose` the description of a failure class, the keys that act on it and, if they fit,
 /// its fault variants.
-fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>, area: Rect) {
+fn describe<'a>(
+    context: &Context<'a>,
+    profile: &ClassDescription,
+    prose: &mut Prose<'a>,
+    area: Rect,
+) {
     let term = profile.term();
-    prose.text(0, StyleRole::Text, &term.definition);
+    prose.add_paragraph(0, StyleRole::Text, &term.definition);
     let groups: [&[(u8, &str, &str)]; 3] = [
         &[
             (2, "Peers see", profile.peers_see),
@@ -256,14 +269,15 @@ fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>,
         &[(4, "Example", profile.example), (6, "Source", profile.source)],
     ];
     for (gap, group) in [4, 7, 7].into_iter().zip(groups) {
-        prose.gap(gap);
+        prose.add_blank_row(gap);
         for (rank, label, text) in group {
-            prose.hanging(*rank, (StyleRole::Title, label), 13, (StyleRole::Text, text));
+            prose.add_hanging(*rank, (StyleRole::Title, label), 13, (StyleRole::Text, text));
         }
     }
-    prose.gap(4);
-    let mut offer =
-        |key, text: &str| prose.hanging(0, (StyleRole::Accent, key), 6, (StyleRole::Text, text));
+    prose.add_blank_row(4);
+    let mut offer = |key, text: &str| {
+        prose.add_hanging(0, (StyleRole::Accent, key), 6, (StyleRole::Text, text))
+    };
     offer("Enter", "inject it into a live cluster");
     if let See::Lesson(name) = &term.see {
         offer("l", &crate::lessons::label(name));
@@ -279,10 +293,10 @@ fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>,
     }
     let indent = variants.iter().map(|variant| keyed(variant).width() + 2).max().unwrap_or(0);
     let mut list = Prose::new(context.theme, area.width);
-    list.gap(8);
-    list.text(8, StyleRole::Title, "Variants, with their keys in the lab");
+    list.add_blank_row(8);
+    list.add_paragraph(8, StyleRole::Title, "Variants, with their keys in the lab");
     for variant in &variants {
-        list.hanging(
+        list.add_hanging(
             8,
             (StyleRole::Text, &keyed(variant)),
             indent,
@@ -293,6 +307,11 @@ fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>,
         return prose.append(list);
     }
     let titles: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
-    prose.gap(8);
-    prose.hanging(8, (StyleRole::Title, "Variants"), 13, (StyleRole::Muted, &titles.join("; ")));
+    prose.add_blank_row(8);
+    prose.add_hanging(
+        8,
+        (StyleRole::Title, "Variants"),
+        13,
+        (StyleRole::Muted, &titles.join("; ")),
+    );
 }

@@ -54,14 +54,14 @@ pub fn parse(text: &str) -> Option<Key> {
         _ => {
             let name = name.to_lowercase();
             held.shift |= name == "backtab";
-            named(&name)?
+            key_by_name(&name)?
         }
     };
     Some(normalize(Key { code, held }))
 }
 
 /// Returns the key with a lower-case name such as `esc`, `pageup` or `f5`.
-fn named(name: &str) -> Option<Code> {
+fn key_by_name(name: &str) -> Option<Code> {
     Some(match name {
         "esc" => Code::Esc,
         "enter" => Code::Enter,

@@ -13,7 +13,7 @@ use std::fmt;
 
 pub use key_names::parse;
 use key_names::{display_name, normalize};
-use parse_file::{Change, File};
+use parse_file::{BindingOverride, File};
 
 use super::{Code, Key, Modifiers};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
@@ -99,12 +99,12 @@ impl Keymap {
         // drop the default instead of reporting a conflict.
         self.bindings.retain(|&(key, action)| {
             let is_newer = action.is_for_talks() || NEWER_BINDINGS.contains(&action);
-            let mut own = changes.iter().flat_map(Change::bindings);
+            let mut own = changes.iter().flat_map(BindingOverride::bindings);
             !(is_newer && own.any(|own| conflict(own, (key, action))))
         });
         // Remove conflicting keys from `changes` one at a time. An action left with no new keys
         // keeps its old ones, which may conflict in turn, so search again after each removal.
-        while let Some((place, key, other)) = self.clash(&changes) {
+        while let Some((place, key, other)) = self.find_conflict(&changes) {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
             let (twice, name) = (display_name(twice), change.entry.id);
@@ -115,13 +115,13 @@ impl Keymap {
             }
         }
         self.bindings.retain(|(_, action)| is_unchanged(*action, &changes));
-        self.bindings.extend(changes.iter().flat_map(Change::bindings));
+        self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));
         errors
     }
 
     /// Finds a key that `changes` would bind twice. Returns the index of the offending change, the
     /// index of the key within that change, and the name of the action that already has the key.
-    fn clash(&self, changes: &[Change]) -> Option<(usize, usize, &'static str)> {
+    fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|(_, action)| is_unchanged(*action, changes));
         let id = |action: Action| action.entry().map_or("", |entry| entry.id);
         let mut taken: Vec<(Key, Action)> = kept.copied().collect();
@@ -196,7 +196,7 @@ impl Keymap {
     }
 }
 
-impl Change {
+impl BindingOverride {
     fn bindings(&self) -> impl Iterator<Item = (Key, Action)> {
         self.keys.iter().map(|(key, _)| (*key, self.entry.action))
     }
@@ -209,7 +209,7 @@ fn conflict(one: (Key, Action), other: (Key, Action)) -> bool {
 }
 
 /// Returns whether an action's bindings are unaffected by `changes`.
-fn is_unchanged(action: Action, changes: &[Change]) -> bool {
+fn is_unchanged(action: Action, changes: &[BindingOverride]) -> bool {
     changes.iter().all(|change| change.entry.action != action)
 }
 

@@ -20,7 +20,7 @@ use crate::tui::input::{Code, Key, Modifiers, action};
 const EXAMPLE: &str = "a map such as { \"run\": [\"space\", \"p\"] }";
 
 /// The keys that a file binds to one action, each with its byte offset in the file.
-pub(super) struct Change {
+pub(super) struct BindingOverride {
     pub(super) entry: &'static Entry,
     pub(super) keys: Vec<(Key, usize)>,
 }
@@ -43,7 +43,7 @@ impl File<'_> {
 
     /// Searches the file from offset `from` for the text `quoted` between double quotes. Returns
     /// the offset of the match and advances `from` past it.
-    fn find(&self, from: &mut usize, quoted: &str) -> usize {
+    fn find_quoted(&self, from: &mut usize, quoted: &str) -> usize {
         let needle = format!("\"{quoted}\"");
         let found = self.text.get(*from..).and_then(|rest| rest.find(&needle));
         let at = *from + found.unwrap_or(0);
@@ -53,15 +53,15 @@ impl File<'_> {
 
     /// Parses the file and returns its valid key bindings. Appends an error to `errors` for each
     /// invalid one.
-    pub(super) fn changes(&self, errors: &mut Vec<KeysError>) -> Vec<Change> {
-        let lines = self.lines().unwrap_or_else(|error| {
+    pub(super) fn changes(&self, errors: &mut Vec<KeysError>) -> Vec<BindingOverride> {
+        let lines = self.parse_entries().unwrap_or_else(|error| {
             errors.push(error);
             Vec::new()
         });
-        let mut changes: Vec<Change> = Vec::new();
+        let mut changes: Vec<BindingOverride> = Vec::new();
         let mut place = 0;
         for (name, keys) in &lines {
-            let at = self.find(&mut place, name);
+            let at = self.find_quoted(&mut place, name);
             match self.action(at, name) {
                 Err(error) => errors.push(error),
                 Ok(entry) if changes.iter().any(|change| change.entry.id == entry.id) => {
@@ -77,7 +77,7 @@ impl File<'_> {
                     // Record the change unless every listed key was invalid. A list that is empty
                     // in the file is valid, and unbinds the action.
                     if !keys.is_empty() || errors.len() == before {
-                        changes.push(Change { entry, keys });
+                        changes.push(BindingOverride { entry, keys });
                     }
                 }
             }
@@ -85,7 +85,7 @@ impl File<'_> {
         changes
     }
 
-    fn lines(&self) -> Result<Vec<(String, Value)>, KeysError> {
+    fn parse_entries(&self) -> Result<Vec<(String, Value)>, KeysError> {
         if self.text.len() > KEYMAP_MAX_BYTES {
             let message = format!("this keymap has {} bytes", self.text.len());
             return Err(self.error_at(0, message, "at most 65,536"));
@@ -93,7 +93,7 @@ impl File<'_> {
         if source_map::tokens(self.text).next().is_none() {
             return Ok(Vec::new());
         }
-        let Lines(lines) = ron::from_str(self.text).map_err(|error| {
+        let OrderedEntries(lines) = ron::from_str(self.text).map_err(|error| {
             let (line, column) = (error.span.start.line, error.span.start.col);
             KeysError { line, column, ..self.error_at(0, error.code.to_string(), EXAMPLE) }
         })?;
@@ -127,7 +127,7 @@ impl File<'_> {
                 errors.push(self.error_at(*from, "a key must be in quotes".to_owned(), EXAMPLE));
                 continue;
             };
-            let at = self.find(from, text);
+            let at = self.find_quoted(from, text);
             match parse(text) {
                 Some(Key { code: Code::Char('c'), held: Modifiers::CONTROL }) => {
                     errors.push(self.error_at(
@@ -148,22 +148,22 @@ impl File<'_> {
 }
 
 /// The entries of a keymap in file order, including duplicates.
-struct Lines(Vec<(String, Value)>);
+struct OrderedEntries(Vec<(String, Value)>);
 
-impl<'de> Deserialize<'de> for Lines {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Lines, D::Error> {
+impl<'de> Deserialize<'de> for OrderedEntries {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<OrderedEntries, D::Error> {
         struct Reader;
         impl<'de> Visitor<'de> for Reader {
-            type Value = Lines;
+            type Value = OrderedEntries;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a map from the names of actions to lists of keys")
             }
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Lines, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<OrderedEntries, A::Error> {
                 let mut lines = Vec::new();
                 while let Some(line) = map.next_entry()? {
                     lines.push(line);
                 }
-                Ok(Lines(lines))
+                Ok(OrderedEntries(lines))
             }
         }
         deserializer.deserialize_map(Reader)

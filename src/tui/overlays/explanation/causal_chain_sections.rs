@@ -9,7 +9,7 @@ use crate::faults::FaultSpec;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::display_names::FailureClass;
-use crate::oracles::finding::{against_slo, exact, format_over_bound};
+use crate::oracles::finding::{format_exact, format_over_bound, format_with_slo};
 use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::{Instant, Span};
 use crate::tui::lab::Lab;
@@ -53,17 +53,17 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
         let name = if lab.inquiry.is_some() { "not found yet" } else { "none found" };
         return (name.to_owned(), Vec::new());
     }
-    shown.sort_by_key(|fault| began(lab, fault));
+    shown.sort_by_key(|fault| start_time(lab, fault));
     let event = |fault: &&Fault| {
         let known = lab.faults.iter().find(|(known, _)| known.id == fault.id);
         let stage = known.map_or(FaultStatus::Active, |(_, stage)| *stage);
-        let what = fault_descriptions::with_status(lab.session(), fault, stage);
+        let what = fault_descriptions::describe_with_status(lab.session(), fault, stage);
         let class = if shown.len() > 1 { format!(" ({})", class(fault)) } else { String::new() };
-        (Some(began(lab, fault)), format!("{}: {what}{class}", fault.id))
+        (Some(start_time(lab, fault)), format!("{}: {what}{class}", fault.id))
     };
     let name = match &shown[..] {
         [one] => class(one),
-        many => distinct(many.iter().map(|fault| faults::class(&fault.spec).title())),
+        many => join_distinct(many.iter().map(|fault| faults::class(&fault.spec).title())),
     };
     (name, shown.iter().map(event).collect())
 }
@@ -78,7 +78,7 @@ fn class(fault: &Fault) -> String {
 }
 
 /// Returns when a fault began. One that waits for a trigger begins when it first has an effect.
-fn began(lab: &Lab, fault: &Fault) -> Instant {
+fn start_time(lab: &Lab, fault: &Fault) -> Instant {
     let first = lab.session().activation_of(fault.id).and_then(|id| lab.session().record(id));
     first.filter(|_| matches!(fault.spec, FaultSpec::After { .. })).map_or(fault.at, |it| it.at)
 }
@@ -91,14 +91,15 @@ fn error(lab: &Lab, chain: Option<&Chain>) -> Content {
     let Some(chain) = chain else {
         return match shown {
             Some(shown) => (shown.name.to_owned(), vec![(None, shown.text)]),
-            None if has_acted(lab) => ("none detected".to_owned(), Vec::new()),
+            None if any_fault_activated(lab) => ("none detected".to_owned(), Vec::new()),
             None => ("none: the fault is not activated yet".to_owned(), Vec::new()),
         };
     };
     let (finding, mut steps) = (&chain.finding, chain.steps());
     if matches!(finding.grade, Severity::Deviation | Severity::Breach) {
         let is_checked = finding.is_from_oracle();
-        let name = if is_checked { display_names::as_error(finding.property) } else { "contained" };
+        let name =
+            if is_checked { display_names::error_name(finding.property) } else { "contained" };
         steps.push(Step { at: finding.at, name, text: finding.text.clone() });
     }
     // A fault can cause several errors, and `shown` is the one that the overview screen displays.
@@ -123,7 +124,7 @@ fn error(lab: &Lab, chain: Option<&Chain>) -> Content {
 }
 
 /// Returns whether any fault has had an effect up to the current position.
-fn has_acted(lab: &Lab) -> bool {
+fn any_fault_activated(lab: &Lab) -> bool {
     let mut records =
         lab.faults.iter().filter_map(|(fault, _)| lab.session().activation_of(fault.id));
     records.any(|record| record < lab.session().next_record())
@@ -135,14 +136,17 @@ fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
             && !explain_pending_request::is_of_one(chain)
     });
     if let Some(chain) = failed {
-        return (failure_name(&chain.finding), vec![(Some(chain.finding.at), chain.opening())]);
+        return (
+            failure_name(&chain.finding),
+            vec![(Some(chain.finding.at), chain.opening_sentence())],
+        );
     }
     let (now, slo) = (lab.session().clock(), lab.session().scenario().bounds.on_time);
     let oldest = lab.session().panel().truth().history().open().min_by_key(|call| call.called_at);
     if let Some(request) = oldest.filter(|request| now.since(request.called_at) > slo) {
         let ((client, serial), waited) = (request.call, now.since(request.called_at));
         let text =
-            format!("request {client}#{serial} is pending after {}", against_slo(waited, slo));
+            format!("request {client}#{serial} is pending after {}", format_with_slo(waited, slo));
         return (FailureClass::Timing.title().to_owned(), vec![(Some(now), text)]);
     }
     let mut raised = lab.session().signals().filter_map(Signal::raised);
@@ -154,7 +158,7 @@ fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
             let lasts = lab.session().panel().stands(chain.finding.property, chain.finding.subject);
             !lasts && chain.finding.grade == Severity::Deviation && !chain.containment.is_empty()
         }
-        None => has_acted(lab),
+        None => any_fault_activated(lab),
     };
     // Mention a pending request only once it has used more than a quarter of the SLO. A shorter
     // wait is ordinary latency.
@@ -163,13 +167,15 @@ fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
         let text = format!(
             "A request has been waiting for {}. A response after more than {} is a timing failure.",
             format_over_bound(waited, slo),
-            exact(slo)
+            format_exact(slo)
         );
         return ("none so far".to_owned(), vec![(None, text)]);
     }
     let name = if is_masked { "none so far: the fault is masked" } else { "none so far" };
-    let text =
-        format!("No request has failed, returned a wrong value or missed the {} SLO.", exact(slo));
+    let text = format!(
+        "No request has failed, returned a wrong value or missed the {} SLO.",
+        format_exact(slo)
+    );
     (name.to_owned(), vec![(None, text)])
 }
 
@@ -180,7 +186,7 @@ fn failure_name(finding: &Finding) -> String {
 }
 
 /// Joins `names` with commas, in order and without duplicates.
-fn distinct(names: impl Iterator<Item = &'static str>) -> String {
+fn join_distinct(names: impl Iterator<Item = &'static str>) -> String {
     let mut seen = BTreeSet::new();
     names.filter(|name| seen.insert(*name)).collect::<Vec<_>>().join(", ")
 }

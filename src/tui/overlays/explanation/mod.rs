@@ -13,11 +13,11 @@ use crate::causes::{CauseAnalysis, Chain, Progress, explain_pending_request};
 use crate::lab::text::message_label;
 use crate::oracles::finding_facts;
 use crate::sim::Instant;
-use crate::sim::display_names::list;
+use crate::sim::display_names::join_with_and;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
 use crate::tui::screen::Context;
-use crate::tui::widgets::drawing::{boxed, put};
+use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -27,7 +27,7 @@ const WIDTH_MAX: u16 = 100;
 const GUTTER: usize = 10;
 
 /// Returns the panel's title, which shows the progress of the analysis.
-fn progress(lab: &Lab) -> String {
+fn progress_title(lab: &Lab) -> String {
     match lab.inquiry.as_ref().map(CauseAnalysis::progress) {
         Some(progress) if progress.of > 0 => {
             format!(" Why? Confirming the cause: rerun {} of {} ", progress.done, progress.of)
@@ -52,19 +52,19 @@ fn progress(lab: &Lab) -> String {
 /// A paragraph of the explanation panel. When space is short, paragraphs with the largest `rank`
 /// are dropped first.
 struct Paragraph {
-    rank: u8,
+    drop_order: u8,
     /// The label or time in the left column; `None` if the text takes the full width.
     gutter: Option<String>,
     style: StyleRole,
     text: String,
     /// Whether the paragraph describes an event at a known time, so that the user can select it and
     /// jump there.
-    is_step: bool,
+    is_selectable: bool,
 }
 
 impl Paragraph {
-    fn new(rank: u8, style: StyleRole, text: impl Into<String>) -> Paragraph {
-        Paragraph { rank, gutter: None, style, text: text.into(), is_step: false }
+    fn new(drop_order: u8, style: StyleRole, text: impl Into<String>) -> Paragraph {
+        Paragraph { drop_order, gutter: None, style, text: text.into(), is_selectable: false }
     }
 
     fn rows(&self, context: &Context<'_>, width: usize) -> Vec<String> {
@@ -84,7 +84,7 @@ fn paragraphs(Section { label, style, name, events }: Section) -> Vec<Paragraph>
     let count = events.len();
     let events = (1..).zip(events).map(|(number, (at, text))| Paragraph {
         gutter: Some(at.map_or_else(String::new, |at| format!("  {at}"))),
-        is_step: at.is_some(),
+        is_selectable: at.is_some(),
         ..Paragraph::new(if number == count { 1 } else { 2 }, StyleRole::Text, text)
     });
     std::iter::once(heading).chain(events).collect()
@@ -113,7 +113,7 @@ fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
                 .map(|value| format!("{value} as {}", message_label::value(value)))
                 .collect();
             if !shortened.is_empty() {
-                text = format!("{text} Other views show {}.", list(&shortened, "and"));
+                text = format!("{text} Other views show {}.", join_with_and(&shortened, "and"));
             }
         }
         let text = format!("({text})");
@@ -124,9 +124,11 @@ fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     }
     lines.push(Paragraph::new(5, StyleRole::Text, ""));
     if lab.inquiry.is_none() || !chain.faults.is_empty() {
-        lines.push(Paragraph::new(3, StyleRole::Title, chain.confirmation(lab.session())));
+        lines.push(Paragraph::new(3, StyleRole::Title, chain.confirmation_sentence(lab.session())));
     }
-    lines.extend(chain.contained().map(|text| Paragraph::new(6, StyleRole::Contained, text)));
+    lines.extend(
+        chain.containment_sentence().map(|text| Paragraph::new(6, StyleRole::Contained, text)),
+    );
     lines
 }
 
@@ -193,15 +195,15 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
     if let Some([first, _, ..]) = compared.as_deref() {
         all.insert(0, Paragraph::new(0, StyleRole::Title, format!("In the first run, {first}:")));
     }
-    let mut steps = all.iter_mut().filter(|it| it.is_step);
-    if let Some(selected) = lab.step.and_then(|index| steps.nth(index)) {
+    let mut steps = all.iter_mut().filter(|it| it.is_selectable);
+    if let Some(selected) = lab.selected_chain_event.and_then(|index| steps.nth(index)) {
         selected.gutter = selected.gutter.take().map(|gutter| gutter.replacen(' ', ">", 1));
-        (selected.rank, selected.style) = (0, StyleRole::Title);
+        (selected.drop_order, selected.style) = (0, StyleRole::Title);
     }
     if let Some(chain) = chain {
         all.extend(conclusion(lab, chain).into_iter().chain(fixes(context, lab, chain)));
     }
-    let has_steps = lab.guide.is_none() && all.iter().any(|it| it.is_step);
+    let has_steps = lab.guide.is_none() && all.iter().any(|it| it.is_selectable);
     let [up, down, open] = [Action::Move(Arrow::Up), Action::Move(Arrow::Down), Action::Open]
         .map(|action| context.keymap.key(action));
     let hint = format!("{up} {down} select a step, and {open} goes to its moment.");
@@ -214,11 +216,18 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
         shown.iter().map(|(_, rows)| rows.len()).sum::<usize>() + 2
     };
     while height(&shown) > usize::from(area.height)
-        && let Some(least) = (0..shown.len()).max_by_key(|k| shown[*k].0.rank)
+        && let Some(least) = (0..shown.len()).max_by_key(|k| shown[*k].0.drop_order)
     {
         shown.remove(least);
     }
-    let inner = boxed(context.theme, area, width, height(&shown) as u16, &progress(lab), buf);
+    let inner = draw_centred_box(
+        context.theme,
+        area,
+        width,
+        height(&shown) as u16,
+        &progress_title(lab),
+        buf,
+    );
     let rows = shown.iter().flat_map(|(it, rows)| rows.iter().map(|text| (it.style, text)));
     for (row, (style, text)) in (0..).zip(rows) {
         put(buf, inner, row, text, context.theme.ink(style));

@@ -50,7 +50,7 @@ impl Square {
 pub struct Squares {
     is_leaderless: bool,
     /// Version of the newest update, if the protocol is gossip.
-    newest: Option<u64>,
+    newest_version: Option<u64>,
     leader: Option<Address>,
     suspected: BTreeSet<Address>,
 }
@@ -68,7 +68,7 @@ impl Squares {
         });
         Squares {
             is_leaderless: are_equals(nodes),
-            newest: gossips.then(|| up().map(|node| node.glance.epoch).max().unwrap_or(0)),
+            newest_version: gossips.then(|| up().map(|node| node.glance.epoch).max().unwrap_or(0)),
             leader: summary.leaders().first().map(|node| node.address),
             suspected: suspected.collect(),
         }
@@ -77,7 +77,7 @@ impl Squares {
     /// Counts the running nodes that have the newest gossip update. Returns `None` for other
     /// protocols, or if there is no update yet.
     pub fn informed(&self, nodes: &[NodeSnapshot]) -> Option<usize> {
-        let newest = self.newest.filter(|newest| *newest > 0)?;
+        let newest = self.newest_version.filter(|newest| *newest > 0)?;
         let knows =
             |node: &&NodeSnapshot| node.life == ProcessState::Up && node.glance.epoch >= newest;
         Some(nodes.iter().filter(knows).count())
@@ -86,7 +86,7 @@ impl Squares {
     /// Chooses the glyph and legend text for a node's state.
     pub fn square(&self, node: &NodeSnapshot) -> Square {
         let status = &node.glance;
-        match (node.life, self.newest) {
+        match (node.life, self.newest_version) {
             (ProcessState::Down, _) => Square::new(5, '╳', "crashed"),
             (ProcessState::Paused, _) => Square::new(4, '‖', "paused"),
             (ProcessState::Up, Some(newest)) if newest == 0 || status.epoch < newest => {

@@ -24,7 +24,7 @@ const BAND_MAX: u16 = 11;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Zone {
     pub name: String,
-    pub at: Rect,
+    pub area: Rect,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub(super) struct ClusterLayout {
     /// The box of each node, in node order.
     pub boxes: Vec<Rect>,
     /// The screen rows between the upper and lower node boxes, in which messages are drawn.
-    pub band: Range<u16>,
+    pub message_rows: Range<u16>,
 }
 
 /// One column of the diagram: its upper and lower node, and the index of the zone that they are in.
@@ -142,9 +142,13 @@ fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Opti
     }
     let zones = zones.iter().zip(groups.into_values()).map(|(name, at)| Zone {
         name: format!("zone {name}"),
-        at: Rect::new(at.x - 1, at.y - 1, at.width + 2, at.height + 2),
+        area: Rect::new(at.x - 1, at.y - 1, at.width + 2, at.height + 2),
     });
-    Some(ClusterLayout { zones: zones.collect(), boxes, band: top + high..top + high + band })
+    Some(ClusterLayout {
+        zones: zones.collect(),
+        boxes,
+        message_rows: top + high..top + high + band,
+    })
 }
 
 #[cfg(test)]
@@ -169,7 +173,7 @@ mod tests {
                         assert!(nodes > 6, "{nodes} in {zones:?} at {area}");
                         continue;
                     };
-                    let frames = plan.zones.iter().map(|zone| &zone.at);
+                    let frames = plan.zones.iter().map(|zone| &zone.area);
                     assert!(frames.chain(&plan.boxes).all(|at| at.intersection(area) == *at));
                     for (k, at) in plan.boxes.iter().enumerate() {
                         assert!(at.height >= 3 && at.width >= BOX_WIDTH.0);
@@ -186,7 +190,7 @@ mod tests {
         let plan = plan.expect("there is room");
         let names: Vec<&str> = plan.zones.iter().map(|zone| zone.name.as_str()).collect();
         assert_eq!(names, ["zone a", "zone c", "zone b"]);
-        assert!(plan.zones[1].at.y > plan.boxes[0].bottom(), "messages pass above it");
+        assert!(plan.zones[1].area.y > plan.boxes[0].bottom(), "messages pass above it");
     }
 
     #[test]

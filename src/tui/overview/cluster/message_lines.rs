@@ -11,11 +11,11 @@ use super::select_messages::{Message, PROGRESS_MAX};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Bit flag for a screen cell that holds a horizontal line. `DOWN` marks a vertical line, and
-/// `SOLID` a box or a label.
-const ACROSS: u8 = 1;
-const DOWN: u8 = 2;
-const SOLID: u8 = 4;
+/// Bit flag for a screen cell that holds a horizontal line. `VERTICAL` marks a vertical line, and
+/// `BLOCKED` a box or a label.
+const HORIZONTAL: u8 = 1;
+const VERTICAL: u8 = 2;
+const BLOCKED: u8 = 4;
 /// Flag for a cell whose line belongs to a message, not to a zone frame. It is combined with the
 /// flag for the line's direction.
 const MESSAGE: u8 = 8;
@@ -23,9 +23,9 @@ const MESSAGE: u8 = 8;
 /// A message line's route on screen: its start point, each bend and its end point.
 type Corners = Vec<Position>;
 
-/// One screen cell of a message line, with its direction flags (`ACROSS`, `DOWN`, or both at a
+/// One screen cell of a message line, with its direction flags (`HORIZONTAL`, `VERTICAL`, or both at a
 /// bend).
-type Step = (Position, u8);
+type PathCell = (Position, u8);
 
 /// Tracks which screen cells are occupied by boxes, labels and lines, so that new message lines can
 /// avoid them.
@@ -38,16 +38,16 @@ impl OccupancyGrid {
     fn new(plan: &ClusterLayout, area: Rect) -> OccupancyGrid {
         let mut grid = OccupancyGrid { area, cells: vec![0; area.area() as usize] };
         for zone in &plan.zones {
-            let at = zone.at;
+            let at = zone.area;
             for y in [at.y, at.bottom() - 1] {
-                grid.fill(Rect { y, height: 1, ..at }, ACROSS);
+                grid.fill(Rect { y, height: 1, ..at }, HORIZONTAL);
             }
             for x in [at.x, at.right() - 1] {
-                grid.fill(Rect { x, width: 1, ..at }, DOWN);
+                grid.fill(Rect { x, width: 1, ..at }, VERTICAL);
             }
-            grid.fill(Rect::new(at.x + 2, at.y, zone.name.width() as u16 + 2, 1), SOLID);
+            grid.fill(Rect::new(at.x + 2, at.y, zone.name.width() as u16 + 2, 1), BLOCKED);
         }
-        plan.boxes.iter().for_each(|at| grid.fill(*at, SOLID));
+        plan.boxes.iter().for_each(|at| grid.fill(*at, BLOCKED));
         grid
     }
 
@@ -58,7 +58,7 @@ impl OccupancyGrid {
     }
 
     fn get(&self, at: Position) -> u8 {
-        self.index(at).map_or(SOLID, |index| self.cells[index])
+        self.index(at).map_or(BLOCKED, |index| self.cells[index])
     }
 
     fn fill(&mut self, area: Rect, bits: u8) {
@@ -71,8 +71,8 @@ impl OccupancyGrid {
 
     /// Returns whether a line can be drawn along `path` without overlapping anything. It may cross
     /// zone frames at a right angle, and other messages' lines too if `may_cross` is set.
-    fn allows(&self, path: &[Step], may_cross: bool) -> bool {
-        let blocked = if may_cross { SOLID } else { SOLID | MESSAGE };
+    fn allows(&self, path: &[PathCell], may_cross: bool) -> bool {
+        let blocked = if may_cross { BLOCKED } else { BLOCKED | MESSAGE };
         path.iter().all(|(at, runs)| self.get(*at) & (blocked | runs) == 0)
     }
 }
@@ -86,21 +86,21 @@ pub(super) fn draw(plan: &ClusterLayout, messages: &[Message], canvas: &mut Canv
         let [Some(one), Some(other)] = ends.map(|node| plan.boxes.get(node.index())) else {
             continue;
         };
-        let mut candidates = candidates(plan, *one, *other);
+        let mut candidates = candidate_routes(plan, *one, *other);
         if message.from > message.to {
             candidates.iter_mut().for_each(|corners| corners.reverse());
         }
         let mut attempts = message.labels.iter().flat_map(|label| [(label, false), (label, true)]);
         let found = attempts.find_map(|(label, may_cross)| {
             candidates.iter().find_map(|corners| {
-                let path = steps(corners, plan.boxes[message.from.index()]);
+                let path = path_cells(corners, plan.boxes[message.from.index()]);
                 let label = grid.allows(&path, may_cross).then_some(label)?;
                 let (at, text) = place_label(&grid, &path, message, label, plan)?;
                 Some((path, at, text))
             })
         });
         if let Some((path, at, text)) = found {
-            line(&path, message, at, plan, &mut grid, canvas);
+            draw_line(&path, message, at, plan, &mut grid, canvas);
             canvas.put(
                 at.x,
                 at.y,
@@ -110,19 +110,25 @@ pub(super) fn draw(plan: &ClusterLayout, messages: &[Message], canvas: &mut Canv
             if let Some(cross) = text.chars().position(|glyph| glyph == '╳') {
                 canvas.glyph(at.x + cross as u16, at.y, '╳', StyleRole::Active);
             }
-            grid.fill(at, SOLID);
+            grid.fill(at, BLOCKED);
         }
     }
 }
 
 /// Lists the possible routes for a line between two node boxes, sorted by number of bends and then
 /// by length.
-fn candidates(plan: &ClusterLayout, from: Rect, to: Rect) -> Vec<Corners> {
+fn candidate_routes(plan: &ClusterLayout, from: Rect, to: Rect) -> Vec<Corners> {
     let at = Position::new;
     let ports = |of: Rect| [of.x + 1, of.x + 4, of.right() - 5, of.right() - 2];
     let rows = |of: Rect| of.y + 1..of.bottom() - 1;
     let side = |of: Rect, other: Rect| if other.x > of.x { of.right() } else { of.x - 1 };
-    let edge = |of: Rect| if of.y < plan.band.start { plan.band.start } else { plan.band.end - 1 };
+    let edge = |of: Rect| {
+        if of.y < plan.message_rows.start {
+            plan.message_rows.start
+        } else {
+            plan.message_rows.end - 1
+        }
+    };
     let mut paths: Vec<Corners> = Vec::new();
     if from.x == to.x {
         paths.extend(ports(from).map(|x| vec![at(x, edge(from)), at(x, edge(to))]));
@@ -138,8 +144,8 @@ fn candidates(plan: &ClusterLayout, from: Rect, to: Rect) -> Vec<Corners> {
             paths.push(vec![at(x, edge(from)), at(x, y), at(side(to, from), y)]);
         }
     }
-    let spacing = if plan.band.len() > 6 { 2 } else { 1 };
-    for y in plan.band.clone().step_by(spacing) {
+    let spacing = if plan.message_rows.len() > 6 { 2 } else { 1 };
+    for y in plan.message_rows.clone().step_by(spacing) {
         for (start, end) in ports(from).into_iter().flat_map(|x| ports(to).map(|end| (x, end))) {
             paths.push(vec![at(start, edge(from)), at(start, y), at(end, y), at(end, edge(to))]);
         }
@@ -156,9 +162,9 @@ fn candidates(plan: &ClusterLayout, from: Rect, to: Rect) -> Vec<Corners> {
 
 /// Expands a route's corner points into every cell along it. Its segments alternate between
 /// horizontal and vertical.
-fn steps(corners: &Corners, sender: Rect) -> Vec<Step> {
+fn path_cells(corners: &Corners, sender: Rect) -> Vec<PathCell> {
     let leaves_sideways = !(sender.x..sender.right()).contains(&corners[0].x);
-    let mut runs = if leaves_sideways { ACROSS } else { DOWN };
+    let mut runs = if leaves_sideways { HORIZONTAL } else { VERTICAL };
     let mut path = vec![(corners[0], 0)];
     for end in &corners[1..] {
         let last = path.len() - 1;
@@ -169,7 +175,7 @@ fn steps(corners: &Corners, sender: Rect) -> Vec<Step> {
             at = Position::new(towards(at.x, end.x), towards(at.y, end.y));
             path.push((at, runs));
         }
-        runs ^= ACROSS | DOWN;
+        runs ^= HORIZONTAL | VERTICAL;
     }
     path
 }
@@ -177,7 +183,7 @@ fn steps(corners: &Corners, sender: Rect) -> Vec<Step> {
 /// Returns the cells before and after the cell at index `step` of a path. At either end of the
 /// path, the missing neighbour is a cell of the sender's or receiver's box.
 fn neighbours(
-    path: &[Step],
+    path: &[PathCell],
     step: usize,
     message: &Message,
     plan: &ClusterLayout,
@@ -204,7 +210,7 @@ fn arrow(from: Position, to: Position) -> char {
 /// the message has travelled.
 fn place_label(
     grid: &OccupancyGrid,
-    path: &[Step],
+    path: &[PathCell],
     message: &Message,
     label: &str,
     plan: &ClusterLayout,
@@ -221,9 +227,9 @@ fn place_label(
         let head_last =
             (at.x + 1).checked_sub(width).map(|x| (x, format!("{label}{direction}{cross}")));
         let wordings = match (runs, direction) {
-            (ACROSS, '►') => [head_last, None],
-            (ACROSS, _) => [head_first, None],
-            (DOWN, _) => [head_first, head_last],
+            (HORIZONTAL, '►') => [head_last, None],
+            (HORIZONTAL, _) => [head_first, None],
+            (VERTICAL, _) => [head_first, head_last],
             _ => [None, None],
         };
         wordings.into_iter().flatten().find_map(|(x, text)| {
@@ -231,15 +237,16 @@ fn place_label(
             // On a horizontal segment, the whole label must lie on the line. On a vertical segment,
             // the label must overlap the line in exactly one cell.
             let covered = path.iter().filter(|(at, own)| *own == runs && place.contains(*at));
-            let is_on_path = covered.count() == if runs == ACROSS { usize::from(width) } else { 1 };
+            let is_on_path =
+                covered.count() == if runs == HORIZONTAL { usize::from(width) } else { 1 };
             let is_free = place.positions().all(|at| grid.get(at) == 0);
             (is_on_path && is_free).then_some((place, text))
         })
     })
 }
 
-fn line(
-    path: &[Step],
+fn draw_line(
+    path: &[PathCell],
     message: &Message,
     label: Rect,
     plan: &ClusterLayout,
@@ -255,8 +262,8 @@ fn line(
         let glyph = match (runs, has('►'), has('▼')) {
             _ if step + 1 == path.len() && has_head => arrow(at, around[1]),
             _ if grid.get(at) != 0 => '┼',
-            (ACROSS, ..) => '─',
-            (DOWN, ..) => '│',
+            (HORIZONTAL, ..) => '─',
+            (VERTICAL, ..) => '│',
             (_, true, true) => '┌',
             (_, true, false) => '└',
             (_, false, true) => '┐',

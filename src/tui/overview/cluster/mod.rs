@@ -97,8 +97,8 @@ pub(super) fn draw(
         return dense_grid::draw(summary, target, area, &mut canvas, hits);
     };
     for zone in &plan.zones {
-        canvas.draw_box(zone.at, BorderStyle::Round, StyleRole::Border);
-        let label = Rect::new(zone.at.x + 2, zone.at.y, zone.at.width - 4, 1);
+        canvas.draw_box(zone.area, BorderStyle::Round, StyleRole::Border);
+        let label = Rect::new(zone.area.x + 2, zone.area.y, zone.area.width - 4, 1);
         canvas.line(label, &[(StyleRole::Title, format!(" {} ", zone.name))]);
     }
     let painter = node_box::Painter::new(summary, options, target);
@@ -108,6 +108,7 @@ pub(super) fn draw(
         hits.push(Hit { area: *at, pane: Pane::Grid, target: Selection::Member(node.address) });
     }
     let leader = summary.rightful().map(|leader| leader.address);
-    let messages = select_messages::gather(summary.moment.session, scene, options.glow, leader);
+    let messages =
+        select_messages::visible_messages(summary.moment.session, scene, options.glow, leader);
     message_lines::draw(&plan, &messages, &mut canvas);
 }

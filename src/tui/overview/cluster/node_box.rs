@@ -11,10 +11,10 @@ use crate::faults::FaultSpec;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::Subject;
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::sim::display_names::timer_title;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
-use crate::tui::overview::summary::error_and_failure::{BACKLOG, Symptom};
+use crate::tui::overview::summary::error_and_failure::{BACKLOG_MIN, FaultEffect};
 use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;
@@ -24,7 +24,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// A node's log is highlighted as lagging if it is at least this many entries behind the longest
 /// log.
-const LAGGING: u64 = 4;
+const LAG_THRESHOLD: u64 = 4;
 /// The minimum inner width of a node box for showing the term beside the role. Narrower boxes show
 /// it on the bottom border.
 const WIDE: usize = 19;
@@ -55,7 +55,7 @@ fn width(line: &Line) -> usize {
 }
 
 /// Returns the first of the alternative texts that fits in `room` columns, as a styled line.
-fn fitting(wordings: &[&str], room: usize, style: StyleRole) -> Option<Line> {
+fn first_fitting(wordings: &[&str], room: usize, style: StyleRole) -> Option<Line> {
     let form = wordings.iter().find(|form| form.width() <= room)?;
     Some(vec![(style, (*form).to_owned())])
 }
@@ -104,7 +104,7 @@ impl<'a> Painter<'a> {
     fn fault(&self, node: &NodeSnapshot) -> Option<&'a FaultSpec> {
         let session = self.summary.moment.session;
         let affects = |(fault, stage): &&(Fault, FaultStatus)| {
-            let is_loaded = Symptom::from_fault(&fault.spec) == Symptom::ExtraLoad
+            let is_loaded = FaultEffect::from_fault(&fault.spec) == FaultEffect::ExtraLoad
                 && (node.inbox > 1 || self.is_leader(node));
             let targets = session.targets_of(fault.id).unwrap_or_default();
             *stage != FaultStatus::Healed && (is_loaded || targets.contains(&node.address))
@@ -154,7 +154,7 @@ impl<'a> Painter<'a> {
 
     /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
     /// and `·` is an entry that only other nodes have.
-    fn log(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+    fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
         let (terms, status) = (self.summary.moment.words(), node.glance);
         if terms.length.is_empty() {
             return None;
@@ -163,7 +163,7 @@ impl<'a> Painter<'a> {
         let label = format!("{} ", terms.length);
         let cells = room.saturating_sub(label.width() + length.width() + 1).min(ENTRIES_MAX);
         let mut line = vec![(StyleRole::Muted, label)];
-        let is_lagging = terms.length == "log" && self.longest_log >= status.length + LAGGING;
+        let is_lagging = terms.length == "log" && self.longest_log >= status.length + LAG_THRESHOLD;
         let behind = self.longest_log - status.length;
         if terms.length == "log" && behind >= cells as u64 && behind > 0 {
             // The node has none of the newest log entries that its box would draw, so show text
@@ -171,7 +171,11 @@ impl<'a> Painter<'a> {
             let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
             let style =
                 if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
-            return fitting(&[&wordings[0], &wordings[1], &format!("log {length}")], room, style);
+            return first_fitting(
+                &[&wordings[0], &wordings[1], &format!("log {length}")],
+                room,
+                style,
+            );
         }
         if terms.length == "log" {
             let first = self.longest_log.saturating_sub(cells as u64) + 1;
@@ -192,7 +196,7 @@ impl<'a> Painter<'a> {
     }
 
     /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
-    fn timer(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+    fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
         let timers = self.summary.moment.session.timers(node.address);
         let detecting = DETECTING_TIMERS.iter().find_map(|(name, label)| {
             Some((timers.iter().find(|timer| timer.name == *name)?, *label))
@@ -228,13 +232,14 @@ impl<'a> Painter<'a> {
     /// first.
     fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Line> {
         let mut notes = Vec::new();
-        let mut note =
-            |wordings: &[&str], style: StyleRole| notes.extend(fitting(wordings, room, style));
+        let mut note = |wordings: &[&str], style: StyleRole| {
+            notes.extend(first_fitting(wordings, room, style))
+        };
         let (role, terms) = (node.glance.role, self.summary.moment.words());
         if let Some(versions) = &self.summary.stories
-            && let Some(version) = versions.version(node.address)
+            && let Some(version) = versions.value_letter(node.address)
         {
-            let entry = format!("entry {}", versions.number);
+            let entry = format!("entry {}", versions.sequence_number);
             let wordings = [format!("{entry}: value {version}"), format!("{entry} = {version}")];
             let received = format!("was sent value {version}");
             let wordings = if self.summary.is_forked() {
@@ -252,13 +257,13 @@ impl<'a> Painter<'a> {
         {
             note(&["in doubt"], StyleRole::Error);
         }
-        if node.inbox >= BACKLOG {
+        if node.inbox >= BACKLOG_MIN {
             note(&[&format!("queue {}", node.inbox)], StyleRole::Error);
         }
-        if self.fault(node).map(Symptom::from_fault) == Some(Symptom::PendingWrites)
+        if self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::PendingWrites)
             && node.unsynced > 0
         {
-            let writes = counted(node.unsynced, "write");
+            let writes = format_count(node.unsynced, "write");
             note(
                 &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
                 StyleRole::Error,
@@ -317,7 +322,7 @@ impl<'a> Painter<'a> {
         }
         let variant = [faults::variant(spec).title(), fault_descriptions::mark(spec)];
         if border_label(faults::class(spec).title(), at, at.y, StyleRole::Active, canvas) {
-            return fitting(&variant, room, StyleRole::Active);
+            return first_fitting(&variant, room, StyleRole::Active);
         }
         variant.iter().any(|form| border_label(form, at, at.y, StyleRole::Active, canvas));
         None
@@ -331,12 +336,14 @@ impl<'a> Painter<'a> {
         let mut line = vec![(name, node.address.to_string()), (StyleRole::Text, " ".to_owned())];
         let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
         let style = if style == StyleRole::Muted { StyleRole::Text } else { style };
-        line.extend(fitting(&roles, room.saturating_sub(width(&line)), style).unwrap_or_default());
+        line.extend(
+            first_fitting(&roles, room.saturating_sub(width(&line)), style).unwrap_or_default(),
+        );
         let column = if room >= 2 * WIDE + 8 { 15 } else { 11 };
         line.push((style, " ".repeat(column.min(room).saturating_sub(width(&line)))));
         let fault = self.fault(node).filter(|_| names_fault).and_then(|spec| {
             let wordings = [&fault_descriptions::fault_name(spec), faults::class(spec).title()];
-            fitting(&wordings, room.saturating_sub(width(&line) + 2), StyleRole::Active)
+            first_fitting(&wordings, room.saturating_sub(width(&line) + 2), StyleRole::Active)
         });
         let muted = |text: String| (!text.is_empty()).then(|| vec![(StyleRole::Muted, text)]);
         let terms = self.summary.moment.words();
@@ -382,28 +389,28 @@ impl<'a> Painter<'a> {
         let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
         let epoch = self.summary.moment.words().epoch(node.glance.epoch);
         let mut title = vec![(name_style, name.clone()), (text, " ".to_owned())];
-        if let Some(role) = fitting(&roles, room - width(&title), text) {
+        if let Some(role) = first_fitting(&roles, room - width(&title), text) {
             title.extend(role);
             let is_shown = room >= WIDE && append_right(&mut title, &epoch, room, StyleRole::Muted);
             if !is_shown && !epoch.is_empty() {
                 border_label(&epoch, at, at.bottom() - 1, StyleRole::Muted, canvas);
             }
         } else {
-            title = fitting(&roles, room, text).unwrap_or_default();
+            title = first_fitting(&roles, room, text).unwrap_or_default();
             border_label(&name, at, at.bottom() - 1, name_style, canvas);
         }
-        let running = || self.votes(node, room).or_else(|| self.timer(node, room));
+        let running = || self.votes(node, room).or_else(|| self.timer_bar(node, room));
         let running = (node.life == ProcessState::Up).then(running).flatten();
         let notes: Vec<Line> = variant.into_iter().chain(self.notes(node, room)).collect();
         // Notes such as "in doubt" take priority over the log and timer lines. If the box is too
         // short for all of them, drop the timer line first and then the log line.
-        let state = self.log(node, room).into_iter().chain(running);
+        let state = self.log_line(node, room).into_iter().chain(running);
         let state = state.take(rows.saturating_sub(1 + notes.len()));
         // A fault's name replaces the zone on the top border, so show the zone inside the box
         // instead.
         let hidden_zone = self.fault(node).filter(|_| !zone.is_empty());
-        let zone =
-            hidden_zone.and_then(|_| fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));
+        let zone = hidden_zone
+            .and_then(|_| first_fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));
         let lines = std::iter::once(title).chain(state).chain(notes).chain(zone).take(rows);
         for (y, line) in (at.y + 1..).zip(lines) {
             canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), &line);

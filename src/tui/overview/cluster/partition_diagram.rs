@@ -78,7 +78,7 @@ impl Partition {
 }
 
 /// Counts the sides of the partition. Returns 0 if there is none.
-pub(in crate::tui::overview) fn sides(run: &RunView<'_>) -> usize {
+pub(in crate::tui::overview) fn side_count(run: &RunView<'_>) -> usize {
     Partition::detect(run).map_or(0, |partition| partition.sides.len())
 }
 
@@ -144,13 +144,13 @@ pub(in crate::tui::overview) fn draw(
         }
         if index > 0 {
             let (x, y) = (frame.x - gap, frame.y + height.saturating_sub(1) / 2);
-            link(
+            draw_link(
                 Rect::new(x, y, gap, 1),
                 partition.is_cut(index - 1, index),
                 ['─', '►'],
                 &mut canvas,
             );
-            link(
+            draw_link(
                 Rect::new(x, y + 1, gap, 1),
                 partition.is_cut(index, index - 1),
                 ['◄', '─'],
@@ -163,7 +163,7 @@ pub(in crate::tui::overview) fn draw(
 }
 
 /// Draws one direction of a link, with a cross if it is cut.
-fn link(at: Rect, is_cut: bool, ends: [char; 2], canvas: &mut Canvas<'_>) {
+fn draw_link(at: Rect, is_cut: bool, ends: [char; 2], canvas: &mut Canvas<'_>) {
     let (half, style) = (
         "─".repeat(usize::from(at.width / 2 - 1)),
         if is_cut { StyleRole::Active } else { StyleRole::Healthy },

@@ -39,7 +39,7 @@ pub(super) struct Message {
 
 /// Lists the messages that are in flight, or that arrived or were lost within the duration `glow`.
 /// They are ordered by link.
-pub(super) fn gather(
+pub(super) fn visible_messages(
     session: &Session,
     scene: &WorldSnapshot,
     glow: Span,
@@ -100,7 +100,8 @@ fn message(session: &Session, now: Instant, path: &MessagePath) -> Message {
         MessageClass::Probe => 0,
     };
     let cause = cause(session, path);
-    let labels = [message_label::word, message_label::short].map(|name| name(&path.detail, cause));
+    let labels =
+        [message_label::word, message_label::short_name].map(|name| name(&path.detail, cause));
     let priority = (class_rank == 3, class_rank, is_in_flight || lost, path.sent_at);
     let MessagePath { from, to, .. } = *path;
     Message { from, to, labels, progress: progress.min(PROGRESS_MAX), lost, is_in_flight, priority }

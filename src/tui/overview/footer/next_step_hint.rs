@@ -7,7 +7,7 @@ use crate::sim::{Address, ProcessState};
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::overview::summary::error_and_failure::Symptom;
+use crate::tui::overview::summary::error_and_failure::FaultEffect;
 
 /// The suggested faults in order, as (digit of the failure class, prompt). A `#` in the prompt is
 /// replaced with the fault's target.
@@ -111,7 +111,8 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     let pressed = key(Action::Class(digit));
     // If the failure class has several fault types, its key opens a menu and a second press picks
     // one. The hint then shows the key twice.
-    let twice = action::offered(digit, Some(summary.moment.session.scenario())).nth(1).is_some();
+    let twice =
+        action::menu_variants(digit, Some(summary.moment.session.scenario())).nth(1).is_some();
     Next {
         key: if twice { format!("{pressed} {pressed}") } else { pressed },
         asks: asks.replace('#', &target),
@@ -122,10 +123,9 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
 /// Returns whether a node is crashed, paused or partitioned.
 fn is_unreachable(summary: &RunSummary<'_>, who: Address) -> bool {
     let node = summary.moment.scene.nodes.iter().find(|node| node.address == who);
-    let cut = summary
-        .fault
-        .as_ref()
-        .is_some_and(|broken| Symptom::from_fault(&broken.fault.spec) == Symptom::LostBothWays);
+    let cut = summary.fault.as_ref().is_some_and(|broken| {
+        FaultEffect::from_fault(&broken.fault.spec) == FaultEffect::LostBothWays
+    });
     cut || node.is_some_and(|node| node.life != ProcessState::Up)
 }
 

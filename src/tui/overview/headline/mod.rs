@@ -13,7 +13,9 @@ pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
 use violation_headlines::{LOG_DIVERGENCE, PERMANENT};
 
 use super::cluster::dense_grid::Squares;
-use super::summary::error_and_failure::{BACKLOG, Diagnosis, Error, Failure, Symptom, backlog};
+use super::summary::error_and_failure::{
+    BACKLOG_MIN, Diagnosis, Error, Failure, FaultEffect, backlog,
+};
 use super::summary::{RunSummary, ShownFault, quorum_counts};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_headline::*;
@@ -24,11 +26,11 @@ use crate::lab::session::outage_or_gray_failure;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{FaultStatus, MilestoneEvent};
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{Instant, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::widgets::event_glyphs::{
-    are_equals, awaits_leader, exact, format_over_bound, span,
+    are_equals, awaits_leader, format_exact, format_over_bound, span,
 };
 use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
@@ -80,30 +82,30 @@ impl Headline {
 
     pub(super) fn from_diagnosis(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
         let is_leaderless = are_equals(&summary.moment.scene.nodes);
-        violated(summary, diagnosis)
+        safety_headline(summary, diagnosis)
             .or_else(|| quorum_lost(summary))
             .or_else(|| overloaded(summary, diagnosis))
             .or_else(|| if is_leaderless { None } else { leadership(summary) })
             .or_else(|| ongoing_violation(summary, MILD))
             .or_else(|| failing(summary, diagnosis))
             .or_else(|| if is_leaderless { ongoing_violation(summary, BELIEFS) } else { None })
-            .or_else(|| injected(summary, diagnosis))
+            .or_else(|| new_fault_headline(summary, diagnosis))
             .or_else(|| gossip_progress(summary, diagnosis))
-            .unwrap_or_else(|| working(summary, diagnosis))
+            .unwrap_or_else(|| serving_headline(summary, diagnosis))
     }
 }
 
-fn active<'a>(summary: &'a RunSummary<'_>) -> Option<&'a ShownFault<'a>> {
+fn active_fault<'a>(summary: &'a RunSummary<'_>) -> Option<&'a ShownFault<'a>> {
     summary.fault.as_ref().filter(|shown_fault| shown_fault.stage != FaultStatus::Healed)
 }
 
 /// Returns the headline for the most serious safety violation in the current diagnosis, if there is
 /// one.
-fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
+fn safety_headline(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     // Once the faults are healed, wrong responses stop, so report a violation only for
     // `RECOVERY_DELAY` after it. Permanent damage, such as a lost write, is still reported.
     let is_over = |finding: &Finding| {
-        let is_healed = summary.fault.is_some() && active(summary).is_none();
+        let is_healed = summary.fault.is_some() && active_fault(summary).is_none();
         is_healed
             && !PERMANENT.contains(&finding.property)
             && summary.ago(finding.at) > RECOVERY_DELAY
@@ -130,8 +132,10 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     let versions = summary.stories.as_ref().filter(|_| LOG_DIVERGENCE.contains(&kind.property));
     if let Some(versions) = versions {
         let byzantine_nodes = fault_descriptions::names(&versions.byzantine, 2);
-        let first =
-            format!("{byzantine_nodes} sent conflicting values for entry {}.", versions.number);
+        let first = format!(
+            "{byzantine_nodes} sent conflicting values for entry {}.",
+            versions.sequence_number
+        );
         return Some(Headline::new(kind.word, style, first, kind.means.to_owned()));
     }
     let evidence = summary.moment.session.evidence(finding);
@@ -151,10 +155,11 @@ fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headlin
     let session = summary.moment.session;
     // An oracle reports "gray failure" for any fault that health checks miss. Use that headline
     // only if the active fault is in the gray class, or it would name the wrong failure class.
-    let is_gray = active(summary).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
+    let is_gray =
+        active_fault(summary).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
     let is_shown = |finding: &&&Finding| {
         (is_gray || finding.property != "gray failure")
-            && !outage_or_gray_failure::explains(session, finding)
+            && !outage_or_gray_failure::is_plain_outage(session, finding)
     };
     let still_active = || summary.moment.standing.iter().filter(is_shown);
     let of = |kind: &Kind| still_active().rfind(|finding| finding.property == kind.property);
@@ -165,24 +170,27 @@ fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headlin
     let found = || sentence(&fault_descriptions::headline(&evidence));
     let (first, second) = match kind.property {
         "served" => {
-            let Some(now) = service_graph::unserved(summary) else {
+            let Some(now) = service_graph::describe_outage(summary) else {
                 let which = if summary.unserved().is_some() { "Most requests" } else { "Requests" };
                 let first = format!("{which} succeed again.");
                 return Some(Headline::new(
                     "RECOVERING",
                     style,
                     first,
-                    cause(summary).unwrap_or_default(),
+                    describe_latest_fault(summary).unwrap_or_default(),
                 ));
             };
-            (now, cause(summary).unwrap_or_else(|| kind.means.to_owned()))
+            (now, describe_latest_fault(summary).unwrap_or_else(|| kind.means.to_owned()))
         }
         "whole" | "responsive" => {
             let degraded = summary.levels.as_ref().filter(|levels| levels.is_degraded());
-            (degraded.map_or_else(found, service_graph::harm), kind.means.to_owned())
+            (
+                degraded.map_or_else(found, service_graph::describe_worst_impact),
+                kind.means.to_owned(),
+            )
         }
         "progress" | "metastable" | "gray failure" => {
-            (cause(summary).unwrap_or_else(found), kind.means.to_owned())
+            (describe_latest_fault(summary).unwrap_or_else(found), kind.means.to_owned())
         }
         _ => (found(), kind.means.to_owned()),
     };
@@ -194,7 +202,7 @@ pub(super) fn sentence(text: &str) -> String {
 }
 
 /// Describes what the newest fault did, and how long ago.
-fn cause(summary: &RunSummary<'_>) -> Option<String> {
+fn describe_latest_fault(summary: &RunSummary<'_>) -> Option<String> {
     let shown_fault = summary.fault.as_ref()?;
     let class = faults::class(&shown_fault.fault.spec).title();
     Some(sentence(&match (shown_fault.stage, shown_fault.healed) {
@@ -248,7 +256,12 @@ fn leadership(summary: &RunSummary<'_>) -> Option<Headline> {
             } else {
                 ("SPLIT BRAIN", format!("{new} and {old} both claim to be {role}."))
             };
-            Some(Headline::new(word, StyleRole::Error, first, cause(summary).unwrap_or_default()))
+            Some(Headline::new(
+                word,
+                StyleRole::Error,
+                first,
+                describe_latest_fault(summary).unwrap_or_default(),
+            ))
         }
         _ => None,
     }
@@ -270,7 +283,7 @@ fn leaderless(summary: &RunSummary<'_>) -> Headline {
     // At startup, before any election or fault, it is normal to have no leader, so report
     // "STARTING".
     if summary.gap.is_none() && summary.fault.is_none() {
-        let nodes = counted(summary.moment.scene.nodes.len(), "node");
+        let nodes = format_count(summary.moment.scene.nodes.len(), "node");
         return Headline::new(
             "STARTING",
             StyleRole::Title,
@@ -278,22 +291,29 @@ fn leaderless(summary: &RunSummary<'_>) -> Headline {
             next,
         );
     }
-    let first = cause(summary).unwrap_or_else(|| "The leader has stepped down.".to_owned());
+    let first =
+        describe_latest_fault(summary).unwrap_or_else(|| "The leader has stepped down.".to_owned());
     Headline::new("NO LEADER", StyleRole::Error, first, next)
 }
 
 /// Returns the "OVERLOAD" headline if an active load fault has caused a node's queue to build up.
 fn overloaded(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
-    active(summary)
-        .filter(|shown_fault| Symptom::from_fault(&shown_fault.fault.spec) == Symptom::ExtraLoad)?;
+    active_fault(summary).filter(|shown_fault| {
+        FaultEffect::from_fault(&shown_fault.fault.spec) == FaultEffect::ExtraLoad
+    })?;
     let Some(Error::Backlog { node, .. }) = diagnosis.error else { return None };
     let style = if diagnosis.failure.is_some() { StyleRole::Failure } else { StyleRole::Error };
     let nodes = summary.moment.scene.nodes.iter();
-    let who = match nodes.filter(|node| node.inbox >= BACKLOG).count() {
+    let who = match nodes.filter(|node| node.inbox >= BACKLOG_MIN).count() {
         1 => node.to_string(),
-        several => counted(several, "node"),
+        several => format_count(several, "node"),
     };
-    Some(Headline::new("OVERLOAD", style, cause(summary)?, format!("{who} cannot keep up.")))
+    Some(Headline::new(
+        "OVERLOAD",
+        style,
+        describe_latest_fault(summary)?,
+        format!("{who} cannot keep up."),
+    ))
 }
 
 /// Returns a headline if more nodes have crashed than the protocol tolerates.
@@ -303,9 +323,13 @@ fn quorum_lost(summary: &RunSummary<'_>) -> Option<Headline> {
     let up = voters.nodes.iter().filter(|node| node.life != ProcessState::Down).count();
     (all - up > tolerated && tolerated > 0).then(|| {
         let counted = format!("{up} of {all} running, {} needed.", all - tolerated);
-        let first = cause(summary).unwrap_or_else(|| "Too many nodes have crashed.".to_owned());
-        let word =
-            if quorum_counts::has_quorum(summary.moment) { "NO QUORUM" } else { "NODES DOWN" };
+        let first = describe_latest_fault(summary)
+            .unwrap_or_else(|| "Too many nodes have crashed.".to_owned());
+        let word = if quorum_counts::uses_single_quorum(summary.moment) {
+            "NO QUORUM"
+        } else {
+            "NODES DOWN"
+        };
         Headline::new(word, StyleRole::Error, first, counted)
     })
 }
@@ -317,15 +341,16 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
     }
     let (session, counts) = (summary.moment.session, diagnosis.counts);
     diagnosis.failure?;
-    let first = cause(summary).unwrap_or_else(|| "No fault has been injected.".to_owned());
+    let first =
+        describe_latest_fault(summary).unwrap_or_else(|| "No fault has been injected.".to_owned());
     // Find the time of the latest heal or failover. Requests that began before it, or within
     // `FAILOVER_GRACE` after it, are ignored below: they do not reflect the current state.
     let repaired = summary.fault.as_ref().and_then(|shown_fault| shown_fault.healed);
     let repaired = repaired.max(summary.leads.filter(|_| summary.fault.is_some()).map(|led| led.0));
     let began_after_repair =
         |latency: Span| repaired.is_none_or(|at| latency + FAILOVER_GRACE <= summary.ago(at));
-    let last = session.requests().last_bad(session.next_record()).filter(|last| {
-        let persists = repaired.is_none() && active(summary).is_some_and(keeps_harming);
+    let last = session.requests().last_slow_or_failed(session.next_record()).filter(|last| {
+        let persists = repaired.is_none() && active_fault(summary).is_some_and(keeps_harming);
         let is_recent = persists || summary.ago(last.at) <= RECOVERY_DELAY;
         last.at >= summary.since()
             && is_recent
@@ -341,12 +366,12 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
             ("UNAVAILABLE", format!("No response for {}.", format_over_bound(silence, slo)))
         }
         _ if last.is_some() && counts.failed > 0 => {
-            let all = counted(counts.total(), "request");
+            let all = format_count(counts.total(), "request");
             ("DEGRADED", format!("{} of {all} {}.", counts.failed, summary.timeout_label()))
         }
         _ if last.is_some() => {
-            let all = counted(counts.total(), "response");
-            ("DEGRADED", format!("{} of {all} took over {}.", counts.slow, exact(slo)))
+            let all = format_count(counts.total(), "response");
+            ("DEGRADED", format!("{} of {all} took over {}.", counts.slow, format_exact(slo)))
         }
         Some(_) => {
             let is_draining =
@@ -356,8 +381,8 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
                 word,
                 format!(
                     "{} waiting for over {}.",
-                    counted(diagnosis.overdue, "request"),
-                    exact(slo)
+                    format_count(diagnosis.overdue, "request"),
+                    format_exact(slo)
                 ),
             )
         }
@@ -365,7 +390,7 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
         // a long queue.
         None => {
             let Some(Error::Backlog { node, queued }) = backlog(summary) else { return None };
-            let word = if active(summary).is_some() { "DEGRADED" } else { "RECOVERING" };
+            let word = if active_fault(summary).is_some() { "DEGRADED" } else { "RECOVERING" };
             (word, format!("{queued} messages are queued at {node}."))
         }
     };
@@ -380,14 +405,17 @@ fn has_overdue_since(summary: &RunSummary<'_>, since: Instant, slo: Span) -> boo
 /// Returns whether a fault keeps causing harm for as long as it is active. This is false for a
 /// crash or a pause, because the cluster fails over and then carries on without the node.
 fn keeps_harming(shown_fault: &ShownFault<'_>) -> bool {
-    !matches!(Symptom::from_fault(&shown_fault.fault.spec), Symptom::NodesDown | Symptom::Paused)
+    !matches!(
+        FaultEffect::from_fault(&shown_fault.fault.spec),
+        FaultEffect::NodesDown | FaultEffect::Paused
+    )
 }
 
 /// Returns a headline that names a newly injected fault, such as "CRASHED". Returns `None` once a
 /// failover or a client-visible failure has occurred, or the fault has been tolerated for long
 /// enough.
-fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
-    let shown_fault = active(summary)?;
+fn new_fault_headline(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
+    let shown_fault = active_fault(summary)?;
     let is_proven = summary.ago(shown_fault.at) > TOLERATED_AFTER && summary.calls.ended > 0;
     let is_growing = matches!(diagnosis.error, Some(Error::Backlog { .. }));
     if is_proven && !is_growing || summary.leads.is_some() || diagnosis.failure.is_some() {
@@ -396,7 +424,8 @@ fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     let spec = &shown_fault.fault.spec;
     let targets = summary.moment.session.targets_of(shown_fault.fault.id).unwrap_or_default();
     let hits_leader = summary.leaders().first().is_some_and(|node| targets.contains(&node.address));
-    let is_silent = matches!(Symptom::from_fault(spec), Symptom::Paused | Symptom::LostBothWays);
+    let is_silent =
+        matches!(FaultEffect::from_fault(spec), FaultEffect::Paused | FaultEffect::LostBothWays);
     let second = match (summary.noticed, quorum_counts::next_to_ask(summary)) {
         _ if !targets.iter().any(|target| target.is_node()) => client_impact(summary, diagnosis),
         (Some((at, who, _)), _) => {
@@ -408,7 +437,12 @@ fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
         (None, _) if summary.flow.is_some() => client_impact(summary, diagnosis),
         (None, _) => "No node has noticed.".to_owned(),
     };
-    Some(Headline::new(fault_descriptions::loud(spec), StyleRole::Active, cause(summary)?, second))
+    Some(Headline::new(
+        fault_descriptions::loud(spec),
+        StyleRole::Active,
+        describe_latest_fault(summary)?,
+        second,
+    ))
 }
 
 /// For a gossip protocol, returns a headline that says how many nodes have the newest update.
@@ -417,15 +451,16 @@ fn gossip_progress(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Optio
     let informed = Squares::of(summary).informed(nodes)?;
     let word = if informed < summary.up() { "SPREADING" } else { "CONVERGED" };
     let first = format!("The newest update is on {informed} of {} nodes.", nodes.len());
-    let second = cause(summary).unwrap_or_else(|| client_impact(summary, diagnosis));
+    let second =
+        describe_latest_fault(summary).unwrap_or_else(|| client_impact(summary, diagnosis));
     Some(Headline::new(word, StyleRole::Leader, first, second))
 }
 
 /// Returns the default headline, such as "HEALTHY" or "TOLERATED", for a run that is serving its
 /// clients.
-fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
+fn serving_headline(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
     let leader = summary.leaders().first().copied().filter(|node| node.glance.role.is_alone());
-    let fault = active(summary);
+    let fault = active_fault(summary);
     let mut milestones = summary.moment.session.milestones();
     let first_election = milestones.find(|it| matches!(it.what, MilestoneEvent::Leads { .. }));
     let replaced = summary.leads.filter(|(at, _)| first_election.is_some_and(|it| it.at < *at));
@@ -438,7 +473,7 @@ fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
         (None, None) => HEALTHY,
     };
     let role = |node: &NodeSnapshot| summary.moment.words().role(node.glance.role);
-    let (first, second) = match (failover, cause(summary), leader) {
+    let (first, second) = match (failover, describe_latest_fault(summary), leader) {
         (Some((((at, first), fault), leader)), ..) => {
             let failover_text = format!("Failover took {}.", span(at.since(fault.at)));
             let second = if first == leader.address {
@@ -453,8 +488,9 @@ fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
             let follows =
                 |node: &&NodeSnapshot| matches!(node.glance.role, Role::Follower | Role::Backup);
             let others: Vec<_> = summary.moment.scene.nodes.iter().filter(follows).collect();
-            let others =
-                others.first().map(|one| format!(", with {}", counted(others.len(), role(one))));
+            let others = others
+                .first()
+                .map(|one| format!(", with {}", format_count(others.len(), role(one))));
             let first = format!(
                 "{} is the {}{}.",
                 leader.address,
@@ -465,7 +501,10 @@ fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
         }
         (None, None, None) => {
             let noun = if summary.flow.is_some() { "instance" } else { "node" };
-            (format!("{} running.", counted(summary.up(), noun)), client_impact(summary, diagnosis))
+            (
+                format!("{} running.", format_count(summary.up(), noun)),
+                client_impact(summary, diagnosis),
+            )
         }
     };
     Headline::new(word, StyleRole::Leader, first, second)
@@ -480,7 +519,7 @@ fn client_impact(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> String 
         }
         (Some(_), _) => "Service is back to normal.".to_owned(),
         _ if diagnosis.counts.total() == 0 => "No request has finished yet.".to_owned(),
-        (None, Some(slo)) => format!("Latency is within the {} SLO.", exact(slo)),
+        (None, Some(slo)) => format!("Latency is within the {} SLO.", format_exact(slo)),
         (None, None) => format!("No request has {}.", summary.timeout_label()),
     }
 }

@@ -30,7 +30,7 @@ pub(crate) const LOG_DIVERGENCE: [&str; 5] =
     ["agreement", "state machine safety", "one certificate a number", "IC1", "log matching"];
 /// Properties that are measured as a rate over a service's recent responses. Unlike a safety
 /// violation, a violation of one of these can end, and its oracle reports when it does.
-pub(crate) const RATES: [&str; 4] = ["served", "whole", "fresh", "responsive"];
+pub(crate) const RATE_PROPERTIES: [&str; 4] = ["served", "whole", "fresh", "responsive"];
 
 /// Properties that are not listed in `BROKEN`, `MILD` or `BELIEFS`. Each either has no headline, or
 /// has one that is computed from the state of the run, such as "NO LEADER".

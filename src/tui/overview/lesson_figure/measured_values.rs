@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lessons::tutor::diagrams_and_metrics::{Reading, Value};
+use crate::lessons::tutor::diagrams_and_metrics::{MetricReading, MetricValue};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
@@ -13,24 +13,24 @@ use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Positioned text, as (column, row, style, text).
-type Piece = (u16, u16, StyleRole, String);
+type PositionedText = (u16, u16, StyleRole, String);
 
 /// Splits a measurement into its number and the label shown beside it. Returns `None` if it has no
 /// value yet.
-fn parts(reading: &Reading) -> Option<(String, String)> {
+fn number_and_label(reading: &MetricReading) -> Option<(String, String)> {
     match reading.value {
-        Value::Count(count) => Some((count.to_string(), reading.label.clone())),
-        Value::Duration(span) => {
+        MetricValue::Count(count) => Some((count.to_string(), reading.label.clone())),
+        MetricValue::Duration(span) => {
             Some(((span.0 / 1_000).to_string(), format!("ms ({})", reading.label)))
         }
-        Value::Pending => None,
+        MetricValue::Pending => None,
     }
 }
 
 /// Lays out a measurement in large block digits, or returns `None` if it has no value or does not
 /// fit.
-fn big(reading: &Reading, width: u16) -> Option<Vec<Piece>> {
-    let (digits, label) = parts(reading)?;
+fn block_digits(reading: &MetricReading, width: u16) -> Option<Vec<PositionedText>> {
+    let (digits, label) = number_and_label(reading)?;
     let x = big_text::width(&digits, Size::Small) + 1;
     let lines = wrapped(&label, width.checked_sub(x)?.into());
     let first = Size::Small.rows().checked_sub(lines.len() as u16)?;
@@ -40,19 +40,19 @@ fn big(reading: &Reading, width: u16) -> Option<Vec<Piece>> {
     fits.then(|| digits.map(|(y, row)| (0, y, StyleRole::Accent, row)).chain(label).collect())
 }
 
-pub(super) fn can_be_big(readings: &[Reading], width: u16, theme: &Theme) -> bool {
-    !theme.ascii && readings.first().is_some_and(|first| big(first, width).is_some())
+pub(super) fn can_be_big(readings: &[MetricReading], width: u16, theme: &Theme) -> bool {
+    !theme.ascii && readings.first().is_some_and(|first| block_digits(first, width).is_some())
 }
 
 /// Lays out measurements from left to right, wrapping onto further rows.
-fn lay_out(readings: &[Reading], width: u16, is_big: bool) -> Vec<Piece> {
-    let first = readings.first().filter(|_| is_big).and_then(|first| big(first, width));
+fn lay_out(readings: &[MetricReading], width: u16, is_big: bool) -> Vec<PositionedText> {
+    let first = readings.first().filter(|_| is_big).and_then(|first| block_digits(first, width));
     let skipped = usize::from(first.is_some());
     let (mut x, mut y) = (0, if first.is_some() { Size::Small.rows() } else { 0 });
     let mut pieces = first.unwrap_or_default();
     for reading in &readings[skipped..] {
         let value = format!(" {} ", reading.value.text());
-        let pending = if reading.value == Value::Pending { ": none yet" } else { "" };
+        let pending = if reading.value == MetricValue::Pending { ": none yet" } else { "" };
         let label = format!("{}{pending}", reading.label);
         // In a narrow panel, as when runs are side by side, put each measurement on its own row so
         // that the runs can be compared row by row.
@@ -74,12 +74,12 @@ fn lay_out(readings: &[Reading], width: u16, is_big: bool) -> Vec<Piece> {
     pieces
 }
 
-pub(super) fn height(readings: &[Reading], width: u16, is_big: bool) -> u16 {
+pub(super) fn height(readings: &[MetricReading], width: u16, is_big: bool) -> u16 {
     lay_out(readings, width, is_big).iter().map(|(_, y, ..)| y + 1).max().unwrap_or(0)
 }
 
 pub(super) fn draw(
-    readings: &[Reading],
+    readings: &[MetricReading],
     is_big: bool,
     theme: &Theme,
     area: Rect,

@@ -12,13 +12,14 @@ use unicode_width::UnicodeWidthStr;
 
 use super::headline::{HEALTHY, Headline};
 use super::summary::RunSummary;
-use super::summary::error_and_failure::{BACKLOG, Diagnosis};
+use super::summary::error_and_failure::{BACKLOG_MIN, Diagnosis};
 use super::{
-    Rows, cluster, draw_topology, fault_error_failure_strip, headline, latency_chart, observer_view,
+    RowAllocator, cluster, draw_headline, draw_topology, fault_error_failure_strip, latency_chart,
+    observer_view,
 };
 use crate::lab::session::request_log::Status;
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::tutor::diagrams_and_metrics::Reading;
+use crate::lessons::tutor::diagrams_and_metrics::MetricReading;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::views::{cluster_title, sequence_diagram};
@@ -35,10 +36,10 @@ const GRAPH_MIN: u16 = 8;
 const DIAGRAM_WIDTH_MIN: u16 = 34;
 /// Two heights of the cluster diagram, in rows: the height at which node boxes show every detail,
 /// and the maximum.
-const BOXES: (u16, u16) = (13, 25);
+const CLUSTER_HEIGHTS: (u16, u16) = (13, 25);
 const CHART_MAX: u16 = 14;
 /// Number of columns reserved for the simulated time at the right of the figure's caption.
-const CLOCK: u16 = 14;
+const CLOCK_WIDTH: u16 = 14;
 /// Number of blank columns between side-by-side panels.
 const GUTTER: u16 = 3;
 
@@ -46,7 +47,7 @@ const GUTTER: u16 = 3;
 pub(crate) struct Panel<'a> {
     pub name: &'a str,
     pub run: RunView<'a>,
-    pub readings: Vec<Reading>,
+    pub readings: Vec<MetricReading>,
 }
 
 pub(crate) struct Figure<'a> {
@@ -90,8 +91,8 @@ impl Figure<'_> {
 
     fn shows_several(&self, run: &RunView<'_>) -> bool {
         match self.picture {
-            Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG),
-            Picture::Network => super::cluster::partition_diagram::sides(run) > 2,
+            Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG_MIN),
+            Picture::Network => super::cluster::partition_diagram::side_count(run) > 2,
             _ => false,
         }
     }
@@ -114,7 +115,7 @@ impl Figure<'_> {
     }
 
     /// Returns the minimum height at which a panel's diagram is legible.
-    fn picture_min(&self, run: &RunView<'_>) -> u16 {
+    fn min_diagram_height(&self, run: &RunView<'_>) -> u16 {
         let nodes = cluster::min_height(run.scene.nodes.len());
         match self.picture {
             _ if self.observers.is_some() => nodes + 1,
@@ -133,7 +134,7 @@ impl Figure<'_> {
         let width = self.panel_width(width);
         let readings =
             self.panels.iter().map(|it| measured_values::height(&it.readings, width, false));
-        let pictures = self.panels.iter().map(|panel| self.picture_min(&panel.run));
+        let pictures = self.panels.iter().map(|panel| self.min_diagram_height(&panel.run));
         let chain = if self.has_chain() { fault_error_failure_strip::HEIGHT } else { 0 };
         let fixed = 1 + u16::from(self.has_title(options)) + chain;
         fixed + readings.max().unwrap_or(0) + pictures.max().unwrap_or(0)
@@ -146,8 +147,8 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let mut rows = Rows { remaining: area };
-        self.caption(options, rows.top(1), buf);
+        let mut rows = RowAllocator { remaining: area };
+        self.draw_caption(options, rows.top(1), buf);
         let spare = area.height.saturating_sub(self.min_height(options, area.width));
         let width = self.panel_width(area.width);
         let height = |panel: &Panel<'_>, big| measured_values::height(&panel.readings, width, big);
@@ -163,19 +164,19 @@ impl Figure<'_> {
             for y in (at.y..at.bottom()).filter(|_| index > 0) {
                 canvas.glyph(at.x - 2, y, '│', StyleRole::Border);
             }
-            let mut rows = Rows { remaining: at };
+            let mut rows = RowAllocator { remaining: at };
             let summary = RunSummary::read(&panel.run);
             if self.has_title(options) {
-                self.title(panel, &summary, spare, options, &mut rows, buf);
+                self.draw_title(panel, &summary, spare, options, &mut rows, buf);
             }
             measured_values::draw(&panel.readings, big, options.theme, rows.top(readings), buf);
-            self.body(panel, &summary, options, rows, buf, hits);
+            self.draw_body(panel, &summary, options, rows, buf, hits);
         }
     }
 
     /// Draws the figure's top row: a horizontal line labelled with the protocol and the simulated
     /// time.
-    fn caption(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+    fn draw_caption(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let Some(first) = self.panels.first() else { return };
         let mut canvas = Canvas { buf, theme: options.theme, area };
         canvas.put(area.x, area.y, &"─".repeat(area.width.into()), StyleRole::Border);
@@ -188,7 +189,7 @@ impl Figure<'_> {
                 .then(|| format!("{name}; log entries: ■ committed □ not yet · missing "));
             let wordings: Vec<String> = legend.into_iter().chain([name + " "]).collect();
             canvas.put_first_fit(
-                Rect { width: area.width.saturating_sub(CLOCK), ..area },
+                Rect { width: area.width.saturating_sub(CLOCK_WIDTH), ..area },
                 &wordings,
                 StyleRole::Muted,
             );
@@ -206,24 +207,24 @@ impl Figure<'_> {
     }
 
     /// Draws the run's name and headline.
-    fn title(
+    fn draw_title(
         &self,
         panel: &Panel<'_>,
         summary: &RunSummary<'_>,
         spare: u16,
         options: &ViewOptions<'_>,
-        rows: &mut Rows,
+        rows: &mut RowAllocator,
         buf: &mut Buffer,
     ) {
         let verdict = self.has_headline(options).then(|| Headline::read(summary));
         let verdict = verdict.filter(|_| !self.is_before_any_failure());
         let is_alone = self.panels.len() == 1 && self.observers.is_none();
         let is_roomy = is_alone
-            && spare >= BOXES.0
+            && spare >= CLUSTER_HEIGHTS.0
             && panel.readings.is_empty()
             && !self.shows_several(&panel.run);
         if let Some(verdict) = verdict.as_ref().filter(|_| is_roomy) {
-            return headline(verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
+            return draw_headline(verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
         }
         let at = rows.top(1);
         let mut canvas = Canvas { buf, theme: options.theme, area: at };
@@ -249,12 +250,12 @@ impl Figure<'_> {
         }
     }
 
-    fn body(
+    fn draw_body(
         &self,
         panel: &Panel<'_>,
         summary: &RunSummary<'_>,
         options: &ViewOptions<'_>,
-        mut rows: Rows,
+        mut rows: RowAllocator,
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
@@ -271,7 +272,7 @@ impl Figure<'_> {
             latency_chart::draw_period(summary, &diagnosis, Some(self.axes()), options, area, buf);
         };
         let gutter = latency_chart::gutter(rows.remaining.width, diagnosis.slo.is_some());
-        let alarms = |rows: &mut Rows, buf: &mut Buffer| {
+        let alarms = |rows: &mut RowAllocator, buf: &mut Buffer| {
             let area = rows.top(monitor_vs_clients::HEIGHT);
             monitor_vs_clients::draw(run, self.period, gutter, options, area, buf);
         };
@@ -304,9 +305,9 @@ impl Figure<'_> {
             }
             _ => {}
         }
-        let at = rows.top(height.min(BOXES.1));
+        let at = rows.top(height.min(CLUSTER_HEIGHTS.1));
         if at.height >= nodes || super::is_service_graph(run) {
-            self.nodes(summary, options, at, buf, hits);
+            self.draw_nodes(summary, options, at, buf, hits);
         }
         if has_chain {
             let (at, verdict) = (rows.top(strip), Headline::read(summary));
@@ -319,7 +320,7 @@ impl Figure<'_> {
         }
     }
 
-    fn nodes(
+    fn draw_nodes(
         &self,
         summary: &RunSummary<'_>,
         options: &ViewOptions<'_>,
@@ -335,7 +336,7 @@ impl Figure<'_> {
         {
             cluster::draw_list(summary, options, self.target, area, buf, hits);
         } else {
-            let mut rows = Rows { remaining: area };
+            let mut rows = RowAllocator { remaining: area };
             if !cluster::has_list(summary.moment) && summary.flow.is_none() {
                 cluster::draw_legend(summary, options, rows.bottom(2), buf);
             }

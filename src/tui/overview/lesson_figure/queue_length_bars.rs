@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::sim::{Address, ProcessState};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::overview::summary::error_and_failure::BACKLOG;
+use crate::tui::overview::summary::error_and_failure::BACKLOG_MIN;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
@@ -25,7 +25,7 @@ pub(super) fn draw(
     let (run, is_wide) = (summary.moment, area.width >= WIDE);
     let capacity = run.session.scenario().service.as_ref().map(|it| it.queue as usize);
     let longest = run.scene.nodes.iter().map(|node| node.inbox).max().unwrap_or(0);
-    let scale = capacity.unwrap_or(BACKLOG).max(longest).max(1);
+    let scale = capacity.unwrap_or(BACKLOG_MIN).max(longest).max(1);
     let (before, after) = if is_wide { (19, 16) } else { (10, 4) };
     let cells = usize::from(area.width.saturating_sub(before + after).min(BAR_MAX));
     let mut canvas = Canvas { buf, theme: options.theme, area };
@@ -48,7 +48,7 @@ pub(super) fn draw(
         };
         canvas.put(x, at.y, &label, StyleRole::Text);
         let full = (node.inbox * cells).div_ceil(scale);
-        let style = if node.inbox >= BACKLOG { StyleRole::Error } else { StyleRole::Text };
+        let style = if node.inbox >= BACKLOG_MIN { StyleRole::Error } else { StyleRole::Text };
         let x = canvas.put(at.x + before, at.y, &"█".repeat(full), style);
         let x = canvas.put(x, at.y, &"·".repeat(cells - full), StyleRole::Border) + 1;
         let is_full = is_wide && capacity.is_some_and(|capacity| node.inbox >= capacity);

@@ -6,13 +6,18 @@ use unicode_width::UnicodeWidthStr;
 use super::graph_state::{Edge, GraphState};
 use super::layout::Route;
 use super::service_box::{percent, rate};
-use crate::lab::text::service_events::failure;
+use crate::lab::text::service_events::failure_reason;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Labels an edge with its call rate and, if its calls fail or stall, the reasons. Omits what does
 /// not fit.
-pub(super) fn label(edge: &Edge, is_troubled: bool, route: &Route, canvas: &mut Canvas<'_>) {
+pub(super) fn draw_edge_label(
+    edge: &Edge,
+    is_troubled: bool,
+    route: &Route,
+    canvas: &mut Canvas<'_>,
+) {
     let calls = rate(edge.calls.per_second(edge.calls.counts.sent));
     let calls = (StyleRole::Muted, vec![format!("{calls} req/s"), format!("{calls}/s")]);
     let mut troubles = if is_troubled { problem_labels(edge) } else { Vec::new() }.into_iter();
@@ -40,7 +45,7 @@ fn problem_labels(edge: &Edge) -> Vec<Vec<String>> {
     let counts = &edge.calls.counts;
     let finished = f64::from(counts.succeeded + counts.failures());
     let reasons = counts.reasons().into_iter().map(|(why, count)| {
-        let (share, why) = (percent(f64::from(count) * 100.0 / finished), failure(why));
+        let (share, why) = (percent(f64::from(count) * 100.0 / finished), failure_reason(why));
         vec![format!("✗{share} {why}"), format!("✗{why}"), format!("✗{share}")]
     });
     let mut troubles: Vec<Vec<String>> = reasons.collect();
@@ -62,7 +67,7 @@ fn problem_labels(edge: &Edge) -> Vec<Vec<String>> {
 
 /// Draws a row that lists the edges with failing or stalled calls, nearest to the root cause first.
 /// This shows their reasons even if an edge is hidden or has no room for a label.
-pub(super) fn list(graph_state: &GraphState, area: Rect, canvas: &mut Canvas<'_>) {
+pub(super) fn draw_failing_edges(graph_state: &GraphState, area: Rect, canvas: &mut Canvas<'_>) {
     let GraphState { services, edges } = graph_state;
     let mut troubled: Vec<&Edge> = edges.iter().filter(|it| it.is_degraded(services)).collect();
     let passes_on = |edge: &Edge| {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::lab::query::service_traffic::Flow;
-use crate::lab::session::recent_calls::{Calls, Counts, Phase};
+use crate::lab::session::recent_calls::{CallStats, Counts, Phase};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::state::observed_health::Cell;
@@ -12,7 +12,7 @@ use crate::sim::{Address, CallFailure, ProcessState, Utilisation};
 use crate::tui::overview::summary::RunSummary;
 
 /// Error rate, in percent, at or above which a service or an edge counts as failing.
-pub(super) const BAD_PERCENT: f64 = 10.0;
+pub(super) const FAILING_PERCENT: f64 = 10.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InstanceStatus {
@@ -39,7 +39,7 @@ pub(super) struct Instance {
 pub(super) struct Edge {
     pub caller: usize,
     pub callee: usize,
-    pub calls: Calls,
+    pub calls: CallStats,
     /// Connection pool usage as (connections in use, pool size), summed over the caller's
     /// instances.
     pub pool: (u64, u64),
@@ -54,13 +54,13 @@ impl Edge {
 
     /// Returns whether calls fail, wait for a connection, or hang at a faulty service.
     pub fn is_degraded(&self, services: &[Service]) -> bool {
-        let hangs = self.calls.stalled > 0 && services[self.callee].is_suspect();
+        let hangs = self.calls.stalled > 0 && services[self.callee].is_impaired_or_faulty();
         self.is_failing() || self.waiting > 0 || hangs
     }
 
     /// Returns the call counts that reflect the callee's health. Excludes failures on the caller's
     /// side, such as an open circuit breaker or a pool timeout.
-    fn at_callee(&self) -> Counts {
+    fn callee_counts(&self) -> Counts {
         let mut counts = self.calls.counts.clone();
         counts.failed.remove(&CallFailure::BreakerOpen);
         counts.failed.remove(&CallFailure::PoolTimeout);
@@ -77,7 +77,7 @@ impl Edge {
 }
 
 fn is_failing(counts: &Counts) -> bool {
-    counts.failed_percent().is_some_and(|percent| percent >= BAD_PERCENT)
+    counts.failed_percent().is_some_and(|percent| percent >= FAILING_PERCENT)
 }
 
 /// The current state of one node of the service graph: a service or a traffic source.
@@ -182,22 +182,23 @@ impl Service {
     /// Returns whether at least 90% of the workers are busy and the queue is full or holds at least
     /// 10 requests, which is more than a random burst would cause.
     pub fn is_saturated(&self) -> bool {
-        let ((busy, workers), (queued, capacity)) = (self.workers(), self.sum(|it| it.queue));
+        let ((busy, workers), (queued, capacity)) =
+            (self.workers(), self.total_usage(|it| it.queue));
         workers > 0 && busy * 10 >= workers * 9 && queued >= capacity.min(10)
     }
 
-    fn is_suspect(&self) -> bool {
+    fn is_impaired_or_faulty(&self) -> bool {
         self.is_impaired() || self.fault.is_some()
     }
 
     /// Returns the number of busy workers and the total.
     pub fn workers(&self) -> (u64, u64) {
-        self.sum(|utilisation| utilisation.workers)
+        self.total_usage(|utilisation| utilisation.workers)
     }
 
     /// Sums one resource's (used, capacity) pair over the service's instances. `of` selects the
     /// resource, such as workers.
-    pub fn sum(&self, of: impl Fn(&Utilisation) -> (u64, u64)) -> (u64, u64) {
+    pub fn total_usage(&self, of: impl Fn(&Utilisation) -> (u64, u64)) -> (u64, u64) {
         let each = self.instances.iter().map(|instance| of(&instance.utilisation));
         each.fold((0, 0), |(used, all), (more, of)| (used + more, all + of))
     }
@@ -224,11 +225,11 @@ impl GraphState {
                     caller,
                     callee,
                     calls: flow.calls[&(caller, callee)].clone(),
-                    pool: services[caller].sum(|it| pool(it).taken),
-                    waiting: services[caller].sum(|it| (pool(it).waiting, 0)).0,
+                    pool: services[caller].total_usage(|it| pool(it).taken),
+                    waiting: services[caller].total_usage(|it| (pool(it).waiting, 0)).0,
                 };
                 let service = &mut services[callee];
-                service.counts.add(&edge.at_callee());
+                service.counts.add(&edge.callee_counts());
                 service.rate += edge.calls.per_second(edge.calls.counts.sent);
                 service.stalled += edge.calls.stalled;
                 edges.push(edge);
@@ -237,7 +238,7 @@ impl GraphState {
         for (index, part) in parts.iter().enumerate() {
             let is_below = |other: &usize| *other != index && part.reaches[*other];
             let is_explained =
-                (0..parts.len()).filter(is_below).any(|it| services[it].is_suspect())
+                (0..parts.len()).filter(is_below).any(|it| services[it].is_impaired_or_faulty())
                     || edges.iter().any(|edge| edge.caller == index && edge.is_failing());
             let leads_here =
                 |edge: &&Edge| edge.callee == index || parts[edge.callee].reaches[index];
@@ -273,7 +274,7 @@ fn out_of_rotation(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> BTree
     }
     // An instance that clients call directly has no calling service to track its health. So also
     // include every instance that a health monitor reports as unhealthy.
-    let views = session.panel().truth().views();
+    let views = session.panel().truth().observed_health();
     let is_out = |address: &Address| {
         views.of(*address).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))
     };

@@ -93,7 +93,7 @@ pub(super) fn place(
         };
         let heights: Vec<u16> = column.iter().map(height).collect();
         let gap = gaps.last_mut()?;
-        let (tops, routed) = arrange(layers, column, &heights, gap, spacing, area)?;
+        let (tops, routed) = arrange_column(layers, column, &heights, gap, spacing, area)?;
         *gap = routed;
         let mut next = Gap::new();
         for ((slot, y), height) in column.iter().zip(tops).zip(heights) {
@@ -128,7 +128,7 @@ fn ports(nets: Vec<usize>, top: u16, height: u16) -> impl Iterator<Item = (usize
 
 /// Positions a column's nodes and pass-through lines vertically, and routes the lines that enter it
 /// from the left. Returns each item's top row and the routed lines.
-fn arrange(
+fn arrange_column(
     layers: &Layers,
     column: &[ColumnItem],
     heights: &[u16],
@@ -156,7 +156,7 @@ fn arrange(
         spacings.flat_map(|spacing| [0, 1, -1, 2, -2].map(|shift| (spacing, shift)));
     candidates.find_map(|(spacing, shift)| {
         let wanted: Vec<i32> = wanted.iter().map(|row| row + shift).collect();
-        let tops = stack(column, &wanted, heights, spacing, area)?;
+        let tops = item_top_rows(column, &wanted, heights, spacing, area)?;
         let mut gap = gap.clone();
         for (index, slot) in column.iter().enumerate() {
             for (net, row) in ports(entering[index].clone(), tops[index], heights[index]) {
@@ -171,7 +171,7 @@ fn arrange(
 /// Returns the top row of each item in a column. The items keep their order, do not overlap, and
 /// are as near as possible to their rows in `wanted`. This is isotonic regression, solved with the
 /// pool-adjacent-violators algorithm.
-fn stack(
+fn item_top_rows(
     column: &[ColumnItem],
     wanted: &[i32],
     heights: &[u16],
@@ -228,7 +228,7 @@ fn assign_tracks(gap: &mut Gap) -> Option<()> {
     Some(())
 }
 
-fn tracks(gap: &Gap) -> u16 {
+fn track_count(gap: &Gap) -> u16 {
     gap.values().map(|segment| segment.track).max().unwrap_or(0)
 }
 
@@ -249,7 +249,7 @@ impl Columns {
         }
         // Compute the minimum width of the gap to the right of a column of services. It must hold
         // the edges' vertical lines, plus a short horizontal stub and an arrowhead.
-        let after = |column: usize, pitch: u16| match tracks(&gaps[column + 1]) * pitch {
+        let after = |column: usize, pitch: u16| match track_count(&gaps[column + 1]) * pitch {
             0 if column + 1 == count => 0,
             tracks => (tracks + 2).max(3),
         };
@@ -273,7 +273,7 @@ impl Columns {
 
     /// Returns the x coordinate of a vertical line in the gap to the right of `column`. `track`
     /// numbers the positions for such lines, starting with 0 next to the column.
-    fn track(&self, column: usize, track: u16) -> u16 {
+    fn track_x(&self, column: usize, track: u16) -> u16 {
         self.left[column] + self.widths[column] + track * self.pitch
     }
 }
@@ -290,10 +290,10 @@ fn route(
 ) -> Option<Route> {
     let (first, last) = (layers.column_of[layers.nets[net].node], layers.column_of[end]);
     let start = &gaps[first + 1][&net];
-    let (x, mut y) = (columns.track(first, 0), start.left[0]);
+    let (x, mut y) = (columns.track_x(first, 0), start.left[0]);
     let mut path = vec![(x, y)];
     if layers.is_loop(net) {
-        let turn = columns.track(first, start.track);
+        let turn = columns.track_x(first, start.track);
         path.extend([(turn, y), (turn, y + 1), (x, y + 1)]);
         return Some(Route { edge, net, path, label: Rect::default() });
     }
@@ -302,7 +302,7 @@ fn route(
         let slot =
             if column + 1 == last { ColumnItem::Node(end) } else { ColumnItem::PassThrough(net) };
         let (_, row) = segment.right.iter().find(|(entry, _)| *entry == slot)?;
-        let turn = columns.track(column, segment.track);
+        let turn = columns.track_x(column, segment.track);
         path.extend([(turn, y), (turn, *row)]);
         y = *row;
     }
@@ -312,7 +312,7 @@ fn route(
     if layers.edges[edge].0 == end {
         path.reverse();
     }
-    let x = columns.track(last - 1, tracks(&gaps[last])) + 1;
+    let x = columns.track_x(last - 1, track_count(&gaps[last])) + 1;
     let is_alone = layers.entering(ColumnItem::Node(end)).len() == 1;
     let (y, height) = if is_alone { (nodes[end].y, nodes[end].height) } else { (y, 1) };
     Some(Route { edge, net, path, label: Rect { x, y, width: tip - x, height } })

@@ -19,9 +19,9 @@ use edge_glyphs::Emphasis;
 use graph_state::GraphState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use select_subgraph::{Subgraph, View};
+use select_subgraph::{PlacedSubgraph, Subgraph};
 
-use super::Rows;
+use super::RowAllocator;
 use super::summary::RunSummary;
 use crate::lab::query::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus, Session};
@@ -36,7 +36,7 @@ const EDGE_LIST_MIN_HEIGHT: u16 = 6;
 
 /// Returns the instance to centre on when the whole graph does not fit. In order of preference,
 /// this is the selected instance, the target of the newest fault, or the target of the next fault.
-pub(crate) fn focus(
+pub(crate) fn focused_instance(
     session: &Session,
     faults: &[(Fault, FaultStatus)],
     selection: Selection,
@@ -51,12 +51,14 @@ pub(crate) fn focus(
 
 /// Returns the index of the first entry of `areas` in which the whole service graph fits. Each
 /// entry is (screen area, height of a service's box).
-pub(super) fn first_fit(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Option<usize> {
+pub(super) fn first_fitting_area(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Option<usize> {
     let graph_state = GraphState::read(summary, summary.flow.as_ref()?);
     let largest = areas.iter().map(|(area, _)| *area).reduce(Rect::union)?;
     let graph = Subgraph::whole(&graph_state, largest)?;
     areas.iter().position(|(area, height)| {
-        graph.boxes_of(*height, Rect { height: area.height.saturating_sub(1), ..*area }).is_some()
+        graph
+            .place_with_height(*height, Rect { height: area.height.saturating_sub(1), ..*area })
+            .is_some()
     })
 }
 
@@ -74,17 +76,19 @@ pub(super) fn draw(
         return;
     }
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let (graph_state, mut rows) = (GraphState::read(summary, flow), Rows { remaining: area });
+    let (graph_state, mut rows) =
+        (GraphState::read(summary, flow), RowAllocator { remaining: area });
     if area.height >= EDGE_LIST_MIN_HEIGHT {
-        edge_labels::list(&graph_state, rows.bottom(1), &mut canvas);
+        edge_labels::draw_failing_edges(&graph_state, rows.bottom(1), &mut canvas);
     }
     let chosen = if let Selection::Member(who) = options.target { Some(who) } else { target };
     let selected = target.and(chosen).and_then(|who| flow.part(who));
-    let view = View::whole(&graph_state, rows.remaining).or_else(|| {
-        let focus = focus(summary.moment.session, summary.moment.faults, options.target, target);
+    let view = PlacedSubgraph::whole(&graph_state, rows.remaining).or_else(|| {
+        let focus =
+            focused_instance(summary.moment.session, summary.moment.faults, options.target, target);
         let focus = flow.part(focus.unwrap_or(Address::Node(1)))?;
         let caption = rows.top(u16::from(rows.remaining.height > 1));
-        let view = View::around(&graph_state, focus, rows.remaining)?;
+        let view = PlacedSubgraph::around(&graph_state, focus, rows.remaining)?;
         if !caption.is_empty() {
             canvas.put_first_fit(
                 caption,
@@ -112,7 +116,7 @@ pub(super) fn draw(
 fn captions(
     graph_state: &GraphState,
     focus: usize,
-    view: &View<'_>,
+    view: &PlacedSubgraph<'_>,
     target: Option<Address>,
 ) -> Vec<String> {
     let (name, hidden) =
@@ -130,7 +134,7 @@ fn captions(
 
 fn paint(
     graph_state: &GraphState,
-    view: &View<'_>,
+    view: &PlacedSubgraph<'_>,
     selected: Option<usize>,
     canvas: &mut Canvas<'_>,
 ) {
@@ -154,7 +158,7 @@ fn paint(
     }
     for (route, emphasis) in routes {
         let edge = &graph_state.edges[view.edges[route.edge]];
-        edge_labels::label(edge, emphasis == Emphasis::Failing, route, canvas);
+        edge_labels::draw_edge_label(edge, emphasis == Emphasis::Failing, route, canvas);
     }
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
         let end = node.draw(*at, canvas);

@@ -11,14 +11,14 @@ use super::layout::{Placement, place};
 use super::service_box::{Node, Shape, full_height};
 
 /// Minimum height of a service's box: two borders and one line of text.
-const BOX_MIN: u16 = 3;
+const BOX_HEIGHT_MIN: u16 = 3;
 /// Minimum number of screen cells that one service and its edges occupy. If the area has fewer
 /// cells per service, the layout is not attempted.
 const CELLS_MIN: usize = 24;
 
 /// The subset of services and edges chosen for display, assigned to columns.
 pub(super) struct Subgraph<'a> {
-    condition: &'a GraphState,
+    state: &'a GraphState,
     /// For each node of the subgraph, its index in `GraphState::services`.
     pub services: Vec<usize>,
     /// For each edge of the subgraph, its index in `GraphState::edges`.
@@ -27,7 +27,7 @@ pub(super) struct Subgraph<'a> {
 }
 
 /// A subgraph with screen positions for its services and edges, ready to draw.
-pub(super) struct View<'a> {
+pub(super) struct PlacedSubgraph<'a> {
     pub services: Vec<usize>,
     pub edges: Vec<usize>,
     pub nodes: Vec<Node<'a>>,
@@ -37,18 +37,18 @@ pub(super) struct View<'a> {
 impl<'a> Subgraph<'a> {
     /// Builds the subgraph of the services in `shown` and the edges between them. If `hub` is set,
     /// keeps only the edges to or from that service.
-    fn new(condition: &'a GraphState, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
+    fn new(state: &'a GraphState, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
         let mut services: Vec<usize> = shown.iter().copied().collect();
         // Put traffic sources first. `Layers::new` keeps earlier services on the left when it
         // breaks a cycle, so traffic then flows from left to right.
-        services.sort_by_key(|it| !condition.services[*it].is_traffic_source);
+        services.sort_by_key(|it| !state.services[*it].is_traffic_source);
         let node = |service: usize| services.iter().position(|it| *it == service);
-        let edges = condition.edges.iter().enumerate().filter_map(|(index, edge)| {
+        let edges = state.edges.iter().enumerate().filter_map(|(index, edge)| {
             let is_wanted = hub.is_none_or(|hub| edge.caller == hub || edge.callee == hub);
             Some((index, (node(edge.caller)?, node(edge.callee)?))).filter(|_| is_wanted)
         });
         let (edges, ends) = edges.unzip();
-        Subgraph { condition, layers: Layers::new(services.len(), ends), services, edges }
+        Subgraph { state, layers: Layers::new(services.len(), ends), services, edges }
     }
 
     /// Builds the subgraph of all services. Returns `None` if there are clearly too many for
@@ -58,30 +58,41 @@ impl<'a> Subgraph<'a> {
         may_fit(&all, area).then(|| Subgraph::new(condition, &all, None))
     }
 
-    fn place(&self, shape: impl Fn(usize) -> Shape, spacing: u16, area: Rect) -> Option<View<'a>> {
+    fn place(
+        &self,
+        shape: impl Fn(usize) -> Shape,
+        spacing: u16,
+        area: Rect,
+    ) -> Option<PlacedSubgraph<'a>> {
         let node = |&index: &usize| {
-            let edges = self.condition.edges.iter().enumerate();
+            let edges = self.state.edges.iter().enumerate();
             let own = edges.filter(|(_, edge)| edge.caller == index || edge.callee == index);
-            let hidden = own.filter(|(edge, _)| self.edges.binary_search(edge).is_err()).count();
-            let service = &self.condition.services[index];
-            Node { service, shape: shape(index), is_selected: false, hidden }
+            let hidden_edges =
+                own.filter(|(edge, _)| self.edges.binary_search(edge).is_err()).count();
+            let service = &self.state.services[index];
+            Node { service, shape: shape(index), is_selected: false, hidden_edges }
         };
         let nodes: Vec<Node<'a>> = self.services.iter().map(node).collect();
         let sizes: Vec<Size> = nodes.iter().map(Node::size).collect();
         let placement = place(&self.layers, &sizes, spacing, area)?;
-        Some(View { services: self.services.clone(), edges: self.edges.clone(), nodes, placement })
+        Some(PlacedSubgraph {
+            services: self.services.clone(),
+            edges: self.edges.clone(),
+            nodes,
+            placement,
+        })
     }
 
     /// Lays out the services as boxes of at most `height` rows. Returns `None` if they do not fit.
-    pub fn boxes_of(&self, height: u16, area: Rect) -> Option<View<'a>> {
-        let shape = |it: usize| Shape::Box(height.min(full_height(&self.condition.services[it])));
+    pub fn place_with_height(&self, height: u16, area: Rect) -> Option<PlacedSubgraph<'a>> {
+        let shape = |it: usize| Shape::Box(height.min(full_height(&self.state.services[it])));
         self.place(shape, 0, area)
     }
 
     /// Places the services as the tallest boxes that fit.
-    fn boxes(&self, area: Rect) -> Option<View<'a>> {
-        let tallest = self.condition.services.iter().map(full_height).max()?;
-        (BOX_MIN..=tallest).map_while(|height| self.boxes_of(height, area)).last()
+    fn place_tallest_boxes(&self, area: Rect) -> Option<PlacedSubgraph<'a>> {
+        let tallest = self.state.services.iter().map(full_height).max()?;
+        (BOX_HEIGHT_MIN..=tallest).map_while(|height| self.place_with_height(height, area)).last()
     }
 }
 
@@ -116,33 +127,41 @@ fn by_relevance(condition: &GraphState, focus: usize) -> (Vec<usize>, usize) {
     (order, any.iter().filter(|distance| **distance <= 1).count())
 }
 
-impl<'a> View<'a> {
-    pub fn whole(condition: &'a GraphState, area: Rect) -> Option<View<'a>> {
+impl<'a> PlacedSubgraph<'a> {
+    pub fn whole(condition: &'a GraphState, area: Rect) -> Option<PlacedSubgraph<'a>> {
         let graph = Subgraph::whole(condition, area)?;
         // Use `Shape::TwoLines` only if every service stays two rows high. A service with many
         // edges grows taller, and an edge that ends below its text would seem to point at nothing.
-        let is_clear = |view: &View<'_>| view.placement.nodes.iter().all(|node| node.height == 2);
-        graph.boxes(area).or_else(|| graph.place(|_| Shape::TwoLines, 1, area).filter(is_clear))
+        let is_clear =
+            |view: &PlacedSubgraph<'_>| view.placement.nodes.iter().all(|node| node.height == 2);
+        graph
+            .place_tallest_boxes(area)
+            .or_else(|| graph.place(|_| Shape::TwoLines, 1, area).filter(is_clear))
     }
 
     /// Lays out as many of the services nearest to `focus` as fit in `area`.
-    pub fn around(condition: &'a GraphState, focus: usize, area: Rect) -> Option<View<'a>> {
+    pub fn around(
+        condition: &'a GraphState,
+        focus: usize,
+        area: Rect,
+    ) -> Option<PlacedSubgraph<'a>> {
         let (order, neighbours) = by_relevance(condition, focus);
         let graph = |count: usize| {
             let shown = order[..count].iter().copied().collect();
             may_fit(&shown, area).then(|| Subgraph::new(condition, &shown, None))
         };
-        let fits =
-            |count: &usize| graph(*count).is_some_and(|it| it.boxes_of(BOX_MIN, area).is_some());
+        let fits = |count: &usize| {
+            graph(*count).is_some_and(|it| it.place_with_height(BOX_HEIGHT_MIN, area).is_some())
+        };
         let counts: Vec<usize> = (neighbours..=order.len()).collect();
         let most = counts[..counts.partition_point(fits)].last();
-        most.and_then(|most| graph(*most)?.boxes(area))
-            .or_else(|| View::star(condition, focus, area))
+        most.and_then(|most| graph(*most)?.place_tallest_boxes(area))
+            .or_else(|| PlacedSubgraph::star(condition, focus, area))
     }
 
     /// Lays out the service `hub` with only its direct callers and dependencies. If they do not all
     /// fit, those with failing or stalled calls take priority.
-    fn star(condition: &'a GraphState, hub: usize, area: Rect) -> Option<View<'a>> {
+    fn star(condition: &'a GraphState, hub: usize, area: Rect) -> Option<PlacedSubgraph<'a>> {
         let mut edges: Vec<_> = condition.edges.iter().collect();
         edges.sort_by_key(|edge| !edge.is_degraded(&condition.services));
         let callers = edges.iter().filter(|edge| edge.callee == hub).map(|edge| edge.caller);
@@ -153,9 +172,9 @@ impl<'a> View<'a> {
         both.chain(one_side).find_map(|(left, right)| {
             let shown = callers.clone().take(left).chain(callees.clone().take(right));
             let graph = Subgraph::new(condition, &shown.chain([hub]).collect(), Some(hub));
-            let hub_box = Shape::Box(area.height.clamp(BOX_MIN, 5));
+            let hub_box = Shape::Box(area.height.clamp(BOX_HEIGHT_MIN, 5));
             let shapes = [
-                (hub_box, Shape::Box(BOX_MIN), 0),
+                (hub_box, Shape::Box(BOX_HEIGHT_MIN), 0),
                 (hub_box, Shape::TwoLines, 1),
                 (hub_box, Shape::Line, 0),
                 (hub_box, Shape::Name, 0),

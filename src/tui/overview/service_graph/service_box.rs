@@ -4,7 +4,7 @@ use ratatui::layout::{Margin, Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
 use super::graph_state::{Instance, InstanceStatus, Service};
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
@@ -69,13 +69,14 @@ pub(super) struct Node<'a> {
     pub shape: Shape,
     pub is_selected: bool,
     /// Number of this service's edges that are not drawn, shown as `+N` after its name.
-    pub hidden: usize,
+    pub hidden_edges: usize,
 }
 
 impl Node<'_> {
     fn title(&self) -> String {
         let mark = if self.is_selected { "▸" } else { "" };
-        let hidden = if self.hidden > 0 { format!(" +{}", self.hidden) } else { String::new() };
+        let hidden =
+            if self.hidden_edges > 0 { format!(" +{}", self.hidden_edges) } else { String::new() };
         format!("{mark}{}{hidden}", self.service.name)
     }
 
@@ -225,13 +226,13 @@ fn lines(service: &Service) -> Vec<Line> {
             .map(count),
     );
     if service.restarts > 0 {
-        lines.push((StyleRole::Error, vec![counted(service.restarts, "restart")]));
+        lines.push((StyleRole::Error, vec![format_count(service.restarts, "restart")]));
     }
     let style = if service.is_saturated() { StyleRole::Error } else { StyleRole::Muted };
     let usage = |word: &str, (used, of): (u64, u64)| {
         (style, vec![format!("{word} {used}/{of}"), format!("{word} {used}")])
     };
-    let queue = service.sum(|utilisation| utilisation.queue);
+    let queue = service.total_usage(|utilisation| utilisation.queue);
     lines.extend((!service.is_down()).then(|| usage("busy", service.workers())));
     lines.push(if queue.0 > 0 { usage("queue", queue) } else { rate });
     if (2..=SQUARES_MAX).contains(&service.instances.len()) {

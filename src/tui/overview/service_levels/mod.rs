@@ -9,18 +9,18 @@ mod table;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::Rows;
+use super::RowAllocator;
 use super::summary::service_levels::Levels;
 use crate::lab::service_levels::{Stats, Status};
 use crate::lab::text::service_levels as text;
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::format_rounded;
 use crate::sim::Span;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum height of the service level chart, in rows.
-const CHART_MIN: u16 = 3;
+const CHART_HEIGHT_MIN: u16 = 3;
 const CHART_ROWS: u16 = 5;
 /// Minimum panel width for drawing the chart beside the table instead of below it.
 const SIDE_BY_SIDE_MIN_WIDTH: u16 = 170;
@@ -41,11 +41,11 @@ pub(super) fn draw(
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut rows = Rows { remaining: area };
+    let mut rows = RowAllocator { remaining: area };
     let is_beside =
         area.width >= SIDE_BY_SIDE_MIN_WIDTH && area.height <= height(levels, area.width);
     let (chart_min, slo_min) =
-        (if is_beside { 0 } else { CHART_MIN }, levels.judgements.len().min(1));
+        (if is_beside { 0 } else { CHART_HEIGHT_MIN }, levels.judgements.len().min(1));
     if is_beside {
         rows.remaining.width = area.width * 11 / 20;
     }
@@ -59,10 +59,10 @@ pub(super) fn draw(
                 Status::TooFewRequests => (StyleRole::Muted, "· open"),
                 Status::Missed => (StyleRole::Failure, "✗ missed"),
             };
-            let line = format!("{word}: {}", text::judgement(judgement));
+            let line = format!("{word}: {}", text::describe_objective(judgement));
             canvas.line(rows.top(1), &[(style, line)]);
         }
-    } else if let Some((style, wordings)) = verdict(levels) {
+    } else if let Some((style, wordings)) = slo_status(levels) {
         canvas.put_first_fit(rows.top(1), &wordings, style);
     }
     if is_beside {
@@ -70,26 +70,26 @@ pub(super) fn draw(
         rows.remaining = Rect { x, width: area.right() - x, ..area };
     }
     rows.top(u16::from(rows.remaining.height > CHART_ROWS && !is_beside));
-    if rows.remaining.height >= CHART_MIN {
+    if rows.remaining.height >= CHART_HEIGHT_MIN {
         chart::draw(&levels.measured, until, rows.remaining, &mut canvas);
     }
 }
 
 /// Returns the style and text of the overall SLO status, with alternative texts longest first.
 /// Returns `None` if the scenario has no SLO.
-fn verdict(levels: &Levels) -> Option<(StyleRole, Vec<String>)> {
+fn slo_status(levels: &Levels) -> Option<(StyleRole, Vec<String>)> {
     let worst = levels.judgements.iter().rev().max_by_key(|judgement| judgement.status)?;
     let (style, short) = match worst.status {
         Status::Met => return Some((StyleRole::Healthy, vec!["✓ SLO met".to_owned()])),
         Status::TooFewRequests => (StyleRole::Muted, "SLO not judged yet"),
         Status::Missed => (StyleRole::Failure, "✗ SLO missed"),
     };
-    Some((style, vec![format!("{short}: {}", text::judgement(worst)), short.to_owned()]))
+    Some((style, vec![format!("{short}: {}", text::describe_objective(worst)), short.to_owned()]))
 }
 
 /// Draws a one-row summary of the worst-affected group of requests, with a hint for the key that
 /// opens the full service level panel.
-pub(super) fn summary(
+pub(super) fn draw_summary(
     levels: &Levels,
     key: &str,
     options: &ViewOptions<'_>,
@@ -99,7 +99,7 @@ pub(super) fn summary(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let mut left = area;
     let more = (!key.is_empty()).then(|| (StyleRole::Accent, format!("{key} more")));
-    let slo = verdict(levels).and_then(|(style, mut wordings)| Some((style, wordings.pop()?)));
+    let slo = slo_status(levels).and_then(|(style, mut wordings)| Some((style, wordings.pop()?)));
     for (style, text) in more.into_iter().chain(slo) {
         let x = left.right().saturating_sub(text.chars().count() as u16).max(left.x);
         canvas.put(x, area.y, &text, style);
@@ -111,11 +111,11 @@ pub(super) fn summary(
         let with_requests = phases.iter().filter(|stats| stats.requests > 0);
         with_requests.map(|it| value(it).unwrap_or("none".into())).collect::<Vec<_>>().join(" → ")
     };
-    let name = text::requests(level);
+    let name = text::group_name(level);
     let success =
         format!("{name}: success {}", by_phase(|it| it.success_rate().map(text::percent)));
-    let p50 = format!("p50 {}", by_phase(|it| it.p50.map(in_millis)));
-    let p99 = format!("p99 {}", by_phase(|it| it.p99.map(in_millis)));
+    let p50 = format!("p50 {}", by_phase(|it| it.p50.map(format_rounded)));
+    let p99 = format!("p99 {}", by_phase(|it| it.p99.map(format_rounded)));
     let recovery = match levels.measured.faults[..] {
         [] => String::new(),
         _ => format!(", {}", text::recovery(level.recovery)),

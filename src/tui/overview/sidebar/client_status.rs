@@ -56,11 +56,11 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
         }
         let (request, (style, brief)) = match (oldest, history.recent().rev().find(own)) {
             (Some(open), last) if waited > SHORT || last.is_none() => {
-                let (late, waited) = duration(waited, slo);
+                let (late, waited) = format_latency(waited, slo);
                 let style = if late { StyleRole::Failure } else { StyleRole::Text };
                 (Some(open), (style, format!("waiting {waited}")))
             }
-            (_, Some(last)) => (Some(last), finished(last, slo, summary.timeout_label())),
+            (_, Some(last)) => (Some(last), finished_status(last, slo, summary.timeout_label())),
             (_, None) => (None, (StyleRole::Muted, "no request yet".to_owned())),
         };
         let text = match request.filter(|_| summary.flow.is_none()).map(|request| request.op) {
@@ -74,7 +74,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
 }
 
 /// Formats a latency, and returns whether it misses the SLO.
-fn duration(latency: Span, slo: Option<Span>) -> (bool, String) {
+fn format_latency(latency: Span, slo: Option<Span>) -> (bool, String) {
     match slo.filter(|slo| latency > *slo) {
         Some(slo) => (true, format_over_bound(latency, slo)),
         None => (false, span(latency)),
@@ -121,11 +121,11 @@ pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     (1..=summary.moment.scene.monitors).map(Address::Monitor).map(status).collect()
 }
 
-fn finished(request: &Operation, slo: Option<Span>, gave_up: &str) -> (StyleRole, String) {
+fn finished_status(request: &Operation, slo: Option<Span>, gave_up: &str) -> (StyleRole, String) {
     let Some((at, outcome)) = request.returned else {
         return (StyleRole::Failure, gave_up.to_owned());
     };
-    match (duration(at.since(request.called_at), slo), outcome) {
+    match (format_latency(at.since(request.called_at), slo), outcome) {
         ((true, latency), _) => (StyleRole::Failure, format!("slow, {latency}")),
         (_, Outcome::Refused | Outcome::Busy) => (StyleRole::Text, "rejected".to_owned()),
         ((false, latency), _) => (StyleRole::Muted, format!("ok, {latency}")),
@@ -134,7 +134,7 @@ fn finished(request: &Operation, slo: Option<Span>, gave_up: &str) -> (StyleRole
 
 /// Draws as many monitors and clients as fit in one row. If not all fit, failing clients take
 /// priority over the others.
-pub(crate) fn row(
+pub(crate) fn draw_row(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
     area: Rect,

@@ -9,20 +9,20 @@ use ratatui::layout::Rect;
 use super::cluster::dense_grid::Squares;
 use super::summary::error_and_failure::{Diagnosis, Failure};
 use super::summary::{MILESTONES_MAX, RunSummary};
-use super::{Rows, latency_chart};
+use super::{RowAllocator, latency_chart};
 use crate::lab::MilestoneEvent;
 use crate::oracles::display_names::FailureClass;
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::oracles::{Signal, Subject, display_names};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{are_equals, exact, span};
+use crate::tui::widgets::event_glyphs::{are_equals, format_exact, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum and maximum height of the latency chart when it is in the sidebar.
 const CHART_ROWS: (u16, u16) = (5, 9);
 /// The minimum sidebar height at which the health check section is always included.
-const TALL: u16 = 20;
+const HEALTH_HEIGHT_MIN: u16 = 20;
 /// Maximum number of clients listed in the sidebar.
 const CLIENTS_MAX: usize = 6;
 
@@ -78,12 +78,15 @@ pub(super) fn draw(
         sections.push(legend(summary));
     }
     sections.push(if contents.chart { requests(summary, diagnosis) } else { clients(summary) });
-    sections.extend((!options.asks).then(|| noticed(summary)));
-    if summary.fault.is_none() || summary.moment.scene.monitors > 1 || area.height >= TALL {
+    sections.extend((!options.asks).then(|| detection_rows(summary)));
+    if summary.fault.is_none()
+        || summary.moment.scene.monitors > 1
+        || area.height >= HEALTH_HEIGHT_MIN
+    {
         sections.push(health_checks(summary));
     }
     sections.retain(|rows| rows.len() > 1);
-    let mut rows = Rows { remaining: area };
+    let mut rows = RowAllocator { remaining: area };
     let reserved = if contents.chart { CHART_ROWS.0 } else { 0 };
     for section in sections {
         let height = section.len() as u16;
@@ -138,7 +141,7 @@ fn requests(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
     let counts = diagnosis.counts;
     let style = |count: u32| if count > 0 { StyleRole::Failure } else { StyleRole::Muted };
     let mut rows = vec![
-        Row::heading("REQUESTS", summary.period()),
+        Row::heading("REQUESTS", summary.period_label()),
         Row {
             prefix: (StyleRole::Text, format!("{} ok  ", counts.ok)),
             ..Row::new(
@@ -146,7 +149,7 @@ fn requests(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
                 diagnosis.slo.map(|_| format!("{} slow", counts.slow)).into_iter().collect(),
             )
         },
-        Row::new(style(counts.failed), vec![latency_chart::timed_out(counts)]),
+        Row::new(style(counts.failed), vec![latency_chart::timeout_count_text(counts)]),
     ];
     if diagnosis.overdue > 0 {
         rows.push(Row::new(
@@ -155,7 +158,7 @@ fn requests(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
                 format!(
                     "{} waiting >{}",
                     diagnosis.overdue,
-                    exact(diagnosis.slo.unwrap_or_default())
+                    format_exact(diagnosis.slo.unwrap_or_default())
                 ),
                 format!("{} waiting", diagnosis.overdue),
             ],
@@ -169,7 +172,8 @@ fn requests(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
         let raised = summary.moment.session.signals().filter_map(Signal::raised);
         let same = raised.filter(|other| other.property == finding.property);
         let count = same.filter(|other| other.at >= summary.since()).count();
-        let violations = counted(count, display_names::for_property(finding.property).violation);
+        let violations =
+            format_count(count, display_names::for_property(finding.property).violation);
         rows.extend((count > 0).then(|| Row::new(StyleRole::Failure, vec![violations])));
     }
     if counts.rejected > 0 {
@@ -195,7 +199,7 @@ fn clients(summary: &RunSummary<'_>) -> Vec<Row> {
 
 /// Builds the "NOTICED BY" section: whether, and how soon, a peer node and a health monitor
 /// detected the newest fault.
-fn noticed(summary: &RunSummary<'_>) -> Vec<Row> {
+fn detection_rows(summary: &RunSummary<'_>) -> Vec<Row> {
     let Some(shown_fault) = &summary.fault else { return Vec::new() };
     let session = summary.moment.session;
     let next = session.next_record();
@@ -259,7 +263,7 @@ fn health_checks(summary: &RunSummary<'_>) -> Vec<Row> {
 
 fn events(summary: &RunSummary<'_>, most: usize) -> Vec<Row> {
     let rows = recent_events::recent(summary, most).into_iter().map(|event| {
-        let times = event.times;
+        let times = event.occurrences;
         let counted =
             event.texts.iter().filter(|_| times > 1).map(|form| format!("{form} ×{times}"));
         let wordings = counted.chain(event.texts.iter().cloned()).collect();

@@ -1,7 +1,7 @@
 //! The sidebar's list of recent notable events, such as elections, faults and violations.
 
 use crate::lab::text::fault_descriptions;
-use crate::lab::text::trace_record::{Tense, switched};
+use crate::lab::text::trace_record::{Tense, describe_toggle};
 use crate::lab::{Milestone, MilestoneEvent};
 use crate::oracles::{Severity, Subject};
 use crate::sim::{FaultId, Instant, ProcessState};
@@ -19,7 +19,7 @@ pub(crate) struct Event {
     /// Alternative descriptions of the event, from longest to shortest.
     pub texts: Vec<String>,
     /// How many times the event happened.
-    pub times: usize,
+    pub occurrences: usize,
 }
 
 /// Lists at most `most` events, oldest first. Repeated findings of one property become one event.
@@ -36,11 +36,14 @@ pub(crate) fn recent(summary: &RunSummary<'_>, most: usize) -> Vec<Event> {
             _ => None,
         };
         let known = events.iter().position(|(known, _)| finding.is_some() && *known == finding);
-        let times = known.map_or(0, |place| events.remove(place).1.times) + 1;
+        let occurrences = known.map_or(0, |place| events.remove(place).1.occurrences) + 1;
         if events.len() == most {
             break;
         }
-        events.push((finding, Event { at: milestone.at, style: style, texts: wordings, times }));
+        events.push((
+            finding,
+            Event { at: milestone.at, style: style, texts: wordings, occurrences },
+        ));
     }
     events.into_iter().rev().map(|(_, event)| event).collect()
 }
@@ -68,7 +71,10 @@ fn describe(summary: &RunSummary<'_>, milestone: &Milestone) -> Option<(StyleRol
             (
                 StyleRole::Active,
                 vec![
-                    format!("{id} {}", fault_descriptions::with_status(session, fault, *stage)),
+                    format!(
+                        "{id} {}",
+                        fault_descriptions::describe_with_status(session, fault, *stage)
+                    ),
                     format!("{id} {class}"),
                 ],
             )
@@ -76,7 +82,7 @@ fn describe(summary: &RunSummary<'_>, milestone: &Milestone) -> Option<(StyleRol
         MilestoneEvent::Healed(id) => (StyleRole::Text, vec![format!("{id} healed")]),
         MilestoneEvent::Switched(name, on) => (
             StyleRole::Text,
-            vec![switched(name, *on, Tense::Present), "setting changed".to_owned()],
+            vec![describe_toggle(name, *on, Tense::Present), "setting changed".to_owned()],
         ),
         MilestoneEvent::Life(who, ProcessState::Up) => {
             (StyleRole::Text, vec![format!("{who} is running again")])

@@ -7,8 +7,8 @@ use unicode_width::UnicodeWidthStr;
 use super::Page;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_slide_caption::*;
-use crate::talks::audience_votes::label;
-use crate::tui::overview::Rows;
+use crate::talks::audience_votes::answer_letter;
+use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::Row;
@@ -19,7 +19,7 @@ pub const ROWS_MAX: usize = 6;
 /// Number of blank cells between an answer's text, its votes and its explanation.
 const GAP: usize = 3;
 /// Width of the prefix before an answer option, such as `✓ B  `.
-pub(super) const MARGIN: usize = 5;
+pub(super) const PREFIX_WIDTH: usize = 5;
 
 /// The caption for one step of a talk: a statement, or a question with its answer options.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,13 +52,13 @@ pub struct AnswerOption {
 impl AnswerOption {
     /// Returns the style and the prefix, such as `✓ B  `, for the answer option with index
     /// `answer`.
-    pub(super) fn margin(&self, answer: usize) -> (StyleRole, String) {
+    pub(super) fn prefix(&self, answer: usize) -> (StyleRole, String) {
         let (mark, style) = match self.right {
             Some(true) => ('✓', StyleRole::Leader),
             Some(false) => ('╳', StyleRole::Muted),
             None => (' ', StyleRole::Text),
         };
-        (style, format!("{mark} {}  ", label(answer)))
+        (style, format!("{mark} {}  ", answer_letter(answer)))
     }
 }
 
@@ -73,7 +73,7 @@ impl Card {
     /// Lays out the answer options as rows. Their votes and explanations are aligned in columns if
     /// the width allows.
     pub(super) fn answer_rows(&self, width: usize) -> Vec<super::Row> {
-        let room = width.saturating_sub(MARGIN);
+        let room = width.saturating_sub(PREFIX_WIDTH);
         let column = |of: fn(&AnswerOption) -> &str| {
             let widest = self.answers.iter().map(|line| of(line).width()).max().unwrap_or(0);
             if widest == 0 { 0 } else { widest + GAP }
@@ -83,7 +83,7 @@ impl Card {
         let pad = |text: &str, to: usize| format!("{text}{}", " ".repeat(to - text.width()));
         let mut all = Vec::new();
         for (answer, line) in self.answers.iter().enumerate() {
-            let (style, mut margin) = line.margin(answer);
+            let (style, mut margin) = line.prefix(answer);
             let (text, why) =
                 ((style, pad(&line.text, texts)), (StyleRole::Muted, line.behind.clone()));
             let explanation = paragraph(StyleRole::Muted, &line.behind, room);
@@ -101,7 +101,7 @@ impl Card {
                 [paragraph(style, &line.text, room), votes, explanation].concat()
             };
             for mut row in rows {
-                row.insert(0, (style, std::mem::replace(&mut margin, " ".repeat(MARGIN))));
+                row.insert(0, (style, std::mem::replace(&mut margin, " ".repeat(PREFIX_WIDTH))));
                 // Strip trailing padding, which would otherwise count towards the row's width.
                 row.retain(|(_, text)| !text.is_empty());
                 if let Some((_, last)) = row.last_mut() {
@@ -121,7 +121,12 @@ pub(super) fn paragraph(style: StyleRole, text: &str, width: usize) -> Vec<super
 }
 
 /// Draws a talk's caption at the top of the remaining rows.
-pub(crate) fn draw(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
+pub(crate) fn draw(
+    card: &Card,
+    options: &ViewOptions<'_>,
+    rows: &mut RowAllocator,
+    buf: &mut Buffer,
+) {
     for row in card.rows(usize::from(rows.remaining.width)) {
         draw_row(&row, options, rows.top(1), buf);
     }

@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::footer::next_step_hint;
 use super::summary::RunSummary;
-use super::{Controls, Rows, draw_prompt, draw_topology, header, keys};
+use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt, draw_topology};
 use crate::talks::Votes;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text;
@@ -60,8 +60,8 @@ pub fn draw(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let mut rows = Rows { remaining: area };
-    keys(controls, options, rows.bottom(1), buf);
+    let mut rows = RowAllocator { remaining: area };
+    draw_key_hints(controls, options, rows.bottom(1), buf);
     if controls.said.is_some() {
         draw_prompt(
             controls.said.as_deref(),
@@ -74,17 +74,17 @@ pub fn draw(
     match page {
         Page::Title(title, words) => {
             rows.top(1);
-            big(title, options, &mut rows, buf);
+            draw_big_title(title, options, &mut rows, buf);
             rows.top(1);
-            text(card, options, &mut rows, buf);
+            draw_text(card, options, &mut rows, buf);
             rows.top(1);
-            table(words, options, &mut rows, buf);
+            draw_table(words, options, &mut rows, buf);
         }
         Page::Asks => {
             let summary = RunSummary::read(run);
-            header(&summary, options, controls, rows.top(1), buf);
+            draw_header(&summary, options, controls, rows.top(1), buf);
             rows.top(1);
-            text(card, options, &mut rows, buf);
+            draw_text(card, options, &mut rows, buf);
             rows.top(1);
             rows.bottom(1);
             draw_topology(&summary, options, None, rows.remaining, buf, hits);
@@ -92,18 +92,18 @@ pub fn draw(
         Page::Votes(votes) => vote_chart::draw(card, votes, options, &mut rows, buf),
         Page::Table(runs, below) => {
             rows.top(1);
-            table(runs, options, &mut rows, buf);
+            draw_table(runs, options, &mut rows, buf);
             rows.top(1);
-            text(card, options, &mut rows, buf);
+            draw_text(card, options, &mut rows, buf);
             rows.top(1);
-            table(&[vec![(StyleRole::Text, below.clone())]], options, &mut rows, buf);
+            draw_table(&[vec![(StyleRole::Text, below.clone())]], options, &mut rows, buf);
         }
     }
     options.theme.finish(buf.area, buf);
 }
 
 /// Draws the slide's statement or question, then a blank row and the answer options.
-fn text(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
+fn draw_text(card: &Card, options: &ViewOptions<'_>, rows: &mut RowAllocator, buf: &mut Buffer) {
     let lines = card.rows(usize::from(rows.remaining.width));
     let first = lines.len() - card.answer_rows(usize::from(rows.remaining.width)).len();
     for (number, line) in lines.iter().enumerate() {
@@ -115,7 +115,12 @@ fn text(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffe
 }
 
 /// Draws a title in the largest letters that leave room for the rest of the slide.
-fn big(title: &str, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
+fn draw_big_title(
+    title: &str,
+    options: &ViewOptions<'_>,
+    rows: &mut RowAllocator,
+    buf: &mut Buffer,
+) {
     let has_glyph = |c: char| c.is_ascii() || !c.is_alphabetic();
     let is_big = !options.theme.ascii && title.chars().all(has_glyph);
     let sizes = [Size::Tall, Size::Small].into_iter().filter(|_| is_big);
@@ -150,7 +155,7 @@ fn wrap_title(title: &str, size: Size, width: u16) -> Vec<String> {
 }
 
 /// Draws a table with aligned columns. The last cell of each row wraps.
-fn table(table: &[Row], options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
+fn draw_table(table: &[Row], options: &ViewOptions<'_>, rows: &mut RowAllocator, buf: &mut Buffer) {
     let columns = table.iter().map(Vec::len).max().unwrap_or(0);
     // The last cell of a row may span the remaining columns, so ignore it when measuring column
     // widths.

@@ -4,11 +4,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::Row;
-use super::caption::{Card, MARGIN, draw_row, paragraph};
-use crate::oracles::finding::counted;
+use super::caption::{Card, PREFIX_WIDTH, draw_row, paragraph};
+use crate::oracles::finding::format_count;
 use crate::talks::Votes;
-use crate::talks::audience_votes::{label, share, total};
-use crate::tui::overview::Rows;
+use crate::talks::audience_votes::{answer_letter, scaled_share, total};
+use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
@@ -16,24 +16,28 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Width of the small vote bar drawn beside an answer in a talk's caption.
-const SHORT_BAR: u16 = 10;
+const INLINE_BAR_WIDTH: u16 = 10;
 /// Minimum width of a vote bar. The answer's label and percentage are drawn in block letters only
 /// if they leave this much room for the bar.
-const BAR_MIN: u16 = 40;
+const BAR_WIDTH_MIN: u16 = 40;
 /// Glyph for the bar that shows the audience's first vote, taken before they discuss the question.
-const FIRST: &str = "━";
-const LATEST: &str = "█";
+const FIRST_VOTE_GLYPH: &str = "━";
+const LATEST_VOTE_GLYPH: &str = "█";
 
 /// Formats an answer's votes for a caption: `████████·· 14% → 80%`.
 pub(crate) fn inline_bar(votes: &Votes, answer: usize) -> String {
-    format!("{} {}", bar(LATEST, votes.latest(), answer, SHORT_BAR), votes.shares(answer))
+    format!(
+        "{} {}",
+        bar(LATEST_VOTE_GLYPH, votes.latest(), answer, INLINE_BAR_WIDTH),
+        votes.format_percentages(answer)
+    )
 }
 
 /// Returns a bar of `width` cells, filled in proportion to the share of votes for `answer`. An
 /// answer with any votes gets at least one filled cell.
 fn bar(glyph: &str, tally: &[u32], answer: usize, width: u16) -> String {
     let least = u16::from(tally.get(answer).is_some_and(|count| *count > 0));
-    let filled = share(tally, answer, width).max(least).min(width);
+    let filled = scaled_share(tally, answer, width).max(least).min(width);
     glyph.repeat(filled.into()) + &"·".repeat((width - filled).into())
 }
 
@@ -42,7 +46,7 @@ pub(super) fn draw(
     card: &Card,
     votes: &Votes,
     options: &ViewOptions<'_>,
-    rows: &mut Rows,
+    rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) {
     let width = rows.remaining.width;
@@ -51,11 +55,13 @@ pub(super) fn draw(
         draw_row(row, options, rows.top(1), buf);
     }
     let answers = 0..card.answers.len();
-    let titles: Vec<Vec<Row>> = answers.map(|answer| title(card, votes, answer, width)).collect();
+    let titles: Vec<Vec<Row>> =
+        answers.map(|answer| answer_rows(card, votes, answer, width)).collect();
     let text: usize = titles.iter().map(Vec::len).sum();
     let each = rows.remaining.height.saturating_sub(text as u16) / titles.len().max(1) as u16;
-    let fits =
-        |size: &Size| size.rows() <= each && margins(*size).iter().sum::<u16>() + BAR_MIN <= width;
+    let fits = |size: &Size| {
+        size.rows() <= each && margins(*size).iter().sum::<u16>() + BAR_WIDTH_MIN <= width
+    };
     let size = [Size::Huge, Size::Tall, Size::Small].into_iter().find(fits);
     let height = size.map_or(each.clamp(1, 2), Size::rows);
     for (answer, (title, line)) in titles.iter().zip(&card.answers).enumerate() {
@@ -67,32 +73,40 @@ pub(super) fn draw(
         let mut canvas = Canvas { buf, theme: options.theme, area: rows.top(height) };
         // Do not use block letters with an ASCII theme, because they need Unicode half-block
         // characters.
-        bars(votes, answer, size.filter(|_| !options.theme.ascii), style, &mut canvas);
+        draw_bars(votes, answer, size.filter(|_| !options.theme.ascii), style, &mut canvas);
     }
 }
 
 /// Returns the chart's legend: the number of votes, and which bars are from before and after the
 /// discussion.
 fn legend(votes: &Votes) -> Row {
-    let [first, latest] = [&votes.first[..], votes.latest()].map(|t| counted(total(t), "vote"));
+    let [first, latest] =
+        [&votes.first[..], votes.latest()].map(|t| format_count(total(t), "vote"));
     if !votes.are_both_in() {
         return vec![(StyleRole::Muted, latest)];
     }
     vec![
-        (StyleRole::Muted, format!("{FIRST}{FIRST} before discussion: {first}   ")),
-        (StyleRole::Accent, format!("{LATEST}{LATEST} after discussion: {latest}")),
+        (
+            StyleRole::Muted,
+            format!("{FIRST_VOTE_GLYPH}{FIRST_VOTE_GLYPH} before discussion: {first}   "),
+        ),
+        (
+            StyleRole::Accent,
+            format!("{LATEST_VOTE_GLYPH}{LATEST_VOTE_GLYPH} after discussion: {latest}"),
+        ),
     ]
 }
 
 /// Lays out an answer's text, followed by its vote percentages and counts.
-fn title(card: &Card, votes: &Votes, answer: usize, width: u16) -> Vec<Row> {
+fn answer_rows(card: &Card, votes: &Votes, answer: usize, width: u16) -> Vec<Row> {
     let line = &card.answers[answer];
-    let (_, mut margin) = line.margin(answer);
+    let (_, mut margin) = line.prefix(answer);
     let counts = votes.of(answer).unwrap_or_default();
-    let text = format!("{}: {} ({counts})", line.text, votes.shares(answer));
-    let mut rows = paragraph(StyleRole::Title, &text, usize::from(width).saturating_sub(MARGIN));
+    let text = format!("{}: {} ({counts})", line.text, votes.format_percentages(answer));
+    let mut rows =
+        paragraph(StyleRole::Title, &text, usize::from(width).saturating_sub(PREFIX_WIDTH));
     for row in &mut rows {
-        row.insert(0, (StyleRole::Title, std::mem::replace(&mut margin, " ".repeat(MARGIN))));
+        row.insert(0, (StyleRole::Title, std::mem::replace(&mut margin, " ".repeat(PREFIX_WIDTH))));
     }
     rows
 }
@@ -105,7 +119,7 @@ fn margins(size: Size) -> [u16; 2] {
 
 /// Draws an answer's vote bars. If `size` is given, also draws its letter on the left and its
 /// latest percentage on the right, in block letters.
-fn bars(
+fn draw_bars(
     votes: &Votes,
     answer: usize,
     size: Option<Size>,
@@ -113,24 +127,29 @@ fn bars(
     canvas: &mut Canvas<'_>,
 ) {
     let area: Rect = canvas.area;
-    let [left, right] = size.map_or([MARGIN as u16, 0], margins);
+    let [left, right] = size.map_or([PREFIX_WIDTH as u16, 0], margins);
     let width = area.width.saturating_sub(left + right);
     for (row, y) in (area.y..area.bottom()).enumerate() {
         if row == 0 && area.height > 1 && votes.are_both_in() {
             canvas.put(
                 area.x + left,
                 y,
-                &bar(FIRST, &votes.first, answer, width),
+                &bar(FIRST_VOTE_GLYPH, &votes.first, answer, width),
                 StyleRole::Muted,
             );
         } else {
-            canvas.put(area.x + left, y, &bar(LATEST, votes.latest(), answer, width), style);
+            canvas.put(
+                area.x + left,
+                y,
+                &bar(LATEST_VOTE_GLYPH, votes.latest(), answer, width),
+                style,
+            );
         }
     }
     let Some(size) = size else { return };
-    let percent = format!("{}%", share(votes.latest(), answer, 100));
+    let percent = format!("{}%", scaled_share(votes.latest(), answer, 100));
     let at = area.right() - big_text::width(&percent, size);
-    for (x, word) in [(area.x, label(answer).to_string()), (at, percent)] {
+    for (x, word) in [(area.x, answer_letter(answer).to_string()), (at, percent)] {
         for (y, row) in (area.y..).zip(big_text::big(&word, size)) {
             canvas.put(x, y, &row, style);
         }

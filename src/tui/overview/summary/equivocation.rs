@@ -16,7 +16,7 @@ use crate::tui::views::RECORDS_READ_MAX;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Equivocation {
     /// The log index or sequence number of the write.
-    pub number: u64,
+    pub sequence_number: u64,
     /// The Byzantine nodes.
     pub byzantine: Vec<Address>,
     /// The write that each correct node received, such as `k1=10`.
@@ -30,7 +30,7 @@ type Received<'a> = (u64, &'a Record);
 impl Equivocation {
     /// Finds the first write for which two correct nodes received different values. Returns `None`
     /// if there is none yet, or the fault is not an equivocation.
-    pub fn read(session: &Session, broken: &ShownFault<'_>) -> Option<Equivocation> {
+    pub fn find_first(session: &Session, broken: &ShownFault<'_>) -> Option<Equivocation> {
         let FaultSpec::Equivocate { .. } = broken.fault.spec else { return None };
         let byzantine_nodes = session.targets_of(broken.fault.id)?;
         let (from, next) = (session.activation_of(broken.fault.id)?, session.next_record());
@@ -39,24 +39,26 @@ impl Equivocation {
         for id in (from.0..next.0).take(RECORDS_READ_MAX) {
             let Some(record) = session.record(EventId(id)) else { continue };
             let who = record.who.filter(|who| who.is_node() && !byzantine_nodes.contains(who));
-            let (Some(who), Some((number, fingerprint))) = (who, received_fingerprint(record))
+            let (Some(who), Some((sequence_number, fingerprint))) =
+                (who, received_fingerprint(record))
             else {
                 continue;
             };
-            let of_number = received.entry(number).or_default();
+            let of_number = received.entry(sequence_number).or_default();
             of_number.entry(who).or_insert((fingerprint, record));
             let differs = of_number.values().any(|(other, _)| *other != fingerprint);
             let is_written =
-                || of_number.values().all(|received| write(session, *received).is_some());
+                || of_number.values().all(|received| format_write(session, *received).is_some());
             if first_conflict.is_none() && differs && is_written() {
-                first_conflict = Some(number);
+                first_conflict = Some(sequence_number);
             }
         }
-        let number = first_conflict?;
-        let of_number = received.remove(&number)?.into_iter();
-        let writes = of_number.filter_map(|(who, received)| Some((who, write(session, received)?)));
+        let sequence_number = first_conflict?;
+        let of_number = received.remove(&sequence_number)?.into_iter();
+        let writes =
+            of_number.filter_map(|(who, received)| Some((who, format_write(session, received)?)));
         Some(Equivocation {
-            number,
+            sequence_number,
             byzantine: byzantine_nodes.to_vec(),
             received: writes.collect(),
         })
@@ -64,7 +66,7 @@ impl Equivocation {
 
     /// Returns a letter for the conflicting value that a node received: `A` for the value of the
     /// lowest-numbered node, `B` for the next distinct value, and so on.
-    pub(crate) fn version(&self, node: Address) -> Option<char> {
+    pub(crate) fn value_letter(&self, node: Address) -> Option<char> {
         let own = self.received.get(&node)?;
         let mut versions: Vec<&String> = Vec::new();
         for writes in self.received.values() {
@@ -95,7 +97,7 @@ fn field(summary: &MessageSummary, name: &str) -> Option<u64> {
 
 /// Formats a value that a node received as a client write, such as `k1=10`. Returns `None` if the
 /// value is not a write.
-fn write(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
+fn format_write(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
     let op = match &record.what {
         EventKind::Noted(_) => {
             let history = session.panel().truth().history();

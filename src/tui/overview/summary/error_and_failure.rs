@@ -15,7 +15,7 @@ use crate::sim::{Address, Content, Instant, ProcessState, Span};
 use crate::tui::overview::summary;
 
 /// Minimum number of messages in a node's queue at which the node counts as backlogged.
-pub(crate) const BACKLOG: usize = 8;
+pub(crate) const BACKLOG_MIN: usize = 8;
 
 /// A failure that is visible to clients.
 #[derive(Clone, Copy, Debug)]
@@ -49,20 +49,20 @@ impl Failure<'_> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Error<'a> {
     /// An error that an oracle detected. `until` is the time at which it ended, if it has.
-    Found { finding: &'a Finding, until: Option<Instant> },
+    Detected { finding: &'a Finding, until: Option<Instant> },
     /// A node has a long queue.
     Backlog { node: Address, queued: usize },
     /// The immediate effect of the fault, such as lost messages.
-    Direct(Symptom),
+    Direct(FaultEffect),
     /// The newest fault is still latent, so the error stems from an earlier one.
-    Earlier,
+    FromEarlierFault,
     /// Requests were late or lost although no injected fault has taken effect.
     Background,
 }
 
 /// What an activated fault does to the system's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Symptom {
+pub(crate) enum FaultEffect {
     NodesDown,
     Paused,
     LostOutbound,
@@ -83,52 +83,58 @@ pub(crate) enum Symptom {
 
 /// Returns whether a fault can destroy or falsify state, rather than only lose or delay messages.
 pub(super) fn corrupts_state(spec: &FaultSpec) -> bool {
-    use Symptom as S;
+    use FaultEffect as S;
     match spec {
         FaultSpec::CrashRecovery { disk, .. } => *disk == crate::sim::CrashDurability::Wiped,
         FaultSpec::After { fault, .. } => corrupts_state(fault),
         _ => matches!(
-            Symptom::from_fault(spec),
+            FaultEffect::from_fault(spec),
             S::UnsyncedWrites | S::StaleData | S::CorruptData | S::FalseMessages
         ),
     }
 }
 
-impl Symptom {
-    pub(crate) fn from_fault(spec: &FaultSpec) -> Symptom {
+impl FaultEffect {
+    pub(crate) fn from_fault(spec: &FaultSpec) -> FaultEffect {
         use FaultSpec as F;
         match spec {
-            F::CrashStop { .. } | F::CrashRecovery { .. } | F::Kill { .. } => Symptom::NodesDown,
-            F::Config { change: Change::BadVersion, .. } => Symptom::NodesDown,
-            F::Pause { .. } => Symptom::Paused,
+            F::CrashStop { .. } | F::CrashRecovery { .. } | F::Kill { .. } => {
+                FaultEffect::NodesDown
+            }
+            F::Config { change: Change::BadVersion, .. } => FaultEffect::NodesDown,
+            F::Pause { .. } => FaultEffect::Paused,
             F::SendOmission { .. } | F::ChannelOmission { .. } | F::Withhold { .. } => {
-                Symptom::LostOutbound
+                FaultEffect::LostOutbound
             }
-            F::ReceiveOmission { .. } => Symptom::LostInbound,
-            F::Partition { kind: Cut::CannotSend, .. } => Symptom::LostOutbound,
-            F::Partition { kind: Cut::CannotReceive, .. } => Symptom::LostInbound,
-            F::Partition { .. } => Symptom::LostBothWays,
-            F::Slow { .. } | F::SlowLink { .. } => Symptom::DelayedMessages,
-            F::ClockStep { .. } | F::ClockDrift { .. } => Symptom::WrongClock,
+            F::ReceiveOmission { .. } => FaultEffect::LostInbound,
+            F::Partition { kind: Cut::CannotSend, .. } => FaultEffect::LostOutbound,
+            F::Partition { kind: Cut::CannotReceive, .. } => FaultEffect::LostInbound,
+            F::Partition { .. } => FaultEffect::LostBothWays,
+            F::Slow { .. } | F::SlowLink { .. } => FaultEffect::DelayedMessages,
+            F::ClockStep { .. } | F::ClockDrift { .. } => FaultEffect::WrongClock,
             F::SlowDisk { .. } | F::FrozenDisk { .. } | F::FullDisk { .. } => {
-                Symptom::PendingWrites
+                FaultEffect::PendingWrites
             }
-            F::ForgetfulDisk { .. } | F::EarlyAnswer { .. } => Symptom::UnsyncedWrites,
+            F::ForgetfulDisk { .. } | F::EarlyAnswer { .. } => FaultEffect::UnsyncedWrites,
             F::Gray { delay: None, .. } | F::GrayLink { .. } | F::Errors { .. } => {
-                Symptom::DroppedRequests
+                FaultEffect::DroppedRequests
             }
-            F::Gray { .. } | F::Leak { .. } => Symptom::DelayedRequests,
-            F::GrayContent { content: Content::Stale, .. } => Symptom::StaleData,
-            F::GrayContent { .. } | F::FlipBit { .. } | F::WrongCore { .. } => Symptom::CorruptData,
-            F::Equivocate { .. } | F::Lie { .. } | F::Replay { .. } => Symptom::FalseMessages,
-            F::Correlated { effect: Effect::PowerLoss | Effect::Poison, .. } => Symptom::NodesDown,
-            F::Correlated { effect: Effect::CutOff, .. } => Symptom::LostBothWays,
-            F::Correlated { effect: Effect::Slow(_), .. } => Symptom::DelayedMessages,
-            F::Surge { .. } | F::Burst { .. } => Symptom::ExtraLoad,
+            F::Gray { .. } | F::Leak { .. } => FaultEffect::DelayedRequests,
+            F::GrayContent { content: Content::Stale, .. } => FaultEffect::StaleData,
+            F::GrayContent { .. } | F::FlipBit { .. } | F::WrongCore { .. } => {
+                FaultEffect::CorruptData
+            }
+            F::Equivocate { .. } | F::Lie { .. } | F::Replay { .. } => FaultEffect::FalseMessages,
+            F::Correlated { effect: Effect::PowerLoss | Effect::Poison, .. } => {
+                FaultEffect::NodesDown
+            }
+            F::Correlated { effect: Effect::CutOff, .. } => FaultEffect::LostBothWays,
+            F::Correlated { effect: Effect::Slow(_), .. } => FaultEffect::DelayedMessages,
+            F::Surge { .. } | F::Burst { .. } => FaultEffect::ExtraLoad,
             F::Config { .. } | F::OwnSetting { .. } | F::SoftwareBug { .. } => {
-                Symptom::WrongSettings
+                FaultEffect::WrongSettings
             }
-            F::After { fault, .. } => Symptom::from_fault(fault),
+            F::After { fault, .. } => FaultEffect::from_fault(fault),
         }
     }
 }
@@ -162,7 +168,7 @@ impl<'a> Diagnosis<'a> {
                 .as_ref()
                 .and_then(|it| service_level_failure(it, summary.calls.promised)),
         };
-        let error = error(summary).or_else(|| failure.map(|_| earlier_error(summary)));
+        let error = select_error(summary).or_else(|| failure.map(|_| earlier_error(summary)));
         Diagnosis { error, failure, counts, overdue, slo }
     }
 
@@ -171,14 +177,14 @@ impl<'a> Diagnosis<'a> {
     pub(crate) fn violation(&self) -> Option<&'a Finding> {
         match (self.failure, self.error) {
             (Some(Failure::Violation(finding)), _) => Some(finding),
-            (_, Some(Error::Found { finding, .. })) if self.is_unsafe() => Some(finding),
+            (_, Some(Error::Detected { finding, .. })) if self.is_unsafe() => Some(finding),
             _ => None,
         }
     }
 
     /// Returns whether a safety invariant was violated, whether or not a client has seen it.
     pub(crate) fn is_unsafe(&self) -> bool {
-        matches!(self.error, Some(Error::Found { finding, .. })
+        matches!(self.error, Some(Error::Detected { finding, .. })
             if finding.grade == Severity::Breach)
     }
 }
@@ -198,7 +204,7 @@ fn service_level_failure<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'
         let class = if is_partial { FailureClass::Value } else { FailureClass::Timing };
         return Some(Failure::Degraded(class));
     }
-    Some(Failure::MissedSlo(match levels.missed()?.indicator {
+    Some(Failure::MissedSlo(match levels.first_missed_slo()?.indicator {
         Indicator::Success => FailureClass::Omission,
         Indicator::Complete => FailureClass::Value,
         Indicator::P50 | Indicator::P99 | Indicator::Recovery => FailureClass::Timing,
@@ -206,18 +212,18 @@ fn service_level_failure<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'
 }
 
 /// Picks the error that best explains what clients see, or may be about to see.
-fn error<'a>(summary: &RunSummary<'a>) -> Option<Error<'a>> {
-    let found = summary.error.map(|(finding, until)| Error::Found { finding, until });
+fn select_error<'a>(summary: &RunSummary<'a>) -> Option<Error<'a>> {
+    let found = summary.error.map(|(finding, until)| Error::Detected { finding, until });
     let is_serious = summary.error.is_some_and(|(finding, _)| summary::is_serious(finding));
     let is_current = summary.error.is_some_and(|(_, until)| until.is_none());
     let fault = summary.fault.as_ref().filter(|fault| has_acted(summary, fault));
-    let symptom = fault.map(|fault| Symptom::from_fault(&fault.fault.spec));
+    let symptom = fault.map(|fault| FaultEffect::from_fault(&fault.fault.spec));
     // A fault other than a crash or a pause keeps doing harm until it is healed. For such a fault,
     // report its current effect rather than a serious error that has already ended.
     let continues = fault.is_some_and(|fault| fault.stage != FaultStatus::Healed)
-        && !matches!(symptom, Some(Symptom::NodesDown | Symptom::Paused));
+        && !matches!(symptom, Some(FaultEffect::NodesDown | FaultEffect::Paused));
     let is_breach = summary.error.is_some_and(|(finding, _)| finding.grade == Severity::Breach);
-    if symptom == Some(Symptom::ExtraLoad)
+    if symptom == Some(FaultEffect::ExtraLoad)
         && !is_breach
         && let Some(backlog) = backlog(summary)
     {
@@ -236,13 +242,13 @@ fn has_acted(summary: &RunSummary<'_>, fault: &ShownFault<'_>) -> bool {
 
 pub(crate) fn backlog<'a>(summary: &RunSummary<'_>) -> Option<Error<'a>> {
     let running = summary.moment.scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
-    let node = running.max_by_key(|node| node.inbox).filter(|node| node.inbox >= BACKLOG)?;
+    let node = running.max_by_key(|node| node.inbox).filter(|node| node.inbox >= BACKLOG_MIN)?;
     Some(Error::Backlog { node: node.address, queued: node.inbox })
 }
 
 /// Returns the error to report for a failure that the newest fault cannot explain. This is
-/// `Error::Earlier` if any fault has taken effect, and `Error::Background` otherwise.
+/// `Error::FromEarlierFault` if any fault has taken effect, and `Error::Background` otherwise.
 fn earlier_error<'a>(summary: &RunSummary<'_>) -> Error<'a> {
     let acted = summary.moment.faults.iter().any(|(_, stage)| *stage != FaultStatus::Dormant);
-    if acted { Error::Earlier } else { Error::Background }
+    if acted { Error::FromEarlierFault } else { Error::Background }
 }

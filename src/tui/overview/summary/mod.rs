@@ -21,17 +21,17 @@ use crate::lab::session::outage_or_gray_failure;
 use crate::lab::session::recent_calls::Phase;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus, Incident, MilestoneEvent};
-use crate::oracles::finding::counted;
+use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Operation, Severity, Signal, Subject};
 use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::event_glyphs::{exact, gave_up, instant};
+use crate::tui::widgets::event_glyphs::{format_exact, gave_up_label, instant};
 
 /// Maximum number of milestones (notable events, such as elections and faults) scanned per frame.
 pub(super) const MILESTONES_MAX: usize = 20_000;
 /// Length of the recent time window that the overview reports on until the first fault is injected.
-const RECENT: Span = Span::secs(5);
+const RECENT_WINDOW: Span = Span::secs(5);
 
 /// Everything that the overview reports about the run so far.
 #[derive(Debug)]
@@ -102,10 +102,11 @@ pub struct Calls {
 impl<'a> RunSummary<'a> {
     /// Computes the summary of a run.
     pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
-        let fault = newest(run);
+        let fault = newest_fault(run);
         let unhealed = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed).count();
         let reported = fault.as_ref().is_some_and(|broken| broken.stage != FaultStatus::Healed);
-        let stories = fault.as_ref().and_then(|broken| Equivocation::read(run.session, broken));
+        let stories =
+            fault.as_ref().and_then(|broken| Equivocation::find_first(run.session, broken));
         let mut summary = RunSummary {
             fault,
             others: unhealed.saturating_sub(usize::from(reported)),
@@ -121,15 +122,15 @@ impl<'a> RunSummary<'a> {
             moment: run,
         };
         let since = summary.fault.as_ref().map(|broken| broken.at);
-        summary.milestones(since);
-        summary.signals();
-        summary.calls = calls(run, summary.since());
+        summary.scan_milestones(since);
+        summary.select_findings();
+        summary.calls = count_requests(run, summary.since());
         summary
     }
 
     /// Scans the run's milestones back to `since` to find when the fault was first detected, when a
     /// new leader was first elected, and when the fault was healed.
-    fn milestones(&mut self, since: Option<Instant>) {
+    fn scan_milestones(&mut self, since: Option<Instant>) {
         let run = self.moment;
         let next = run.session.next_record();
         let so_far = run.session.milestones().rev().skip_while(|m| m.record >= next);
@@ -156,7 +157,7 @@ impl<'a> RunSummary<'a> {
 
     /// Sets `broken` and `error` to the most important failure and error among the oracles'
     /// findings.
-    fn signals(&mut self) {
+    fn select_findings(&mut self) {
         let session = self.moment.session;
         let (since, violations_since) = (self.since(), self.violations_since());
         let mut errors: BTreeMap<(&str, Subject), (&Finding, Option<Instant>)> = BTreeMap::new();
@@ -166,8 +167,9 @@ impl<'a> RunSummary<'a> {
                     let is_recent = finding.at >= violations_since
                         || violation_headlines::PERMANENT.contains(&finding.property)
                         || self.is_rate_violated(finding);
-                    let is_more_serious =
-                        self.broken.is_none_or(|current| rank(finding) <= rank(current));
+                    let is_more_serious = self
+                        .broken
+                        .is_none_or(|current| violation_rank(finding) <= violation_rank(current));
                     if finding.violates_guarantee() && is_recent && is_more_serious {
                         self.broken = Some(finding);
                     }
@@ -195,7 +197,7 @@ impl<'a> RunSummary<'a> {
         let from = self.broken.map_or(violations_since, |_| Instant::ZERO);
         let errors = errors.into_values().filter(|(finding, _)| match finding.grade {
             Severity::Breach => finding.at >= from,
-            _ => !outage_or_gray_failure::explains_at(
+            _ => !outage_or_gray_failure::was_plain_outage(
                 session,
                 finding.property,
                 finding.subject,
@@ -206,7 +208,12 @@ impl<'a> RunSummary<'a> {
             let is_pressing = until.is_none() && is_serious(finding);
             // Among equally important errors, prefer one that is still ongoing, then the more
             // serious kind of violation, then the earlier one.
-            (is_pressing, weight(finding), until.is_none(), Reverse((rank(finding), finding.at)))
+            (
+                is_pressing,
+                error_importance(finding),
+                until.is_none(),
+                Reverse((violation_rank(finding), finding.at)),
+            )
         });
     }
 
@@ -215,7 +222,7 @@ impl<'a> RunSummary<'a> {
     /// fault that the overview already shows.
     pub(super) fn corrupting_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
         let violation =
-            violation.filter(|it| !violation_headlines::RATES.contains(&it.property))?;
+            violation.filter(|it| !violation_headlines::RATE_PROPERTIES.contains(&it.property))?;
         let (session, faults) = (self.moment.session, self.moment.faults.iter());
         let has_acted =
             |fault: &Fault| session.activation_of(fault.id).is_some_and(|at| at <= violation.event);
@@ -223,30 +230,30 @@ impl<'a> RunSummary<'a> {
             faults.filter(|(fault, _)| corrupts_state(&fault.spec) && has_acted(fault));
         let (fault, stage) = corrupting.max_by_key(|(fault, _)| (fault.at, fault.id))?;
         let is_other = self.fault.as_ref().is_some_and(|newest| newest.fault.id != fault.id);
-        let did = fault_descriptions::with_status(session, fault, *stage);
+        let did = fault_descriptions::describe_with_status(session, fault, *stage);
         is_other.then_some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
     }
 
     /// Returns whether a finding violates a rate-based property, such as the success rate, and is
     /// still active.
     fn is_rate_violated(&self, finding: &Finding) -> bool {
-        violation_headlines::RATES.contains(&finding.property)
+        violation_headlines::RATE_PROPERTIES.contains(&finding.property)
             && self.moment.standing.iter().any(|active| active.same(finding))
     }
 
     /// Returns the start of the period that the overview reports on: the newest fault, or else the
     /// last few seconds.
     pub(super) fn since(&self) -> Instant {
-        let recent = Instant(self.moment.scene.now.0.saturating_sub(RECENT.0));
+        let recent = Instant(self.moment.scene.now.0.saturating_sub(RECENT_WINDOW.0));
         self.fault.as_ref().map_or(recent, |broken| broken.at)
     }
 
     /// Returns a label for the time window that the overview reports on, such as "since F1" or
     /// "last 5 s".
-    pub(super) fn period(&self) -> String {
+    pub(super) fn period_label(&self) -> String {
         match &self.fault {
             Some(broken) => format!("since {}", broken.fault.id),
-            None => format!("last {}", exact(RECENT)),
+            None => format!("last {}", format_exact(RECENT_WINDOW)),
         }
     }
 
@@ -331,7 +338,7 @@ impl<'a> RunSummary<'a> {
     /// Returns the label for a request that got no response: "failed" in a service graph, otherwise
     /// "timed out".
     pub(crate) fn timeout_label(&self) -> &'static str {
-        gave_up(self.moment.words())
+        gave_up_label(self.moment.words())
     }
 
     /// Describes how many disk writes are pending on the nodes that the current fault targets.
@@ -341,7 +348,7 @@ impl<'a> RunSummary<'a> {
         let hit = nodes.filter(|node| targets.unwrap_or_default().contains(&node.address));
         match hit.map(|node| node.unsynced as usize).sum() {
             0 => "none pending now".to_owned(),
-            pending => format!("{} pending", counted(pending, "write")),
+            pending => format!("{} pending", format_count(pending, "write")),
         }
     }
 
@@ -359,14 +366,14 @@ impl<'a> RunSummary<'a> {
 }
 
 /// Returns a violation's position in the headline priority order. Lower is more serious.
-fn rank(finding: &Finding) -> usize {
+fn violation_rank(finding: &Finding) -> usize {
     let mut kinds = violation_headlines::BROKEN.iter();
     kinds.position(|kind| kind.property == finding.property).unwrap_or(usize::MAX)
 }
 
 /// Returns how important an error finding is to the user; higher is more important. Returns 0 for a
 /// finding that is a failure rather than an error.
-fn weight(finding: &Finding) -> u8 {
+fn error_importance(finding: &Finding) -> u8 {
     match (finding.grade, finding.property) {
         (Severity::Failure, _) => 0,
         (Severity::Breach, _) => 9,
@@ -384,16 +391,16 @@ fn weight(finding: &Finding) -> u8 {
 /// Returns whether an oracle's finding is important enough to report instead of the fault's
 /// immediate effect.
 pub(super) fn is_serious(finding: &Finding) -> bool {
-    weight(finding) >= 5
+    error_importance(finding) >= 5
 }
 
 /// Returns the newest unhealed fault, or else the newest healed one.
-fn newest<'a>(run: &'a RunView<'_>) -> Option<ShownFault<'a>> {
+fn newest_fault<'a>(run: &'a RunView<'_>) -> Option<ShownFault<'a>> {
     let unhealed = |(_, stage): &&(Fault, FaultStatus)| *stage != FaultStatus::Healed;
     let by_time = |(fault, _): &&(Fault, FaultStatus)| (fault.at, fault.id);
     let newest = run.faults.iter().filter(unhealed).max_by_key(by_time);
     let (fault, stage) = newest.or_else(|| run.faults.iter().max_by_key(by_time))?;
-    let did = fault_descriptions::with_status(run.session, fault, *stage);
+    let did = fault_descriptions::describe_with_status(run.session, fault, *stage);
     Some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
 }
 
@@ -401,7 +408,7 @@ fn newest<'a>(run: &'a RunView<'_>) -> Option<ShownFault<'a>> {
 pub const SHORT: Span = Span::millis(15);
 
 /// Counts the requests that finished since an instant, and those still open.
-fn calls(run: &RunView<'_>, since: Instant) -> Calls {
+fn count_requests(run: &RunView<'_>, since: Instant) -> Calls {
     let history = run.session.panel().truth().history();
     let promised = run.session.scenario().bounds.on_time;
     let now = run.scene.now;

@@ -36,7 +36,7 @@ pub struct Copies {
 }
 
 /// Returns whether the protocol decides by a single quorum size, as consensus protocols do.
-pub(crate) fn has_quorum(run: &RunView<'_>) -> bool {
+pub(crate) fn uses_single_quorum(run: &RunView<'_>) -> bool {
     let terms = run.words();
     terms.length == "log" || terms.epoch == "ballot"
 }

@@ -4,13 +4,15 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use crate::lab::service_levels::{Judgement, Level, Recovery, ServiceLevels, Status};
+use crate::lab::service_levels::{
+    GroupServiceLevel, ObjectiveResult, Recovery, ServiceLevels, Status,
+};
 use crate::lab::{Incident, Session};
 
 #[derive(Debug)]
 pub(crate) struct Levels {
     pub measured: Arc<ServiceLevels>,
-    pub judgements: Vec<Judgement>,
+    pub judgements: Vec<ObjectiveResult>,
 }
 
 impl Levels {
@@ -20,21 +22,21 @@ impl Levels {
         let recorder = session.service_levels();
         let recorder = recorder.filter(|_| Incident::of(session.scenario()).is_none())?;
         let measured = recorder.sampled(session.clock());
-        Some(Levels { judgements: measured.judge(&session.scenario().slo), measured })
+        Some(Levels { judgements: measured.check_objectives(&session.scenario().slo), measured })
     }
 
     /// Returns a sort key for a group of requests that is greater the worse the fault affected it.
-    pub(crate) fn harm(level: &Level) -> impl Ord + use<> {
+    pub(crate) fn impact_key(level: &GroupServiceLevel) -> impl Ord + use<> {
         let success = level.during.success_rate().map_or(u32::MAX, crate::sim::Rate::as_ppm);
         (level.recovery == Recovery::NotRecovered, Reverse(success))
     }
 
     /// Returns the service levels of the group of requests that the fault affected most. Returns
     /// the totals for all requests instead if the fault affected every group, or none.
-    pub(crate) fn worst(&self) -> &Level {
-        let is_unaffected = |level: &Level| level.recovery == Recovery::Unaffected;
+    pub(crate) fn worst(&self) -> &GroupServiceLevel {
+        let is_unaffected = |level: &GroupServiceLevel| level.recovery == Recovery::Unaffected;
         let harmed = self.measured.breakdown().filter(|it| it.recovery > Recovery::Unaffected);
-        let worst = harmed.max_by_key(|level| Levels::harm(level));
+        let worst = harmed.max_by_key(|level| Levels::impact_key(level));
         worst
             .filter(|_| self.measured.breakdown().any(is_unaffected))
             .unwrap_or(self.measured.overall())
@@ -46,7 +48,7 @@ impl Levels {
     }
 
     /// Returns the result for the first SLO objective that the run misses, if any.
-    pub(crate) fn missed(&self) -> Option<&Judgement> {
+    pub(crate) fn first_missed_slo(&self) -> Option<&ObjectiveResult> {
         self.judgements.iter().find(|judgement| judgement.status == Status::Missed)
     }
 }

@@ -63,7 +63,7 @@ impl GridLayout {
         for (density, width, height) in SIZES {
             let flow = match density {
                 Density::Card => card_rows(groups, (width, height), area),
-                Density::Chip | Density::Dot => lines(groups, density, width, area),
+                Density::Chip | Density::Dot => wrapped_lines(groups, density, width, area),
             };
             if flow.cells.len() == nodes {
                 return flow;
@@ -158,7 +158,7 @@ fn card_rows(groups: &[Group], (width, height): (u16, u16), area: Rect) -> GridL
 
 /// Lays out nodes that are one row high, wrapping them into lines. Each zone starts a new line with
 /// its label.
-fn lines(groups: &[Group], density: Density, width: u16, area: Rect) -> GridLayout {
+fn wrapped_lines(groups: &[Group], density: Density, width: u16, area: Rect) -> GridLayout {
     let mut flow = GridLayout { density, labels: Vec::new(), cells: Vec::new() };
     let longest = groups.iter().map(|group| group.label.len()).max().unwrap_or(0).min(LABEL_MAX);
     let margin = if longest == 0 { 0 } else { longest as u16 + 1 };

@@ -19,7 +19,7 @@ type Mark = (char, StyleRole, &'static str);
 /// peers.
 pub(super) const FAULTY: Mark = ('▲', StyleRole::Active, "faulty");
 /// The glyph legend for nodes in a gossip protocol.
-const GOSSIP: [Mark; 7] = [
+const GOSSIP_LEGEND: [Mark; 7] = [
     ('●', StyleRole::Leader, "spreading the update"),
     ('•', StyleRole::Healthy, "current"),
     ('○', StyleRole::Candidate, "stale"),
@@ -29,7 +29,7 @@ const GOSSIP: [Mark; 7] = [
     ('⊘', StyleRole::Active, "partitioned"),
 ];
 /// The glyph legend for nodes in a membership protocol (SWIM).
-const MEMBERS: [Mark; 7] = [
+const MEMBERSHIP_LEGEND: [Mark; 7] = [
     ('◦', StyleRole::Healthy, "member"),
     ('◇', StyleRole::Candidate, "suspects a peer"),
     ('?', StyleRole::Error, "falsely suspected"),
@@ -45,14 +45,14 @@ pub(super) enum LeaderlessKind {
     /// The protocol is neither gossip nor membership, so each node is shown with its ordinary role,
     /// such as leader or follower.
     #[default]
-    No,
+    Neither,
     /// A gossip protocol.
     Gossip {
         /// Timestamp of the newest update on any node that has not crashed, or 0 if there is none.
         newest: u64,
     },
     /// A membership protocol (SWIM).
-    Members,
+    Membership,
 }
 
 impl LeaderlessKind {
@@ -65,15 +65,15 @@ impl LeaderlessKind {
                     newest: up.map(|node| node.glance.epoch).max().unwrap_or(0),
                 }
             }
-            "swim" => LeaderlessKind::Members,
-            _ => LeaderlessKind::No,
+            "swim" => LeaderlessKind::Membership,
+            _ => LeaderlessKind::Neither,
         }
     }
 
     /// Returns the status to show for a running node instead of its role, if any.
     pub fn mark(self, status: &NodeStatus, facts: &NodeFacts) -> Option<Mark> {
         match self {
-            LeaderlessKind::No => None,
+            LeaderlessKind::Neither => None,
             LeaderlessKind::Gossip { newest } if status.epoch < newest => {
                 Some(('○', StyleRole::Candidate, "stale"))
             }
@@ -81,23 +81,23 @@ impl LeaderlessKind {
                 Some(('●', StyleRole::Leader, "spreading"))
             }
             LeaderlessKind::Gossip { .. } => Some(('•', StyleRole::Healthy, "current")),
-            LeaderlessKind::Members if !facts.suspected_by.is_empty() => {
+            LeaderlessKind::Membership if !facts.suspected_by.is_empty() => {
                 Some(('?', StyleRole::Error, "suspected"))
             }
-            LeaderlessKind::Members if status.decided > 0 => {
+            LeaderlessKind::Membership if status.decided > 0 => {
                 Some(('◇', StyleRole::Candidate, "suspecting"))
             }
-            LeaderlessKind::Members => Some(('◦', StyleRole::Healthy, "member")),
+            LeaderlessKind::Membership => Some(('◦', StyleRole::Healthy, "member")),
         }
     }
 
     /// Formats a node's counters: keys stored and updates being spread for gossip, or live and
     /// suspected peers for membership. Returns `None` for other protocols.
-    pub fn numbers(self, status: &NodeStatus, width: usize) -> Option<String> {
+    pub fn format_counters(self, status: &NodeStatus, width: usize) -> Option<String> {
         let (epoch, length, decided) = (status.epoch, status.length, status.decided);
         let roomy = width >= EPOCH_NAME_MIN_WIDTH;
         match self {
-            LeaderlessKind::No => None,
+            LeaderlessKind::Neither => None,
             LeaderlessKind::Gossip { .. } if !roomy => {
                 Some(format!("{}, {decided} hot", count(length as usize, "key")))
             }
@@ -105,8 +105,8 @@ impl LeaderlessKind {
                 let newest = event_glyphs::span(crate::sim::Span(epoch));
                 Some(format!("{} at {newest}, {decided} hot", count(length as usize, "key")))
             }
-            LeaderlessKind::Members if !roomy => Some(format!("{length} alive, ?{decided}")),
-            LeaderlessKind::Members => Some(format!("{length} alive, suspects {decided}")),
+            LeaderlessKind::Membership if !roomy => Some(format!("{length} alive, ?{decided}")),
+            LeaderlessKind::Membership => Some(format!("{length} alive, suspects {decided}")),
         }
     }
 
@@ -114,9 +114,9 @@ impl LeaderlessKind {
     /// legend of roles applies.
     pub const fn legend(self) -> Option<&'static [Mark]> {
         match self {
-            LeaderlessKind::No => None,
-            LeaderlessKind::Gossip { .. } => Some(&GOSSIP),
-            LeaderlessKind::Members => Some(&MEMBERS),
+            LeaderlessKind::Neither => None,
+            LeaderlessKind::Gossip { .. } => Some(&GOSSIP_LEGEND),
+            LeaderlessKind::Membership => Some(&MEMBERSHIP_LEGEND),
         }
     }
 
@@ -125,14 +125,14 @@ impl LeaderlessKind {
     pub fn summary(self, scene: &WorldSnapshot) -> Option<String> {
         let up = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
         match self {
-            LeaderlessKind::No => None,
+            LeaderlessKind::Neither => None,
             _ if up().next().is_none() => Some("no node is up".to_owned()),
             LeaderlessKind::Gossip { newest: 0 } => Some("no updates yet".to_owned()),
             LeaderlessKind::Gossip { newest } => {
                 let have = up().filter(|node| node.glance.epoch >= newest).count();
                 Some(format!("latest update on {have} of {}", up().count()))
             }
-            LeaderlessKind::Members => {
+            LeaderlessKind::Membership => {
                 let suspect = up().filter(|node| node.glance.decided > 0).count();
                 let alive = scene.nodes.len() as u64;
                 let declared_dead = up().filter(|node| node.glance.length < alive).count();
@@ -147,7 +147,7 @@ impl LeaderlessKind {
 }
 
 /// Lists the active false suspicions that the oracles report, as (observer, suspect) pairs.
-pub(super) fn suspected<'a>(
+pub(super) fn false_suspicions<'a>(
     run: &'a RunView<'_>,
 ) -> impl Iterator<Item = (crate::sim::Address, crate::sim::Address)> + 'a {
     let false_ones = run.standing.iter().filter(|found| found.property == "false suspicion");

@@ -122,8 +122,8 @@ fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, room: usize) -> Row
     if let Some(said) = LeaderlessKind::from_run(run).summary(run.scene) {
         parts.push(Phrase::after_dot(0, StyleRole::Accent, said));
     } else {
-        parts.extend(bound(run));
-        parts.extend(leaders(&run.scene.nodes));
+        parts.extend(tolerance_phrases(run));
+        parts.extend(leader_phrase(&run.scene.nodes));
     }
     match run.scene.monitors {
         0 => {}
@@ -169,7 +169,7 @@ fn process_states(run: &RunView<'_>) -> Vec<Phrase> {
 /// Returns summary phrases that say how many faulty nodes the protocol tolerates, and whether there
 /// are more than that. In a Byzantine-tolerant protocol, both crashed and Byzantine nodes count as
 /// faulty.
-fn bound(run: &RunView<'_>) -> Vec<Phrase> {
+fn tolerance_phrases(run: &RunView<'_>) -> Vec<Phrase> {
     let bound = run.session.scenario().bound();
     let byzantine_nodes = run.session.panel().byzantine();
     let is_down = |node: &&NodeSnapshot| node.life == ProcessState::Down;
@@ -200,7 +200,7 @@ fn bound(run: &RunView<'_>) -> Vec<Phrase> {
 
 /// Returns the summary phrase about leadership, such as "leader n1" or "no leader". Returns `None`
 /// for a leaderless protocol.
-fn leaders(nodes: &[NodeSnapshot]) -> Option<Phrase> {
+fn leader_phrase(nodes: &[NodeSnapshot]) -> Option<Phrase> {
     if words::are_equals(nodes) {
         return None;
     }
@@ -247,9 +247,9 @@ fn draw_nodes(
         let node = node_card::Node { snapshot, cluster, run: run };
         let target = Selection::Member(snapshot.address);
         match flow.density {
-            Density::Card => node.card(options, *place, buf),
-            Density::Chip => node.chip(options, *place, buf),
-            Density::Dot => node.dot(options, *place, buf),
+            Density::Card => node.draw_card(options, *place, buf),
+            Density::Chip => node.draw_chip(options, *place, buf),
+            Density::Dot => node.draw_dot(options, *place, buf),
         }
         if options.target == target {
             let head = Rect { height: 1, width: place.width.saturating_sub(1).max(1), ..*place };
@@ -260,14 +260,20 @@ fn draw_nodes(
     }
     let left = run.scene.nodes.len() - flow.cells.len();
     if flow.density != Density::Card && used < area.bottom() {
-        legend(options, cluster.leaderless_kind, left, Rect { y: used, height: 1, ..area }, buf);
+        draw_legend(
+            options,
+            cluster.leaderless_kind,
+            left,
+            Rect { y: used, height: 1, ..area },
+            buf,
+        );
         used += 1;
     }
     used
 }
 
 /// Draws the legend for the node glyphs.
-fn legend(
+fn draw_legend(
     options: &ViewOptions<'_>,
     leaderless_kind: LeaderlessKind,
     left: usize,

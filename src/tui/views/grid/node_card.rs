@@ -48,8 +48,8 @@ impl Node<'_> {
 
     /// Returns the number of peers that this node cannot send to, or cannot receive from, whichever
     /// is larger.
-    fn cut(&self) -> usize {
-        self.facts().cut_to.len().max(self.facts().cut_from.len())
+    fn unreachable_peers(&self) -> usize {
+        self.facts().blocked_outbound.len().max(self.facts().blocked_inbound.len())
     }
 
     /// Returns the node's glyph, style role and label: its role if it is running, and otherwise its
@@ -79,7 +79,7 @@ impl Node<'_> {
     }
 
     /// Draws the node as a card. The least important rows are dropped if it does not fit.
-    pub fn card(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+    pub fn draw_card(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let area = Rect { width: area.width.saturating_sub(1), ..area };
         for (row, area) in self.rows(options, usize::from(area.width)).iter().zip(rows(area)) {
             row.draw(area, buf);
@@ -87,24 +87,24 @@ impl Node<'_> {
     }
 
     /// Draws the node in a single row, such as `n12♛ 3●`.
-    pub fn chip(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+    pub fn draw_chip(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let (glyph, style, _) = self.state();
         let mut row =
             Row::new(options.theme).say(style, format!("{}{glyph}", self.snapshot.address));
         let status = &self.snapshot.glance;
-        let number = if self.cluster.leaderless_kind == LeaderlessKind::No {
+        let number = if self.cluster.leaderless_kind == LeaderlessKind::Neither {
             status.epoch
         } else {
             status.length
         };
         row.add(StyleRole::Muted, format!(" {number}"));
-        if self.cut() > 0 {
+        if self.unreachable_peers() > 0 {
             row.add(StyleRole::Active, "⊘");
         }
         if let Some(stage) = self.fault_status() {
             row.add(status_style(stage), stage.glyph().to_string());
         }
-        let views = node_health::views(self.run);
+        let views = node_health::observed_health(self.run);
         if let Some((_, active)) = node_health::most_divergent_monitor(views, self.snapshot.address)
             && active.cell != Cell::Well
         {
@@ -115,17 +115,19 @@ impl Node<'_> {
     }
 
     /// Draws the node as a single glyph.
-    pub fn dot(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+    pub fn draw_dot(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let (glyph, style, _) = self.state();
         let up = self.snapshot.life == ProcessState::Up;
         // Decide whether to mark the node as partitioned. In a leaderless protocol, only the
         // minority side is marked, since a partition cuts links of every node. A more specific
         // status, such as suspected, replaces the mark.
         let cut = match self.mark() {
-            None => up && self.snapshot.glance.role == Role::Follower && self.cut() > 0,
+            None => {
+                up && self.snapshot.glance.role == Role::Follower && self.unreachable_peers() > 0
+            }
             Some((glyph, ..)) => {
                 let plain = matches!(glyph, '○' | '◦');
-                up && plain && self.cut() * 2 > self.run.scene.nodes.len()
+                up && plain && self.unreachable_peers() * 2 > self.run.scene.nodes.len()
             }
         };
         let targets =
@@ -150,11 +152,11 @@ impl Node<'_> {
     }
 
     fn rows<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Vec<Row<'a>> {
-        let mut rows = vec![self.head(options, width)];
+        let mut rows = vec![self.header_row(options, width)];
         rows.extend(Some(self.log(options, width)).filter(|row| !row.is_empty()));
         rows.extend(self.faults(options));
         let (healthy, unhealthy) =
-            match node_health::brief(self.run, options, self.snapshot.address, width) {
+            match node_health::summary_row(self.run, options, self.snapshot.address, width) {
                 Some((Status::Healthy, row)) => (Some(row), None),
                 Some((_, row)) => (None, Some(row)),
                 None => (None, None),
@@ -162,8 +164,8 @@ impl Node<'_> {
         rows.extend(unhealthy);
         rows.extend(self.links(options, width));
         rows.extend(self.suspicion(options, width));
-        rows.extend(self.reported(options, width));
-        rows.extend(self.lead(options, width));
+        rows.extend(self.protocol_rows(options, width));
+        rows.extend(self.leadership_row(options, width));
         rows.extend(self.timing_row(options));
         rows.extend(healthy);
         let has_disk = crate::tui::views::has_disk(self.run, self.snapshot);
@@ -171,7 +173,7 @@ impl Node<'_> {
         rows
     }
 
-    fn head<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
+    fn header_row<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
         let (glyph, style, word) = self.state();
         let name = self.snapshot.address.to_string();
         let selected = options.target == super::super::Selection::Member(self.snapshot.address);
@@ -200,22 +202,22 @@ impl Node<'_> {
         } else {
             ""
         };
-        if let Some(numbers) = self.cluster.leaderless_kind.numbers(status, width) {
+        if let Some(numbers) = self.cluster.leaderless_kind.format_counters(status, width) {
             return row.say(StyleRole::Muted, format!("{was}{numbers}"));
         }
-        if self.numbers(0).is_empty() {
+        if self.format_counters(0).is_empty() {
             return row;
         }
         let wordings = [FULL_TEXT_MIN_WIDTH, EPOCH_NAME_MIN_WIDTH, 0]
             .into_iter()
             .filter(|least| *least <= width);
-        let texts = wordings.map(|room| format!("{was}{}", self.numbers(room)));
+        let texts = wordings.map(|room| format!("{was}{}", self.format_counters(room)));
         row.say(StyleRole::Muted, styled_row::first_fit(texts.chain([String::new()]), width))
     }
 
     /// Builds the card row for a protocol-specific field of the node's state report, such as "in
     /// doubt" in two-phase commit. The protocol names that field in `Terminology::card`.
-    fn reported<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Vec<Row<'a>> {
+    fn protocol_rows<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Vec<Row<'a>> {
         let (wanted, address) = (self.run.words().card, self.snapshot.address);
         if wanted.is_empty() || self.snapshot.life == ProcessState::Down {
             return Vec::new();
@@ -230,7 +232,7 @@ impl Node<'_> {
 
     /// Formats a node's epoch, log length and commit count using the protocol's terminology,
     /// abbreviated according to the width `room`.
-    fn numbers(&self, room: usize) -> String {
+    fn format_counters(&self, room: usize) -> String {
         let (status, terms) = (&self.snapshot.glance, self.run.words());
         let mut parts = Vec::new();
         match terms.epoch.get(..1) {
@@ -282,21 +284,29 @@ impl Node<'_> {
         };
         // Say "partitioned" only if the node cannot reach more than half of its peers. For a node
         // on the majority side, say "no link to …" instead.
-        let wordings = match (facts.cut_to.is_empty(), facts.cut_from.is_empty()) {
+        let wordings = match (facts.blocked_outbound.is_empty(), facts.blocked_inbound.is_empty()) {
             (true, true) => Vec::new(),
-            (false, false) if facts.cut_to != facts.cut_from => vec!["links down".to_owned()],
-            (false, false) if facts.cut_to.len() * 2 > peers => {
-                vec![format!("partitioned from {}", name(&facts.cut_to)), "partitioned".to_owned()]
+            (false, false) if facts.blocked_outbound != facts.blocked_inbound => {
+                vec!["links down".to_owned()]
+            }
+            (false, false) if facts.blocked_outbound.len() * 2 > peers => {
+                vec![
+                    format!("partitioned from {}", name(&facts.blocked_outbound)),
+                    "partitioned".to_owned(),
+                ]
             }
             (false, false) => {
-                let nodes = name(&facts.cut_to);
+                let nodes = name(&facts.blocked_outbound);
                 vec![format!("no link to {nodes}"), format!("no link {nodes}"), "links down".into()]
             }
             (false, true) => {
-                vec![format!("can't send to {}", name(&facts.cut_to)), "can't send".to_owned()]
+                vec![
+                    format!("can't send to {}", name(&facts.blocked_outbound)),
+                    "can't send".to_owned(),
+                ]
             }
             (true, false) => {
-                let nodes = name(&facts.cut_from);
+                let nodes = name(&facts.blocked_inbound);
                 vec![format!("can't receive from {nodes}"), format!("none from {nodes}")]
             }
         };
@@ -331,7 +341,7 @@ impl Node<'_> {
     }
 
     /// Builds a row that lists this node's followers, or else names the leader that it follows.
-    fn lead<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
+    fn leadership_row<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
         let row = Row::new(options.theme);
         let followers = self.facts().followers.iter().copied();
         // Estimate how many node names fit in the row, allowing three columns per name and eight

@@ -20,9 +20,9 @@ pub(super) struct NodeFacts {
     /// The nodes that recently suspected this node of having failed, and still do.
     pub suspected_by: Vec<Address>,
     /// The peers that this node cannot send to.
-    pub cut_to: Vec<Address>,
+    pub blocked_outbound: Vec<Address>,
     /// The peers that this node cannot receive from.
-    pub cut_from: Vec<Address>,
+    pub blocked_inbound: Vec<Address>,
     /// Faults that degrade this node's links without cutting them.
     pub impaired_by: Vec<FaultId>,
     /// Faults that cut this node's links.
@@ -49,9 +49,9 @@ impl ClusterFacts {
             leaderless_kind: LeaderlessKind::from_run(run),
             is_leaderless: event_glyphs::are_equals(nodes),
         };
-        about.leaders(run.scene);
-        about.links(run.scene);
-        about.suspicions(run);
+        about.collect_followers(run.scene);
+        about.collect_link_faults(run.scene);
+        about.collect_suspicions(run);
         about
     }
 
@@ -64,7 +64,7 @@ impl ClusterFacts {
         self.nodes.get_mut(who.index()).filter(|_| who.is_node())
     }
 
-    fn leaders(&mut self, scene: &WorldSnapshot) {
+    fn collect_followers(&mut self, scene: &WorldSnapshot) {
         // Do not count a leader as a follower of another node, even if its `leader` field still
         // names one.
         let follows =
@@ -77,7 +77,7 @@ impl ClusterFacts {
         }
     }
 
-    fn links(&mut self, scene: &WorldSnapshot) {
+    fn collect_link_faults(&mut self, scene: &WorldSnapshot) {
         for link in scene.links.iter().filter(|link| link.from.is_node() && link.to.is_node()) {
             for (who, other, sends) in [(link.from, link.to, true), (link.to, link.from, false)] {
                 let Some(facts) = self.get(who) else { continue };
@@ -86,7 +86,11 @@ impl ClusterFacts {
                     faults.push(link.fault);
                 }
                 if link.cut {
-                    let cut = if sends { &mut facts.cut_to } else { &mut facts.cut_from };
+                    let cut = if sends {
+                        &mut facts.blocked_outbound
+                    } else {
+                        &mut facts.blocked_inbound
+                    };
                     if cut.last() != Some(&other) {
                         cut.push(other);
                     }
@@ -97,7 +101,7 @@ impl ClusterFacts {
 
     /// Finds which nodes currently suspect which others, from the recent trace records and the
     /// oracles' false suspicion findings.
-    fn suspicions(&mut self, run: &RunView<'_>) {
+    fn collect_suspicions(&mut self, run: &RunView<'_>) {
         let mut settled: BTreeSet<(Address, Address)> = BTreeSet::new();
         let mut restarted: BTreeSet<Address> = BTreeSet::new();
         for record in run.session.newest_records().take(RECORDS_READ_MAX) {
@@ -114,10 +118,10 @@ impl ClusterFacts {
             // Records are read newest first, so the first one about (`who`, `about`) is the current
             // opinion. Ignore a suspicion if `who` has restarted since.
             if settled.insert((who, about)) && suspects && !restarted.contains(&who) {
-                self.suspect(run.scene, who, about);
+                self.add_suspicion(run.scene, who, about);
             }
         }
-        for (who, target) in leaderless_status::suspected(run) {
+        for (who, target) in leaderless_status::false_suspicions(run) {
             if let Some(facts) = self.get(target) {
                 facts.suspected_by.push(who);
             }
@@ -128,7 +132,7 @@ impl ClusterFacts {
         }
     }
 
-    fn suspect(&mut self, scene: &WorldSnapshot, who: Address, about: Address) {
+    fn add_suspicion(&mut self, scene: &WorldSnapshot, who: Address, about: Address) {
         // Ignore a suspicion if the suspecting node has crashed, or now follows the suspected node
         // as its leader.
         let observer = scene.nodes.get(who.index()).filter(|node| node.life != ProcessState::Down);

@@ -9,10 +9,14 @@ use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, R
 use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the style and the alternative captions, longest first, for a message's row.
-pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole, Vec<String>) {
+pub(super) fn message_captions(
+    message: &Message<'_>,
+    terms: &Terminology,
+) -> (StyleRole, Vec<String>) {
     let (detail, cause) = (&message.detail, message.in_reply_to());
     let from = message.from;
-    let (full, short) = (message_label::word(detail, cause), message_label::short(detail, cause));
+    let (full, short) =
+        (message_label::word(detail, cause), message_label::short_name(detail, cause));
     let with_outcome = |outcome: &str| {
         vec![
             format!("{from}: {full} {outcome}"),
@@ -25,9 +29,11 @@ pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole,
     match enough {
         _ if message.is_lost() => return (StyleRole::Text, with_outcome("is dropped")),
         _ if message.is_in_flight() => return (StyleRole::Text, with_outcome("in flight")),
-        Some(QuorumReached::Now) => captions.push(diagram_captions::quorum(detail).to_owned()),
+        Some(QuorumReached::Now) => {
+            captions.push(diagram_captions::quorum_caption(detail).to_owned())
+        }
         _ if *detail.kind == CALL && is_retry(message) => {
-            captions.push(format!("{from} retries at {}", message.to[0].to));
+            captions.push(format!("{from} retries at {}", message.receivers[0].to));
         }
         _ => {
             let has_epoch = detail.kind.fields.first() == Some(&terms.epoch);
@@ -52,7 +58,7 @@ fn is_retry(message: &Message<'_>) -> bool {
 }
 
 /// Returns the caption of a local event at a node or client.
-pub(super) fn local_event(record: &Record, terms: &Terminology) -> (StyleRole, String) {
+pub(super) fn local_event_caption(record: &Record, terms: &Terminology) -> (StyleRole, String) {
     let style = match &record.what {
         EventKind::Life(ProcessState::Up)
         | EventKind::Switched { .. }

@@ -13,7 +13,7 @@ use crate::sim::{Address, WorldSnapshot};
 use crate::tui::widgets::theme::Theme;
 
 /// Width of the timestamp column at the left of the diagram, including one space.
-const TIME: u16 = 8;
+const TIME_WIDTH: u16 = 8;
 /// Width reserved for the captions to the right of the diagram, unless the screen is wide enough
 /// for `CAPTION_WIDTH_WIDE`.
 const CAPTION_WIDTH: u16 = 26;
@@ -40,7 +40,7 @@ pub(super) enum Column {
 #[derive(Debug)]
 pub(super) struct Columns {
     /// Each lifeline with its x coordinate.
-    pub(super) all: Vec<(Column, u16)>,
+    pub(super) lifelines: Vec<(Column, u16)>,
     /// The spacing between lifelines.
     pub(super) spacing: u16,
     /// The x coordinate at which captions start.
@@ -56,19 +56,19 @@ impl Columns {
         area: Rect,
         theme: &Theme,
     ) -> Columns {
-        let scene = window.scene;
-        let mut all = Vec::new();
+        let scene = window.snapshot;
+        let mut lifelines = Vec::new();
         if scene.clients > 0 {
-            all.push(Column::Clients(scene.clients));
+            lifelines.push(Column::Clients(scene.clients));
         }
         if scene.monitors > 0 && lines.iter().any(involves_monitor) {
-            all.push(Column::Monitors);
+            lifelines.push(Column::Monitors);
         }
         let wide =
             |from: u16, caption_width: u16| if area.width >= from { caption_width } else { 0 };
         let caption_width =
             wide(CAPTIONS_MIN_WIDTH, CAPTION_WIDTH).max(wide(96, CAPTION_WIDTH_WIDE));
-        let room = area.width.saturating_sub(TIME + 2 + caption_width + 2);
+        let room = area.width.saturating_sub(TIME_WIDTH + 2 + caption_width + 2);
         // Space the lifelines by the longest name, because service instances have longer names than
         // nodes.
         let names =
@@ -76,34 +76,35 @@ impl Columns {
         let least = names.max().unwrap_or(0).clamp(SPACING.0, SPACING.1);
         let most = usize::from(room / least) + 1;
         let nodes: Vec<Address> = scene.nodes.iter().map(|node| node.address).collect();
-        if all.len() + nodes.len() <= most {
-            all.extend(nodes.into_iter().map(Column::Node));
+        if lifelines.len() + nodes.len() <= most {
+            lifelines.extend(nodes.into_iter().map(Column::Node));
         } else {
-            let kept = most.saturating_sub(all.len() + 1).max(1);
+            let kept = most.saturating_sub(lifelines.len() + 1).max(1);
             let left = nodes.len() - kept.min(nodes.len());
             let shown = most_relevant(scene, history, window, lines, kept);
-            all.extend(shown.into_iter().map(Column::Node));
-            all.push(Column::Others(left));
+            lifelines.extend(shown.into_iter().map(Column::Node));
+            lifelines.push(Column::Others(left));
         }
-        let gaps = (all.len() as u16).saturating_sub(1).max(1);
+        let gaps = (lifelines.len() as u16).saturating_sub(1).max(1);
         let spacing = (room / gaps).clamp(least, SPACING.1);
-        let first = area.x + TIME + 2;
-        let all: Vec<(Column, u16)> =
-            (0..).map(|k| first + k * spacing).zip(all).map(swap).collect();
-        let last = all.last().map_or(first, |(_, x)| *x);
-        Columns { all, spacing, caption_x: last + 3 }
+        let first = area.x + TIME_WIDTH + 2;
+        let lifelines: Vec<(Column, u16)> =
+            (0..).map(|k| first + k * spacing).zip(lifelines).map(swap).collect();
+        let last = lifelines.last().map_or(first, |(_, x)| *x);
+        Columns { lifelines, spacing, caption_x: last + 3 }
     }
 
     /// Returns the x coordinate of the lifeline for a node, client or monitor, or `None` if it has
     /// none.
     pub(super) fn x(&self, who: Address) -> Option<u16> {
-        let own = self.all.iter().find(|(column, _)| match column {
+        let own = self.lifelines.iter().find(|(column, _)| match column {
             Column::Clients(_) => matches!(who, Address::Client(_)),
             Column::Monitors => matches!(who, Address::Monitor(_)),
             Column::Node(node) => *node == who,
             Column::Others(_) => false,
         });
-        let others = || self.all.iter().find(|(column, _)| matches!(column, Column::Others(_)));
+        let others =
+            || self.lifelines.iter().find(|(column, _)| matches!(column, Column::Others(_)));
         own.or_else(|| others().filter(|_| who.is_node())).map(|(_, x)| *x)
     }
 }
@@ -114,7 +115,7 @@ fn involves_monitor(line: &Line<'_>) -> bool {
     let Line::DiagramRow(row) = line else { return false };
     match &row.content {
         RowContent::Message(message) => {
-            is_one(message.from) || message.to.iter().any(|one| is_one(one.to))
+            is_one(message.from) || message.receivers.iter().any(|one| is_one(one.to))
         }
         RowContent::LocalEvent(record) => record.who.is_some_and(is_one),
         RowContent::Annotation(_) => false,
@@ -151,8 +152,9 @@ fn most_relevant(
         match &row.content {
             RowContent::Message(message) => {
                 add(message.from, 5);
-                let receivers = message.to.iter().take(most);
-                receivers.for_each(|one| add(one.to, if message.to.len() == 1 { 5 } else { 1 }));
+                let receivers = message.receivers.iter().take(most);
+                receivers
+                    .for_each(|one| add(one.to, if message.receivers.len() == 1 { 5 } else { 1 }));
             }
             RowContent::LocalEvent(record) => record.who.into_iter().for_each(|who| add(who, 50)),
             RowContent::Annotation(_) => {}

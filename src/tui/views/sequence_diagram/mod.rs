@@ -23,7 +23,7 @@ mod trace_window;
 
 use columns::Columns;
 use node_states::StateHistory;
-use paint::Paint;
+use paint::Painter;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use select_rows::{Page, View};
@@ -33,7 +33,7 @@ use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::sim::EventId;
 
 /// Height of the column headers.
-const HEAD: u16 = 2;
+const HEADER_HEIGHT: u16 = 2;
 /// Minimum width of the diagram.
 const WIDTH_MIN: u16 = 30;
 
@@ -60,13 +60,13 @@ fn draw_window(
     hits: &mut Vec<Hit>,
 ) {
     let area = area.intersection(buf.area);
-    if area.height <= HEAD || area.width < WIDTH_MIN {
+    if area.height <= HEADER_HEIGHT || area.width < WIDTH_MIN {
         return;
     }
     let history = StateHistory::read(window);
     let paths = rows::read_message_paths(window);
-    let diagram_rows = rows::read(window, &paths, &history);
-    let rows = usize::from(area.height - HEAD);
+    let diagram_rows = rows::build_rows(window, &paths, &history);
+    let rows = usize::from(area.height - HEADER_HEIGHT);
     let find = |id: Option<EventId>| id.and_then(|id| rows::find(&diagram_rows, id));
     let (selected, opened) = (find(options.event), find(opened));
     let page = Page::new(window, &diagram_rows, rows);
@@ -74,7 +74,7 @@ fn draw_window(
     let columns = Columns::new(window, &history, &lines, area, options.theme);
     let (diagram_rows, selected) =
         (&diagram_rows[..], selected.map(|place| diagram_rows[place].record));
-    let mut paint = Paint {
+    let mut paint = Painter {
         window,
         diagram_rows: diagram_rows,
         history: &history,
@@ -84,21 +84,21 @@ fn draw_window(
         area,
         buf,
     };
-    paint.heads(hits);
+    paint.draw_headers(hits);
     // The arrow keys move between clickable regions. Add invisible ones for the events just above
     // and below the visible rows, so that those keys can scroll the diagram.
     let beside = |id: EventId, y: u16| {
         let area = Rect { y, height: 0, ..area };
         Hit { area, pane: Pane::Grid, target: Selection::Record(id) }
     };
-    hits.extend(above.map(|id| beside(id, area.y + HEAD)));
-    for (row, line) in (area.y + HEAD..area.bottom()).zip(&lines) {
-        paint.line(line, row, hits);
+    hits.extend(above.map(|id| beside(id, area.y + HEADER_HEIGHT)));
+    for (row, line) in (area.y + HEADER_HEIGHT..area.bottom()).zip(&lines) {
+        paint.draw_clickable_line(line, row, hits);
     }
     hits.extend(below.map(|id| beside(id, area.bottom())));
-    paint.crosses(&lines, area.y + HEAD);
+    paint.draw_crash_marks(&lines, area.y + HEADER_HEIGHT);
     // Continue the lifelines down through the empty rows at the bottom of the diagram.
-    for row in area.y + HEAD + lines.len() as u16..area.bottom() {
+    for row in area.y + HEADER_HEIGHT + lines.len() as u16..area.bottom() {
         paint.lifelines(EventId(u32::MAX), row, false);
     }
 }

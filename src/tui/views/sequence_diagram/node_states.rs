@@ -88,7 +88,7 @@ impl StateHistory {
                     let led = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
                     let leader_since =
                         led.iter().rev().find_map(|(_, state)| state.leader_since).or(Some(id));
-                    self.change(who, id, NodeState { leader_since, ..self.last(who) });
+                    self.record_change(who, id, NodeState { leader_since, ..self.last(who) });
                 }
                 (None, _) => self.set_leader(who, id, false),
             }
@@ -97,7 +97,7 @@ impl StateHistory {
 
     fn set_process_state(&mut self, who: Address, id: EventId, process_state: ProcessState) {
         let old = self.last(who);
-        self.change(
+        self.record_change(
             who,
             id,
             NodeState {
@@ -110,7 +110,7 @@ impl StateHistory {
     fn set_leader(&mut self, who: Address, id: EventId, leader_since: bool) {
         let old = self.last(who);
         let leader_since = leader_since.then(|| old.leader_since.unwrap_or(id));
-        self.change(who, id, NodeState { leader_since, ..old });
+        self.record_change(who, id, NodeState { leader_since, ..old });
     }
 
     fn last(&self, who: Address) -> NodeState {
@@ -120,7 +120,7 @@ impl StateHistory {
             .map_or_else(NodeState::default, |last| last.1)
     }
 
-    fn change(&mut self, who: Address, id: EventId, new: NodeState) {
+    fn record_change(&mut self, who: Address, id: EventId, new: NodeState) {
         if new != self.last(who) {
             self.changes.entry(who).or_default().push((id, new));
         }

@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::captions;
 use super::columns::{Column, Columns};
 use super::node_states::StateHistory;
-use super::quorum_counts::Count;
+use super::quorum_counts::QuorumCount;
 use super::rows::{DiagramRow, Message, RowContent};
 use super::select_rows::{Line, is_crash};
 use super::trace_window::TraceWindow;
@@ -26,10 +26,10 @@ use crate::tui::widgets::theme::StyleRole;
 /// numbers.
 const SQUARES_MAX: usize = 7;
 /// Two lines of legend that explain how message labels abbreviate a written value, such as `5b`.
-const VALUES: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
+const VALUE_LEGEND: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
 
 /// The context for drawing one diagram.
-pub(super) struct Paint<'a> {
+pub(super) struct Painter<'a> {
     pub(super) window: &'a TraceWindow<'a>,
     pub(super) diagram_rows: &'a [DiagramRow<'a>],
     pub(super) history: &'a StateHistory,
@@ -41,7 +41,7 @@ pub(super) struct Paint<'a> {
     pub(super) buf: &'a mut Buffer,
 }
 
-impl Paint<'_> {
+impl Painter<'_> {
     /// Draws a glyph if it lies inside the area.
     fn glyph(&mut self, x: u16, y: u16, glyph: char, style: StyleRole) {
         if self.area.contains((x, y).into()) {
@@ -61,9 +61,9 @@ impl Paint<'_> {
     }
 
     /// Draws the column headers, each with the node's state below it.
-    pub(super) fn heads(&mut self, hits: &mut Vec<Hit>) {
+    pub(super) fn draw_headers(&mut self, hits: &mut Vec<Hit>) {
         let (y, distance) = (self.area.y, self.columns.spacing);
-        for (column, x) in &self.columns.all {
+        for (column, x) in &self.columns.lifelines {
             let (name, who) = match column {
                 Column::Clients(1) => ("client".to_owned(), Some(Address::Client(1))),
                 Column::Clients(_) => ("clients".to_owned(), None),
@@ -74,7 +74,7 @@ impl Paint<'_> {
                 Column::Others(left) => (styled_row::count(*left, "other"), None),
             };
             let (state, style) = match column {
-                Column::Node(node) => self.state(*node),
+                Column::Node(node) => self.state_label(*node),
                 _ => (String::new(), StyleRole::Muted),
             };
             let is_healthy = matches!(style, StyleRole::Muted | StyleRole::Leader);
@@ -97,21 +97,21 @@ impl Paint<'_> {
                 hits.push(Hit { area: place.intersection(self.area), pane: Pane::Grid, target });
             }
         }
-        self.legend();
+        self.draw_legend();
     }
 
     /// Draws the legend for abbreviated values such as `5b` to the right of the column headers, if
     /// there is room.
-    fn legend(&mut self) {
+    fn draw_legend(&mut self) {
         let is_clients = |(column, _): &(Column, u16)| matches!(column, Column::Clients(_));
-        let width = VALUES.iter().map(|line| line.width() as u16).max().unwrap_or(0);
+        let width = VALUE_LEGEND.iter().map(|line| line.width() as u16).max().unwrap_or(0);
         let x = self.columns.caption_x.max(self.area.right().saturating_sub(width));
         let place = Rect::new(x.saturating_sub(1), self.area.y, width + 1, 2);
         let is_blank = |at| self.buf.cell(at).is_some_and(|cell| cell.symbol() == " ");
         let is_free = place.right() <= self.area.right() && place.positions().all(is_blank);
         let has_values = !is_service_graph(self.window.terminology);
-        if is_free && has_values && self.columns.all.iter().any(is_clients) {
-            for (y, line) in (place.y..).zip(VALUES) {
+        if is_free && has_values && self.columns.lifelines.iter().any(is_clients) {
+            for (y, line) in (place.y..).zip(VALUE_LEGEND) {
                 self.put(x, y, line, StyleRole::Muted);
             }
         }
@@ -124,9 +124,9 @@ impl Paint<'_> {
     }
 
     /// Returns a one-word label for a node's state at the end of the diagram.
-    fn state(&self, node: Address) -> (String, StyleRole) {
+    fn state_label(&self, node: Address) -> (String, StyleRole) {
         let node_state = self.history.before(node, self.window.until);
-        let scene = self.window.scene.nodes.iter().find(|other| other.address == node);
+        let scene = self.window.snapshot.nodes.iter().find(|other| other.address == node);
         let status = scene.map(|node| node.glance).unwrap_or_default();
         match node_state.process_state {
             ProcessState::Down => return ("DOWN".to_owned(), StyleRole::Active),
@@ -142,7 +142,7 @@ impl Paint<'_> {
         }
         let own = self.window.terminology.roles.iter().find(|(role, _)| *role == status.role);
         match status.role {
-            _ if !self.window.is_now => (String::new(), StyleRole::Muted),
+            _ if !self.window.ends_at_present => (String::new(), StyleRole::Muted),
             _ if own.is_some() => {
                 (self.window.terminology.role(status.role).to_owned(), StyleRole::Muted)
             }
@@ -155,7 +155,7 @@ impl Paint<'_> {
     /// Draws one row of every lifeline, showing each node's state just after the trace record
     /// `after`.
     pub(super) fn lifelines(&mut self, after: EventId, row: u16, folded: bool) {
-        for (column, x) in &self.columns.all {
+        for (column, x) in &self.columns.lifelines {
             let (glyph, style) = self.lifeline_glyph(column, after, folded);
             self.glyph(*x, row, glyph, style);
         }
@@ -182,7 +182,7 @@ impl Paint<'_> {
     }
 
     /// Draws a row and makes it clickable.
-    pub(super) fn line(&mut self, line: &Line<'_>, row: u16, hits: &mut Vec<Hit>) {
+    pub(super) fn draw_clickable_line(&mut self, line: &Line<'_>, row: u16, hits: &mut Vec<Hit>) {
         match line {
             Line::Blank(after) => self.lifelines(*after, row, false),
             Line::Fold(fold) => {
@@ -221,15 +221,15 @@ impl Paint<'_> {
         let ((style, alternatives), count) = match &diagram_row.content {
             RowContent::Message(message) => {
                 self.message(message, diagram_row.record, row);
-                (captions::message(message, caption_area), message.count)
+                (captions::message_captions(message, caption_area), message.count)
             }
             RowContent::LocalEvent(record) => {
                 self.local_event(record, row);
-                let (style, caption) = captions::local_event(record, caption_area);
+                let (style, caption) = captions::local_event_caption(record, caption_area);
                 ((style, vec![caption]), None)
             }
             RowContent::Annotation(remark) => {
-                for who in &remark.marks {
+                for who in &remark.marked_lifelines {
                     let x = self.columns.x(*who);
                     x.into_iter().for_each(|x| self.glyph(x, row, '▲', remark.style));
                 }
@@ -239,12 +239,12 @@ impl Paint<'_> {
         if matches!(&diagram_row.content, RowContent::Message(message) if message.is_in_flight()) {
             self.put(self.area.x + 1, row, "now", StyleRole::Title);
         } else {
-            let at = time(diagram_row.at);
+            let at = format_time(diagram_row.at);
             let x = self.area.x + 7_u16.saturating_sub(at.len() as u16);
             self.put(x, row, &at, StyleRole::Muted);
         }
         let x = match count {
-            Some(count) => self.squares(count, row) + 2,
+            Some(count) => self.draw_vote_squares(count, row) + 2,
             None => self.columns.caption_x,
         };
         let room = usize::from(self.area.right().saturating_sub(x));
@@ -253,13 +253,13 @@ impl Paint<'_> {
     }
 
     /// Draws votes or acknowledgements as squares, or as a number if there are many.
-    fn squares(&mut self, count: Count, row: u16) -> u16 {
-        let (x, Count { have, total, .. }) = (self.columns.caption_x, count);
+    fn draw_vote_squares(&mut self, count: QuorumCount, row: u16) -> u16 {
+        let (x, QuorumCount { received, total, .. }) = (self.columns.caption_x, count);
         if total > SQUARES_MAX {
-            return self.put(x, row, &format!("{have} of {total}"), StyleRole::Leader);
+            return self.put(x, row, &format!("{received} of {total}"), StyleRole::Leader);
         }
-        let x = self.put(x, row, &"■".repeat(have), StyleRole::Leader);
-        self.put(x, row, &"□".repeat(total.saturating_sub(have)), StyleRole::Border)
+        let x = self.put(x, row, &"■".repeat(received), StyleRole::Leader);
+        self.put(x, row, &"□".repeat(total.saturating_sub(received)), StyleRole::Border)
     }
 
     /// Draws the marker of a local event on its lifeline.
@@ -284,7 +284,7 @@ impl Paint<'_> {
     }
 
     /// Draws a large X at each crash, if the adjacent rows are blank.
-    pub(super) fn crosses(&mut self, lines: &[Line<'_>], top: u16) {
+    pub(super) fn draw_crash_marks(&mut self, lines: &[Line<'_>], top: u16) {
         for (row, line) in (top..).zip(lines) {
             let Line::DiagramRow(diagram_row) = line else { continue };
             let place = usize::from(row - top);
@@ -315,14 +315,14 @@ impl Paint<'_> {
     fn message(&mut self, message: &Message<'_>, record: EventId, row: u16) {
         let Some(from) = self.columns.x(message.from) else { return };
         let (detail, cause) = (&message.detail, message.in_reply_to());
-        let names = [message_label::word(detail, cause), message_label::short(detail, cause)];
+        let names = [message_label::word(detail, cause), message_label::short_name(detail, cause)];
         let payload = message_label::payload(detail, cause);
         let with_payload = payload
             .iter()
             .flat_map(|payload| names.iter().map(move |name| format!("{name} {payload}")));
         let labels: Vec<String> = with_payload.chain(names.clone()).collect();
         for right in [false, true] {
-            let reached = message.to.iter().filter_map(|one| {
+            let reached = message.receivers.iter().filter_map(|one| {
                 let x = self.columns.x(one.to)?;
                 (x != from && (x > from) == right).then_some((x, *one))
             });
@@ -356,11 +356,12 @@ impl Paint<'_> {
                     End::Lost { .. } => (near(*x, 1), '╳', true),
                     End::Open { .. } => {
                         let whole = x.abs_diff(from).saturating_sub(2);
-                        let gone = one.gone(self.window.scene.now, u64::from(whole)).unwrap_or(0);
+                        let gone =
+                            one.gone(self.window.snapshot.now, u64::from(whole)).unwrap_or(0);
                         let gone = gone as u16 + 1;
-                        (if right { from + gone } else { from - gone }, head(right), false)
+                        (if right { from + gone } else { from - gone }, arrowhead(right), false)
                     }
-                    End::Arrived { .. } => (near(*x, 1), head(right), false),
+                    End::Arrived { .. } => (near(*x, 1), arrowhead(right), false),
                 }
             })
             .collect();
@@ -389,7 +390,7 @@ impl Paint<'_> {
     /// Draws a message's line, crossing the lifelines that it passes.
     fn draw_shaft(&mut self, from: u16, to: u16, receiver_xs: &[u16], record: EventId, row: u16) {
         for x in from.min(to)..=from.max(to) {
-            let column = self.columns.all.iter().find(|(_, other)| *other == x);
+            let column = self.columns.lifelines.iter().find(|(_, other)| *other == x);
             let glyph = match column.map(|(column, _)| self.lifeline_glyph(column, record, false).0)
             {
                 Some(_) if receiver_xs.contains(&x) && x != to => continue,
@@ -405,7 +406,7 @@ impl Paint<'_> {
     /// possible. If none fits between two adjacent lifelines, a label may cover the lifeline of a
     /// node that the arrow only passes.
     fn label(&mut self, from: u16, to: u16, receiver_xs: &[u16], labels: &[String], row: u16) {
-        let all: Vec<u16> = self.columns.all.iter().map(|(_, x)| *x).collect();
+        let all: Vec<u16> = self.columns.lifelines.iter().map(|(_, x)| *x).collect();
         for stops in [&all[..], receiver_xs] {
             if labels.iter().any(|label| self.try_label((from, to), stops, receiver_xs, label, row))
             {
@@ -449,7 +450,7 @@ impl Paint<'_> {
     }
 }
 
-const fn head(right: bool) -> char {
+const fn arrowhead(right: bool) -> char {
     if right { '►' } else { '◄' }
 }
 
@@ -462,7 +463,7 @@ fn label_if_fits(state: &str, style: StyleRole, distance: u16) -> &str {
 }
 
 /// Formats an instant in seconds, in at most six columns.
-fn time(at: Instant) -> String {
+fn format_time(at: Instant) -> String {
     let (seconds, millis) = (at.0 / 1_000_000, at.0 / 1_000 % 1_000);
     match seconds {
         ..100 => format!("{seconds}.{millis:03}"),

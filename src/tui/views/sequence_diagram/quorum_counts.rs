@@ -14,9 +14,9 @@ use crate::sim::{Address, MessageSummary};
 
 /// Progress towards a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Count {
+pub(super) struct QuorumCount {
     /// Number of votes or acknowledgements so far.
-    pub(super) have: usize,
+    pub(super) received: usize,
     /// Number of nodes that can vote or acknowledge.
     pub(super) total: usize,
     /// Whether the quorum has been reached.
@@ -39,24 +39,24 @@ pub(super) enum QuorumReached {
 #[derive(Debug)]
 struct Round {
     kind: &'static str,
-    yes: BTreeSet<Address>,
+    accepted_by: BTreeSet<Address>,
     total: usize,
     is_over: bool,
 }
 
 /// Attaches vote and acknowledgement counts to the message rows. Also hides responses that the
 /// client is no longer waiting for.
-pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_>) {
+pub(super) fn attach_counts(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_>) {
     let reactions = reactions(window);
-    let nodes = window.scene.nodes.len();
+    let nodes = window.snapshot.nodes.len();
     let mut rounds: Vec<Round> = Vec::new();
     let mut asked: Vec<Option<usize>> = vec![None; window.records.len()];
     let mut matching_votes: BTreeMap<(&str, [u64; 4]), BTreeSet<Address>> = BTreeMap::new();
     let mut replicas: BTreeMap<(u64, (u64, Address)), BTreeSet<Address>> = BTreeMap::new();
     for row in diagram_rows {
         let RowContent::Message(message) = &mut row.content else { continue };
-        let arrived = message.to.first().and_then(|one| match one.end {
-            End::Arrived { record, .. } if message.to.len() == 1 => Some(record),
+        let arrived = message.receivers.first().and_then(|one| match one.end {
+            End::Arrived { record, .. } if message.receivers.len() == 1 => Some(record),
             _ => None,
         });
         let reaction = arrived.and_then(|record| reactions[window.index_of(record)?].as_ref());
@@ -72,9 +72,12 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
             let who = replicas.entry((key, version)).or_default();
             // Two nodes are now known to store this version of the key: the message's receiver, and
             // the node that wrote the version (`version.1`).
-            who.extend([version.1, message.to[0].to].into_iter().filter(|who| who.is_node()));
+            who.extend(
+                [version.1, message.receivers[0].to].into_iter().filter(|who| who.is_node()),
+            );
             let spreads = matches!(message.detail.kind.name, "Rumours" | "Updates");
-            let count = Count { have: who.len(), total: nodes, reached: QuorumReached::NotYet };
+            let count =
+                QuorumCount { received: who.len(), total: nodes, reached: QuorumReached::NotYet };
             message.count = spreads.then_some(count);
             continue;
         }
@@ -85,19 +88,19 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
             let proposed = usize::from(kind == "Prepare");
             let before = (voters.len() + proposed).min(nodes);
             voters.insert(message.from);
-            let have = (voters.len() + proposed).min(nodes);
+            let received = (voters.len() + proposed).min(nodes);
             let reached =
-                match (is_byzantine_quorum(before, nodes), is_byzantine_quorum(have, nodes)) {
+                match (is_byzantine_quorum(before, nodes), is_byzantine_quorum(received, nodes)) {
                     (true, _) => QuorumReached::Before,
                     (false, true) => QuorumReached::Now,
                     (false, false) => QuorumReached::NotYet,
                 };
-            message.count = Some(Count { have, total: nodes, reached });
+            message.count = Some(QuorumCount { received, total: nodes, reached });
         } else if let Some(round) = start_round(message, nodes) {
-            let have = round.yes.len();
+            let received = round.accepted_by.len();
             message.count =
-                Some(Count { have, total: round.total, reached: QuorumReached::NotYet });
-            for place in message.to.iter().filter_map(|one| window.index_of(one.sent)) {
+                Some(QuorumCount { received, total: round.total, reached: QuorumReached::NotYet });
+            for place in message.receivers.iter().filter_map(|one| window.index_of(one.sent)) {
                 asked[place] = Some(rounds.len());
             }
             rounds.push(round);
@@ -123,11 +126,11 @@ fn count_reply(
     round: &mut Round,
     message: &Message<'_>,
     reaction: Option<&Reaction>,
-) -> Option<Count> {
+) -> Option<QuorumCount> {
     if is_rejection(&message.detail) {
         return None;
     }
-    round.yes.insert(message.from);
+    round.accepted_by.insert(message.from);
     let goes_on = match reaction {
         Some(Reaction::Completes) => true,
         Some(Reaction::Message(kind)) => *kind != round.kind && *kind != "Heartbeat",
@@ -139,7 +142,11 @@ fn count_reply(
         (false, false) => QuorumReached::NotYet,
     };
     round.is_over |= goes_on;
-    Some(Count { have: round.yes.len().min(round.total), total: round.total, reached })
+    Some(QuorumCount {
+        received: round.accepted_by.len().min(round.total),
+        total: round.total,
+        reached,
+    })
 }
 
 /// Starts counting the replies to a message, if it requests votes or acknowledgements.
@@ -149,18 +156,18 @@ fn start_round(message: &Message<'_>, nodes: usize) -> Option<Round> {
     let total = match kind {
         // A transaction coordinator does not vote, so the number of voters is the number of
         // participants that it sends this message to.
-        "Prepare" | "PreCommit" | "Commit" if has("client") => message.to.len(),
+        "Prepare" | "PreCommit" | "Commit" if has("client") => message.receivers.len(),
         "AppendEntries" if message.in_reply_to().and_then(MessageSummary::asks).is_none() => {
             return None;
         }
         "RequestVote" | "PreVote" | "AppendEntries" | "Accept" => nodes,
         "Prepare" | "PreCommit" | "Commit" => nodes,
-        "Update" | "Put" | "Confirm" => message.to.len() + 1,
-        "Ask" if has("key") => message.to.len() + 1,
+        "Update" | "Put" | "Confirm" => message.receivers.len() + 1,
+        "Ask" if has("key") => message.receivers.len() + 1,
         _ => return None,
     };
     let own = (!has("client")).then_some(message.from);
-    Some(Round { kind, yes: own.into_iter().collect(), total, is_over: false })
+    Some(Round { kind, accepted_by: own.into_iter().collect(), total, is_over: false })
 }
 
 /// Returns whether a message is a vote that every node broadcasts to all others, such as PBFT's

@@ -30,15 +30,15 @@ pub(super) enum Priority {
 
 /// The decisions and failure detector reports that already have a row, used to hide duplicates.
 #[derive(Debug, Default)]
-pub(super) struct Reported {
+pub(super) struct SeenReports {
     /// The highest log index whose decision has been seen so far.
-    decided: u64,
+    highest_decided: u64,
     /// When each node was last reported as suspected, dead or trusted, keyed by (kind of report,
     /// node).
     reports: BTreeMap<(&'static str, Address), Instant>,
 }
 
-impl Reported {
+impl SeenReports {
     /// Records a failure detector report about a node, and returns whether it is the first of its
     /// kind about that node within `DEDUP_WINDOW`.
     fn is_first(&mut self, what: &'static str, of: Address, now: Instant) -> bool {
@@ -48,18 +48,18 @@ impl Reported {
 }
 
 /// Returns the priority of a message.
-pub(super) fn message(message: &Message<'_>) -> Priority {
+pub(super) fn message_priority(message: &Message<'_>) -> Priority {
     let lost = message.is_lost();
     if matches!(message.detail.answers(), Some(Outcome::Redirect(_))) {
         return Priority::Minor;
     }
-    match of_kind(&message.detail, message.in_reply_to()) {
+    match kind_priority(&message.detail, message.in_reply_to()) {
         Priority::Normal if lost && *message.detail.kind == CALL => Priority::Warning,
         weight => weight,
     }
 }
 
-fn of_kind(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Priority {
+fn kind_priority(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Priority {
     let has = |field: &str| summary.kind.fields.contains(&field);
     match summary.kind.name {
         "AppendReply" if answers.is_some_and(|it| it.kind.name == "Heartbeat") => Priority::Minor,
@@ -87,11 +87,11 @@ fn of_kind(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Priori
 }
 
 /// Returns the priority of a local event.
-pub(super) fn local_event(
+pub(super) fn local_event_priority(
     record: &Record,
     window: &TraceWindow<'_>,
     history: &StateHistory,
-    reported: &mut Reported,
+    reported: &mut SeenReports,
 ) -> Priority {
     match &record.what {
         EventKind::Life(_) | EventKind::Switched { .. } => Priority::Major,
@@ -99,9 +99,9 @@ pub(super) fn local_event(
         EventKind::Fired { timer }
             if !is_monitor(record) && causes_next_record(record.id, window) =>
         {
-            fired(timer)
+            timer_priority(timer)
         }
-        EventKind::Noted(note) => noted(note, record, window, history, reported),
+        EventKind::Noted(note) => note_priority(note, record, window, history, reported),
         EventKind::Client(ClientReport::GaveUp { .. } | ClientReport::Judged { .. }) => {
             Priority::Warning
         }
@@ -119,7 +119,7 @@ const fn is_monitor(record: &Record) -> bool {
 }
 
 /// Returns the priority of a timer that expired and triggered an action.
-fn fired(timer: &str) -> Priority {
+fn timer_priority(timer: &str) -> Priority {
     match timer {
         "ack timeout" | "attempt timeout" | "round timeout" => Priority::Normal,
         "prevote timeout" | "precommit timeout" => Priority::Normal,
@@ -136,12 +136,12 @@ fn causes_next_record(id: EventId, window: &TraceWindow<'_>) -> bool {
     next.is_some_and(|next| next.because.first() == Some(&CausalParent::Of(id)))
 }
 
-fn noted(
+fn note_priority(
     note: &ProtocolEvent,
     record: &Record,
     window: &TraceWindow<'_>,
     history: &StateHistory,
-    reported: &mut Reported,
+    reported: &mut SeenReports,
 ) -> Priority {
     let cause = |record: &Record| window.record(record.because.first()?.id());
     match note {
@@ -160,7 +160,7 @@ fn noted(
             // If a timeout caused this suspicion, hide the suspicion: the diagram already has a row
             // for the timeout.
             let waited = cause(record).is_some_and(|cause| match cause.what {
-                EventKind::Fired { timer } => fired(timer) == Priority::Warning,
+                EventKind::Fired { timer } => timer_priority(timer) == Priority::Warning,
                 _ => false,
             });
             if reported.is_first("suspects", *of, record.at) && !waited {
@@ -173,8 +173,8 @@ fn noted(
         ProtocolEvent::Trusts(of) if reported.is_first("trusts", *of, record.at) => {
             Priority::Warning
         }
-        ProtocolEvent::Decided { slot, .. } if *slot > reported.decided => {
-            reported.decided = *slot;
+        ProtocolEvent::Decided { slot, .. } if *slot > reported.highest_decided => {
+            reported.highest_decided = *slot;
             // Show the decision in its own row only if a broadcast message caused it. A broadcast's
             // row is at its send time, whereas a unicast's row is at its arrival and already shows
             // the decision.

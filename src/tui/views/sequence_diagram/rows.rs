@@ -5,8 +5,8 @@
 //! timeout or a fault) that it traces back to.
 
 use super::node_states::StateHistory;
-use super::quorum_counts::Count;
-use super::row_priority::{Priority, Reported};
+use super::quorum_counts::QuorumCount;
+use super::row_priority::{Priority, SeenReports};
 use super::trace_window::{Annotation, TraceWindow};
 use super::{quorum_counts, row_priority};
 use crate::lab::query::message_paths;
@@ -55,9 +55,9 @@ pub(super) struct Message<'a> {
     /// The record that caused the message to be sent.
     pub(super) cause: Option<&'a Record>,
     /// Each receiver, with the outcome of the delivery.
-    pub(super) to: &'a [MessagePath],
+    pub(super) receivers: &'a [MessagePath],
     /// Progress towards a quorum, if this message counts towards one.
-    pub(super) count: Option<Count>,
+    pub(super) count: Option<QuorumCount>,
 }
 
 impl Message<'_> {
@@ -71,12 +71,12 @@ impl Message<'_> {
 
     /// Returns whether the message was lost for every receiver.
     pub(super) fn is_lost(&self) -> bool {
-        self.to.iter().all(|path| matches!(path.end, End::Lost { .. }))
+        self.receivers.iter().all(|path| matches!(path.end, End::Lost { .. }))
     }
 
     /// Returns whether this is a unicast message that is still in flight.
     pub(super) fn is_in_flight(&self) -> bool {
-        matches!(self.to, [MessagePath { end: End::Open { .. }, .. }])
+        matches!(self.receivers, [MessagePath { end: End::Open { .. }, .. }])
     }
 }
 
@@ -84,7 +84,7 @@ impl DiagramRow<'_> {
     /// Returns the earliest trace record that this row represents. For a message, that is its send.
     pub(super) fn first(&self) -> EventId {
         match &self.content {
-            RowContent::Message(message) => message.to[0].sent.min(self.record),
+            RowContent::Message(message) => message.receivers[0].sent.min(self.record),
             RowContent::LocalEvent(_) | RowContent::Annotation(_) => self.record,
         }
     }
@@ -95,7 +95,7 @@ impl DiagramRow<'_> {
         self.record == id
             || match &self.content {
                 RowContent::Message(message) => {
-                    message.to.iter().any(|one| one.sent == id || one.ended() == Some(id))
+                    message.receivers.iter().any(|one| one.sent == id || one.ended() == Some(id))
                 }
                 RowContent::LocalEvent(_) | RowContent::Annotation(_) => false,
             }
@@ -112,7 +112,7 @@ pub(super) fn find(diagram_rows: &[DiagramRow<'_>], id: EventId) -> Option<usize
 }
 
 /// Builds the diagram's rows, in display order, from a range of trace records.
-pub(super) fn read<'a>(
+pub(super) fn build_rows<'a>(
     window: &'a TraceWindow<'a>,
     paths: &'a [MessagePath],
     history: &StateHistory,
@@ -120,10 +120,10 @@ pub(super) fn read<'a>(
     let roots = roots(window);
     let root = |id: EventId| window.index_of(id).map_or(id, |place| roots[place]);
     let mut diagram_rows = messages(window, paths, &root);
-    let mut reported = Reported::default();
+    let mut reported = SeenReports::default();
     let shown = window.records.iter().filter(|record| record.id < window.until);
     for record in shown.copied() {
-        let priority = row_priority::local_event(record, window, history, &mut reported);
+        let priority = row_priority::local_event_priority(record, window, history, &mut reported);
         if priority > Priority::Minor {
             let Record { at, id, .. } = *record;
             let content = RowContent::LocalEvent(record);
@@ -135,9 +135,9 @@ pub(super) fn read<'a>(
         DiagramRow { at, record: id, root: id, priority: Priority::Major, content }
     }));
     for remark in &window.annotations {
-        let Some(record) = window.record(remark.on) else { continue };
+        let Some(record) = window.record(remark.record_id) else { continue };
         let (at, content) = (record.at, RowContent::Annotation(remark));
-        let (record, root) = (remark.on, root(remark.on));
+        let (record, root) = (remark.record_id, root(remark.record_id));
         diagram_rows.push(DiagramRow { at, record, root, priority: Priority::Major, content });
     }
     // Sort the rows in trace order, with each annotation after the row that it describes. Messages
@@ -153,7 +153,7 @@ pub(super) fn read<'a>(
             row.priority = Priority::Major;
         }
     }
-    quorum_counts::count(&mut diagram_rows, window);
+    quorum_counts::attach_counts(&mut diagram_rows, window);
     // Show at most `IN_FLIGHT_MAX` messages that are still in flight. Prefer higher priority, then
     // newer messages.
     let travels =
@@ -190,8 +190,8 @@ fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
 /// Pairs each message sent in `window` with its delivery or loss.
 pub(super) fn read_message_paths(window: &TraceWindow<'_>) -> Vec<MessagePath> {
     let mut paths = message_paths::read(window.records.iter().copied(), |id| window.record(id));
-    if window.is_now {
-        message_paths::due(&mut paths, &window.scene.flights);
+    if window.ends_at_present {
+        message_paths::due(&mut paths, &window.snapshot.flights);
     }
     paths
 }
@@ -215,14 +215,14 @@ fn messages<'a>(
         let cause = cause.and_then(|because| window.record(because.id()));
         let (at, record) = match (group.len(), first.end) {
             (1, End::Arrived { at, record }) => (at, record),
-            (1, End::Open { .. }) => (window.scene.now, first.sent),
+            (1, End::Open { .. }) => (window.snapshot.now, first.sent),
             _ => (first.sent_at, last.sent),
         };
-        let (from, detail, to) = (first.from, first.detail, group);
-        let message = Message { from, detail, cause, to, count: None };
-        let unknown = !window.is_now && message.is_in_flight();
+        let (from, detail, receivers) = (first.from, first.detail, group);
+        let message = Message { from, detail, cause, receivers, count: None };
+        let unknown = !window.ends_at_present && message.is_in_flight();
         if record < window.until && !unknown {
-            let priority = row_priority::message(&message);
+            let priority = row_priority::message_priority(&message);
             let content = RowContent::Message(message);
             diagram_rows.push(DiagramRow { at, record, root: root(first.sent), priority, content });
         }

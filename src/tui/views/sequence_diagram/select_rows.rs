@@ -17,18 +17,18 @@ use crate::tui::widgets::theme::StyleRole;
 /// Minimum diagram height at which blank lines are inserted between groups of related rows.
 const SPACED_MIN_HEIGHT: usize = 14;
 /// Minimum time between two shown rows for inserting a line that says how much time passed.
-const SILENCE: Span = Span::millis(20);
+const IDLE_GAP_MIN: Span = Span::millis(20);
 /// Number of most recent fault injections and crashes that get a row in the diagram before any
 /// other event does.
-const FAULTS: usize = 3;
+const PRIORITY_FAULTS: usize = 3;
 /// Crashes are drawn as large Xs, three lines high, only if the diagram shows at most this many
 /// crashes.
-const CROSSES_MAX: usize = 2;
+const CRASH_MARKS_MAX: usize = 2;
 /// Maximum number of hidden rows revealed before and after the row that the user expands.
-const OPENED_MAX: usize = 60;
+const EXPANDED_ROWS_MAX: usize = 60;
 /// The screen is filled with groups of causally related rows, newest first. The filling stops after
 /// this many groups have failed to fit.
-const MISSES_MAX: usize = 3;
+const SKIPPED_GROUPS_MAX: usize = 3;
 /// Number of screen lines reserved for the newest activity, so that older high-priority rows cannot
 /// fill the diagram.
 const NEWEST_ROWS: usize = 6;
@@ -83,7 +83,7 @@ pub(super) struct Fold {
 
 impl Fold {
     /// Returns the rows hidden in this time gap, except those of the lowest priority.
-    fn hides<'a>(
+    fn hidden_rows<'a>(
         &self,
         diagram_rows: &'a [DiagramRow<'a>],
     ) -> impl DoubleEndedIterator<Item = &'a DiagramRow<'a>> {
@@ -95,7 +95,7 @@ impl Fold {
     /// diagram to the hidden rows.
     fn last(&self, diagram_rows: &[DiagramRow<'_>], window: &TraceWindow<'_>) -> Option<EventId> {
         match self.hidden {
-            Ok(_) => self.hides(diagram_rows).next_back().map(|row| row.record),
+            Ok(_) => self.hidden_rows(diagram_rows).next_back().map(|row| row.record),
             Err(next) => window.before(next),
         }
     }
@@ -105,7 +105,7 @@ impl Fold {
     pub(super) fn text(&self, diagram_rows: &[DiagramRow<'_>]) -> String {
         let lasted = span(self.duration);
         let mut kinds = ["timeout", "response", "heartbeat", "ping", "message"].map(|one| (one, 0));
-        for row in self.hides(diagram_rows) {
+        for row in self.hidden_rows(diagram_rows) {
             let kind = match &row.content {
                 RowContent::LocalEvent(Record {
                     what: EventKind::Client(ClientReport::GaveUp { .. }),
@@ -137,33 +137,33 @@ pub(super) struct Page<'a> {
     /// All rows, in order.
     pub(super) diagram_rows: &'a [DiagramRow<'a>],
     /// The id of the first trace record that was read for the diagram.
-    pub(super) begins: EventId,
+    pub(super) first_record: EventId,
     /// The simulated time at the bottom of the diagram.
     pub(super) now: Instant,
     /// The number of screen lines available.
-    pub(super) rows: usize,
+    pub(super) height: usize,
 }
 
 impl<'a> Page<'a> {
-    /// Collects the candidate rows and the time range of `window`, for a diagram that is `rows`
+    /// Collects the candidate rows and the time range of `window`, for a diagram that is `height`
     /// lines high.
     pub(super) fn new(
         window: &TraceWindow<'_>,
         diagram_rows: &'a [DiagramRow<'a>],
-        rows: usize,
+        height: usize,
     ) -> Page<'a> {
-        let begins = window.records.first().map_or(window.until, |record| record.id);
+        let first_record = window.records.first().map_or(window.until, |record| record.id);
         let last = window.records.iter().rev().find(|record| record.id < window.until);
         let now = match last {
-            Some(last) if !window.is_now => last.at,
-            _ => window.scene.now,
+            Some(last) if !window.ends_at_present => last.at,
+            _ => window.snapshot.now,
         };
-        Page { diagram_rows, begins, now, rows }
+        Page { diagram_rows, first_record, now, height }
     }
 
     /// Drops the later rows, so that the diagram ends `more` rows after the row at index `place`.
     /// Rows with `Priority::Minor` do not count towards `more`.
-    fn until(self, place: usize, more: usize) -> Page<'a> {
+    fn truncate_after(self, place: usize, more: usize) -> Page<'a> {
         let counts = |place: &usize| self.diagram_rows[*place].priority > Priority::Minor;
         let end = (place + 1..self.diagram_rows.len()).filter(counts).nth(more);
         let diagram_rows = &self.diagram_rows[..end.unwrap_or(self.diagram_rows.len())];
@@ -197,20 +197,20 @@ pub(super) fn view<'a>(
     selected: Option<usize>,
     opened: Option<usize>,
 ) -> View<'a> {
-    let Page { diagram_rows, rows, .. } = page;
+    let Page { diagram_rows, height, .. } = page;
     let place = |lines: &[Line<'_>]| {
         let selected = &diagram_rows[selected?];
         let is_it = |line: &Line<'_>| line.as_row().is_some_and(|row| std::ptr::eq(row, selected));
         lines.iter().position(is_it)
     };
-    let mut lines = fold(&page, None, opened);
+    let mut lines = select_lines(&page, None, opened);
     if let (Some(hidden), None) = (selected, place(&lines)) {
-        lines = fold(&page.until(hidden, rows / 3), selected, opened);
+        lines = select_lines(&page.truncate_after(hidden, height / 3), selected, opened);
     }
-    let last_page = lines.len().saturating_sub(rows);
-    let first = place(&lines).map_or(last_page, |place| place.saturating_sub(rows / 2));
+    let last_page = lines.len().saturating_sub(height);
+    let first = place(&lines).map_or(last_page, |place| place.saturating_sub(height / 2));
     lines.drain(..first.min(last_page));
-    lines.truncate(rows);
+    lines.truncate(height);
     let shown = |row: Option<&DiagramRow<'_>>| {
         row.and_then(|row| diagram_rows.iter().position(|other| std::ptr::eq(other, row)))
     };
@@ -219,7 +219,7 @@ pub(super) fn view<'a>(
     let counts = |row: &&DiagramRow<'_>| row.priority > Priority::Minor;
     let above = diagram_rows[..first].iter().rfind(counts).map(|row| row.record);
     let earlier =
-        || window.before(diagram_rows.first()?.first()).filter(|_| page.begins > EventId(0));
+        || window.before(diagram_rows.first()?.first()).filter(|_| page.first_record > EventId(0));
     let below = diagram_rows.iter().skip(last + 1).find(counts).map(|row| row.record);
     View { lines, above: above.or_else(earlier), below }
 }
@@ -228,15 +228,15 @@ pub(super) fn view<'a>(
 /// line. In a tall diagram, a blank line separates groups of rows that have different initiating
 /// events.
 fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
-    let Page { diagram_rows, begins, now, rows } = *page;
-    let is_spaced = rows >= SPACED_MIN_HEIGHT;
+    let Page { diagram_rows, first_record, now, height } = *page;
+    let is_spaced = height >= SPACED_MIN_HEIGHT;
     let mut lines: Vec<Line<'a>> = Vec::with_capacity(2 * shown.len() + 1);
     // Map each initiating event to the last shown row that it caused, to tell where a group of
     // related rows ends.
     let ends: BTreeMap<EventId, usize> =
         shown.iter().map(|at| (diagram_rows[*at].root, *at)).collect();
     let stopped = shown.iter().filter(|place| is_crash(&diagram_rows[**place])).count();
-    let crossed = |row: &DiagramRow<'_>| is_spaced && stopped <= CROSSES_MAX && is_crash(row);
+    let crossed = |row: &DiagramRow<'_>| is_spaced && stopped <= CRASH_MARKS_MAX && is_crash(row);
     let mut last: Option<usize> = None;
     let (mut until, mut went_on) = (0, false);
     for &place in shown {
@@ -244,17 +244,17 @@ fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
         let after =
             last.map_or(EventId(row.record.0.saturating_sub(1)), |at| diagram_rows[at].record);
         let duration = last.map_or(Span::ZERO, |last| row.at.since(diagram_rows[last].at));
-        let folds = duration >= SILENCE;
+        let folds = duration >= IDLE_GAP_MIN;
         if folds {
             let hidden = match last {
-                Some(last) if after >= begins => Ok((last + 1, place)),
+                Some(last) if after >= first_record => Ok((last + 1, place)),
                 _ => Err(row.first()),
             };
             lines.push(Line::Fold(Fold { after, duration, hidden }));
         }
         let ends = ends[&row.root];
-        let begins = last.is_some_and(|last| until <= last);
-        if crossed(row) || (is_spaced && begins && !folds && (ends > place || went_on)) {
+        let first_record = last.is_some_and(|last| until <= last);
+        if crossed(row) || (is_spaced && first_record && !folds && (ends > place || went_on)) {
             lines.push(Line::Blank(after));
         }
         went_on = until > place;
@@ -267,7 +267,7 @@ fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
     }
     let Some(last) = last else { return lines };
     let duration = now.since(diagram_rows[last].at);
-    if duration >= SILENCE {
+    if duration >= IDLE_GAP_MIN {
         let hidden = Ok((last + 1, diagram_rows.len()));
         lines.push(Line::Fold(Fold { after: EventId(u32::MAX), duration, hidden }));
     }
@@ -297,7 +297,7 @@ struct CausalGroup {
 
 /// Groups the rows by their root cause, such as a client request or a timeout, newest group first.
 /// Skips rows with `Priority::Minor`.
-fn threads(diagram_rows: &[DiagramRow<'_>]) -> Vec<CausalGroup> {
+fn causal_groups(diagram_rows: &[DiagramRow<'_>]) -> Vec<CausalGroup> {
     let mut threads: BTreeMap<EventId, CausalGroup> = BTreeMap::new();
     for (place, row) in
         diagram_rows.iter().enumerate().filter(|(_, row)| row.priority > Priority::Minor)
@@ -312,12 +312,12 @@ fn threads(diagram_rows: &[DiagramRow<'_>]) -> Vec<CausalGroup> {
 }
 
 /// The set of rows chosen for display so far, while the screen is filled in priority order.
-struct Choice<'a> {
+struct RowSelection<'a> {
     page: &'a Page<'a>,
     shown: BTreeSet<usize>,
 }
 
-impl Choice<'_> {
+impl RowSelection<'_> {
     fn fits(&self, rows: usize) -> bool {
         lay_out(self.page, &self.shown).len() <= rows
     }
@@ -343,11 +343,11 @@ impl Choice<'_> {
 
 /// Selects and lays out the rows that fit: first the row at index `must`, then the others by
 /// priority, newest first within a priority.
-fn fold<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<Line<'a>> {
-    let Page { diagram_rows, rows, .. } = *page;
-    let threads = threads(diagram_rows);
-    let mut choice = Choice { page, shown: must.into_iter().collect() };
-    let room = rows - NEWEST_ROWS.min(rows / 3);
+fn select_lines<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<Line<'a>> {
+    let Page { diagram_rows, height, .. } = *page;
+    let threads = causal_groups(diagram_rows);
+    let mut choice = RowSelection { page, shown: must.into_iter().collect() };
+    let room = height - NEWEST_ROWS.min(height / 3);
     // First add the major events, such as faults and elections, as single rows. They are then shown
     // even if the messages related to them do not fit.
     let mut major_rows: Vec<usize> = (0..diagram_rows.len()).collect();
@@ -355,29 +355,29 @@ fn fold<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<
     major_rows.reverse();
     let (mut major_rows, others): (Vec<usize>, Vec<usize>) =
         major_rows.into_iter().partition(|place| is_fault(&diagram_rows[*place]));
-    let late = major_rows.split_off(major_rows.len().min(FAULTS));
+    let late = major_rows.split_off(major_rows.len().min(PRIORITY_FAULTS));
     let mut major_rows = major_rows.into_iter().chain(others).chain(late);
     while major_rows.next().is_some_and(|place| choice.add(&[place], room)) {}
     let steps = [
         (Priority::Major, room),
         (Priority::Warning, room),
-        (Priority::Normal, rows),
-        (Priority::Major, rows),
-        (Priority::Warning, rows),
-        (Priority::Routine, rows),
+        (Priority::Normal, height),
+        (Priority::Major, height),
+        (Priority::Warning, height),
+        (Priority::Routine, height),
     ];
-    for (weight, rows) in steps {
+    for (weight, height) in steps {
         let mut misses = 0;
         for thread in threads.iter().filter(|thread| thread.priority == weight) {
-            misses += usize::from(!choice.add(&thread.row_indices, rows));
-            if misses == MISSES_MAX {
+            misses += usize::from(!choice.add(&thread.row_indices, height));
+            if misses == SKIPPED_GROUPS_MAX {
                 break;
             }
         }
     }
     let is_calm =
         choice.shown.iter().all(|place| diagram_rows[*place].priority <= Priority::Normal);
-    if is_calm && choice.fits(rows.saturating_sub(NEWEST_ROWS)) {
+    if is_calm && choice.fits(height.saturating_sub(NEWEST_ROWS)) {
         // Fill the remaining space with the newest group of causally related rows that was too long
         // to fit. The oldest rows of the diagram are then cut off at the top.
         let long = threads.iter().find(|thread| {
@@ -396,7 +396,8 @@ fn fold<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<
         let from = before.iter().rposition(is_turn).unwrap_or(0);
         let to =
             after.iter().position(is_turn).map_or(diagram_rows.len(), |further| place + further);
-        let near = from.max(place.saturating_sub(OPENED_MAX))..to.min(place + OPENED_MAX);
+        let near =
+            from.max(place.saturating_sub(EXPANDED_ROWS_MAX))..to.min(place + EXPANDED_ROWS_MAX);
         choice.shown.extend(near.filter(|at| diagram_rows[*at].priority > Priority::Minor));
     }
     lay_out(page, &choice.shown)

@@ -121,8 +121,8 @@ impl TraceBuilder {
             records: self.records.iter().collect(),
             earlier_transitions: Vec::new(),
             until: EventId(self.records.len() as u32),
-            is_now: true,
-            scene: &self.scene,
+            ends_at_present: true,
+            snapshot: &self.scene,
             terminology: &WORDS,
             annotations: self.remarks.clone(),
             chain_records: Vec::new(),
@@ -242,9 +242,9 @@ fn gaps_are_folded_and_a_lifeline_ends_at_a_crash() {
     trace.scene.flights = vec![Flight { from: N2, to: N3, detail: yes, sent_at, due, sent }];
     trace.scene.now = Instant(460_000);
     trace.remarks.push(Annotation {
-        on: EventId(2),
+        record_id: EventId(2),
         captions: vec!["no leader".to_owned()],
-        marks: Vec::new(),
+        marked_lifelines: Vec::new(),
         style: StyleRole::Error,
     });
     assert_eq!(

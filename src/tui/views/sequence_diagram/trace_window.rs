@@ -12,11 +12,11 @@ use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Number of trace records read for the diagram. Slightly more may be read, because the first
-/// record's id is rounded down to a multiple of `STEP`.
-const READ_MAX: u32 = 2_500;
+/// record's id is rounded down to a multiple of `START_ALIGNMENT`.
+const RECORDS_MAX: u32 = 2_500;
 /// The id of the first record read for the diagram is rounded down to a multiple of this, so that
 /// the diagram's start rarely moves between frames.
-const STEP: u32 = 500;
+const START_ALIGNMENT: u32 = 500;
 /// Maximum number of crashes, restarts, pauses and elections that the diagram shows from before its
 /// window of trace records.
 const EARLIER_TRANSITIONS_MAX: usize = 12;
@@ -27,7 +27,7 @@ const MILESTONES_MAX: usize = 2_000;
 /// were delivered or lost.
 const LOOKAHEAD_MAX: u32 = 1_500;
 /// Number of trace records that the diagram extends past the selected event, if that event is far
-/// in the past. The end is then rounded down to a multiple of `STEP`.
+/// in the past. The end is then rounded down to a multiple of `START_ALIGNMENT`.
 const AFTER_SELECTED: u32 = 1_000;
 /// Maximum number of oracle reports (findings raised or cleared) read per frame.
 const SIGNALS_MAX: usize = 2_000;
@@ -67,11 +67,11 @@ impl<'a> RecordSource<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct Annotation {
     /// The id of the trace record that the annotation refers to.
-    pub(super) on: EventId,
+    pub(super) record_id: EventId,
     /// Alternative captions, longest first.
     pub(super) captions: Vec<String>,
     /// The nodes or clients whose lifelines get a `▲` marker in the annotation's row.
-    pub(super) marks: Vec<Address>,
+    pub(super) marked_lifelines: Vec<Address>,
     /// The annotation's style, which shows whether it describes a fault, a heal, an error or a
     /// failure.
     pub(super) style: StyleRole,
@@ -92,9 +92,9 @@ pub(super) struct TraceWindow<'a> {
     /// the outcome of messages.
     pub(super) until: EventId,
     /// Whether the window ends at the run's current position.
-    pub(super) is_now: bool,
+    pub(super) ends_at_present: bool,
     /// The world state at the run's current position.
-    pub(super) scene: &'a WorldSnapshot,
+    pub(super) snapshot: &'a WorldSnapshot,
     /// The protocol's terminology.
     pub(super) terminology: &'static Terminology,
     /// The annotations, in record order.
@@ -111,11 +111,12 @@ impl<'a> TraceWindow<'a> {
         let session = run.session;
         let next = session.next_record().0;
         // End the diagram shortly after the selected event. Round the end down to a multiple of
-        // `STEP`, so that the diagram does not shift each time the user selects another row.
-        let after = |id: EventId| id.0.saturating_add(AFTER_SELECTED) / STEP * STEP;
+        // `START_ALIGNMENT`, so that the diagram does not shift each time the user selects another row.
+        let after =
+            |id: EventId| id.0.saturating_add(AFTER_SELECTED) / START_ALIGNMENT * START_ALIGNMENT;
         let selected = options.event.map(after);
         let until = selected.filter(|until| *until < next).unwrap_or(next);
-        let first = until.saturating_sub(READ_MAX) / STEP * STEP;
+        let first = until.saturating_sub(RECORDS_MAX) / START_ALIGNMENT * START_ALIGNMENT;
         let first = first.max(session.memory_begins().0).min(until);
         let last = until.saturating_add(LOOKAHEAD_MAX).min(next);
         let records = (first..last).map_while(|id| session.record(EventId(id))).collect();
@@ -125,8 +126,8 @@ impl<'a> TraceWindow<'a> {
             records,
             earlier_transitions: earlier_transitions(session, EventId(first)),
             until: EventId(until),
-            is_now: until == next,
-            scene: run.scene,
+            ends_at_present: until == next,
+            snapshot: run.scene,
             terminology: run.words(),
             annotations: annotations(run, EventId(first), EventId(until)),
             chain_records: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
@@ -182,7 +183,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
     let session = run.session;
     let mut remarks: Vec<Annotation> = Vec::new();
     let fault_events: Vec<_> = session.fates().take_while(|(record, ..)| *record < until).collect();
-    for (place, &(on, id, stage)) in fault_events.iter().enumerate() {
+    for (place, &(record_id, id, stage)) in fault_events.iter().enumerate() {
         let Some((fault, now)) = run.faults.iter().find(|(fault, _)| fault.id == id) else {
             continue;
         };
@@ -190,8 +191,9 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
         let is_unhealed = *now != FaultStatus::Healed && !heals;
         // Do not annotate a fault that is both old and healed. Nor annotate one that crashes,
         // pauses or restarts a node, because the diagram already has a row for that event.
-        let is_old = on < first && !is_unhealed && place + RECENT_FAULT_EVENTS < fault_events.len();
-        if is_old || changes_process_state(session, on) {
+        let is_old =
+            record_id < first && !is_unhealed && place + RECENT_FAULT_EVENTS < fault_events.len();
+        if is_old || changes_process_state(session, record_id) {
             continue;
         }
         let variant = faults::variant(&fault.spec).title();
@@ -199,18 +201,21 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
             (vec![format!("healed: {variant}"), format!("{id} is healed")], StyleRole::Healed)
         } else {
             (
-                vec![fault_descriptions::with_status(session, fault, *now), variant.to_owned()],
+                vec![
+                    fault_descriptions::describe_with_status(session, fault, *now),
+                    variant.to_owned(),
+                ],
                 StyleRole::Active,
             )
         };
-        let marks = session.targets_of(id).unwrap_or_default().to_vec();
-        remarks.push(Annotation { on, captions, marks, style: style });
+        let marked_lifelines = session.targets_of(id).unwrap_or_default().to_vec();
+        remarks.push(Annotation { record_id, captions, marked_lifelines, style: style });
     }
     let found = session.signals_before(until).take(SIGNALS_MAX).filter_map(Signal::raised);
     let mut found: Vec<&Finding> =
         found.filter(|found| !UNANNOTATED.contains(&found.property)).collect();
     found.retain(|found| {
-        !outage_or_gray_failure::explains_at(session, found.property, found.subject, found.at)
+        !outage_or_gray_failure::was_plain_outage(session, found.property, found.subject, found.at)
     });
     found.reverse();
     let mut reported: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
@@ -230,11 +235,16 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
             let violation = display_names::for_property(finding.property).violation.to_owned();
             let captions =
                 vec![fault_descriptions::headline(&session.evidence(finding)), violation];
-            let on = finding.event;
-            remarks.push(Annotation { on, captions, marks: Vec::new(), style: style });
+            let record_id = finding.event;
+            remarks.push(Annotation {
+                record_id,
+                captions,
+                marked_lifelines: Vec::new(),
+                style: style,
+            });
         }
     }
-    remarks.sort_by_key(|remark| remark.on);
+    remarks.sort_by_key(|remark| remark.record_id);
     remarks
 }
 

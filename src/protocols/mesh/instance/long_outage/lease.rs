@@ -41,8 +41,8 @@ impl Step<'_> {
     }
 
     pub(super) fn renew_lease(&mut self) {
-        if self.s.is_serving() {
-            self.start_internal_job(WorkOrigin::Lease);
+        if self.state.is_serving() {
+            self.start_internal_job(WorkOrigin::LeaseRenewal);
         } else {
             self.on_renewal(false);
         }
@@ -51,17 +51,17 @@ impl Step<'_> {
     pub(in crate::protocols::mesh::instance) fn on_renewal(&mut self, is_granted: bool) {
         let Some(lease) = &self.service.spec.lease else { return };
         let Some(call) = self.service.spec.needs.get(&lease.from) else { return };
-        if self.s.recovery.is_paused() {
+        if self.state.recovery.is_paused() {
             return;
         }
         if is_granted {
-            self.s.recovery.failed_renewals = 0;
+            self.state.recovery.failed_renewals = 0;
             self.set_impaired(NO_LEASE, false);
             self.arm(Timer::Recovery(Renewal), lease.renew_after);
             return self.arm(Timer::Recovery(Expiry), lease.duration);
         }
-        let doubled = Span(call.wait.0 << self.s.recovery.failed_renewals.min(DOUBLINGS_MAX));
-        self.s.recovery.failed_renewals += 1;
+        let doubled = Span(call.wait.0 << self.state.recovery.failed_renewals.min(DOUBLINGS_MAX));
+        self.state.recovery.failed_renewals += 1;
         let longest = doubled.min(call.max_retry_delay.unwrap_or(lease.duration));
         let delay = if call.backoff { Span::ZERO..=longest } else { call.wait..=call.wait };
         self.out.arm(Timer::Recovery(Renewal), delay);

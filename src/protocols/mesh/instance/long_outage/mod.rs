@@ -125,16 +125,16 @@ pub(crate) struct Recovery {
 }
 
 impl Recovery {
-    fn has(&self, impairment: &'static str) -> bool {
+    fn has_impairment(&self, impairment: &'static str) -> bool {
         self.impairments.contains(&impairment)
     }
 
     pub fn is_paused(&self) -> bool {
-        self.has(PAUSED)
+        self.has_impairment(PAUSED)
     }
 
     pub fn is_in_crash_loop(&self) -> bool {
-        self.has(CRASH_LOOP)
+        self.has_impairment(CRASH_LOOP)
     }
 }
 
@@ -149,8 +149,8 @@ impl Step<'_> {
 
     pub(super) fn on_control(&mut self, from: Address, message: Control) {
         match message {
-            Control::Action(index) => self.carry_out(from, index),
-            _ if self.s.recovery.is_in_crash_loop() => {}
+            Control::Action(index) => self.perform_action(from, index),
+            _ if self.state.recovery.is_in_crash_loop() => {}
             Control::Fetch => self.send_log(from),
             Control::Log(writes, as_of) => self.on_log(writes, as_of),
             Control::Promoted(writes) => self.on_promoted(from, writes),
@@ -169,38 +169,38 @@ impl Step<'_> {
             RecoveryTimer::Expiry => _ = self.set_impaired(NO_LEASE, true),
             RecoveryTimer::Replicate => self.replicate(),
             RecoveryTimer::Failover => self.fail_over(),
-            RecoveryTimer::Release => self.publish(),
-            RecoveryTimer::Poll => self.poll(),
+            RecoveryTimer::Release => self.publish_update(),
+            RecoveryTimer::Poll => self.poll_for_update(),
         }
     }
 
     /// Returns the error that this instance gives to every request while it is in a crash loop, is
     /// a demoted primary or has no lease. Returns `None` otherwise.
     pub(super) fn refusal(&self) -> Option<Answer> {
-        let state = &self.s.recovery;
-        if state.has(CRASH_LOOP) || state.has(DEMOTED) {
+        let state = &self.state.recovery;
+        if state.has_impairment(CRASH_LOOP) || state.has_impairment(DEMOTED) {
             return Some(Answer::Refused);
         }
-        state.has(NO_LEASE).then_some(Answer::Failed)
+        state.has_impairment(NO_LEASE).then_some(Answer::Failed)
     }
 
     /// Returns the status of a successful response: stale if this is a lagging replica, and
     /// complete otherwise.
     pub(super) fn freshness(&self) -> Answer {
-        if self.s.recovery.has(LAGGING) { Answer::Old } else { Answer::Whole }
+        if self.state.recovery.has_impairment(LAGGING) { Answer::Old } else { Answer::Whole }
     }
 
     /// Sets or clears an abnormal condition, such as `CRASH_LOOP`, and reports it to the trace.
     /// Returns whether the condition changed.
     fn set_impaired(&mut self, by: &'static str, is_impaired: bool) -> bool {
-        if self.s.recovery.has(by) == is_impaired {
+        if self.state.recovery.has_impairment(by) == is_impaired {
             return false;
         }
         if is_impaired {
-            self.s.recovery.impairments.push(by);
+            self.state.recovery.impairments.push(by);
             self.out.note(ProtocolEvent::Impaired { by });
         } else {
-            self.s.recovery.impairments.retain(|known| *known != by);
+            self.state.recovery.impairments.retain(|known| *known != by);
             self.out.note(ProtocolEvent::Mended { by });
         }
         true

@@ -19,18 +19,25 @@ pub(super) struct IncidentResponse {
 
 impl<'a> Step<'a> {
     fn next_action(&self) -> Option<&'a ActionSpec> {
-        self.service.spec.repairs.as_ref()?.actions.get(usize::from(self.s.recovery.response.next))
+        self.service
+            .spec
+            .repairs
+            .as_ref()?
+            .actions
+            .get(usize::from(self.state.recovery.response.next))
     }
 
     /// Starts the operators' scripted incident response. The script runs to its end even if the
     /// outage ends by itself.
     pub(in crate::protocols::mesh) fn begin_response(&mut self) {
-        self.s.recovery.response.has_noticed = true;
+        self.state.recovery.response.has_noticed = true;
         self.schedule_action();
     }
 
     pub(super) fn schedule_action(&mut self) {
-        if let Some(action) = self.next_action().filter(|_| self.s.recovery.response.has_noticed) {
+        if let Some(action) =
+            self.next_action().filter(|_| self.state.recovery.response.has_noticed)
+        {
             let wait = Instant(action.at.0).since(self.out.monotonic());
             self.arm(Timer::Recovery(RecoveryTimer::Action), wait);
         }
@@ -38,16 +45,16 @@ impl<'a> Step<'a> {
 
     pub(super) fn send_due_action(&mut self) {
         let Some(action) = self.next_action() else { return };
-        let index = self.s.recovery.response.next;
-        self.report(InstanceEvent::Action { index });
+        let index = self.state.recovery.response.next;
+        self.report_event(InstanceEvent::Action { index });
         for instance in self.mesh.layout.instances(&action.on) {
             self.out.send(instance, Message::Control(Control::Action(index)));
         }
-        self.s.recovery.response.next += 1;
+        self.state.recovery.response.next += 1;
         self.schedule_action();
     }
 
-    pub(super) fn carry_out(&mut self, operators: Address, index: u8) {
+    pub(super) fn perform_action(&mut self, operators: Address, index: u8) {
         let repairs = self.mesh.layout.of(operators).and_then(|team| team.spec.repairs.as_ref());
         let Some(action) = repairs.and_then(|it| it.actions.get(usize::from(index))) else {
             return;
@@ -64,11 +71,12 @@ impl<'a> Step<'a> {
                 }
             }
             Action::Workers(workers) => {
-                self.s.recovery.workers = Some(workers);
+                self.state.recovery.workers = Some(workers);
                 self.start_queued();
             }
             Action::Restore(duration) => {
-                let is_damaged = self.s.recovery.has(DIVERGED) || self.s.recovery.has(CRASH_LOOP);
+                let is_damaged = self.state.recovery.has_impairment(DIVERGED)
+                    || self.state.recovery.has_impairment(CRASH_LOOP);
                 if is_damaged && self.set_impaired(RESTORING, true) {
                     let duration = duration.sample(|range| self.out.draw(range));
                     self.arm(Timer::Recovery(RecoveryTimer::Restored), duration);

@@ -20,7 +20,7 @@ pub(super) struct Replication {
     /// When this replica last applied entries from the primary's log.
     applied_at: Instant,
     /// For a promoted replica, the length of its log when it was promoted.
-    promoted_with: Option<u32>,
+    promoted_log_length: Option<u32>,
     /// For a demoted primary, the instance that replaced it.
     successor: Option<Address>,
     wants_failback: bool,
@@ -28,19 +28,19 @@ pub(super) struct Replication {
 
 impl Step<'_> {
     fn is_primary(&self) -> bool {
-        let state = &self.s.recovery.replication;
-        state.promoted_with.is_some()
+        let state = &self.state.recovery.replication;
+        state.promoted_log_length.is_some()
             || self.service.spec.replica_of.is_none() && state.successor.is_none()
     }
 
     pub(in crate::protocols::mesh::instance) fn count_write(&mut self) {
-        let writes = self.s.recovery.replication.writes;
-        self.s.recovery.replication.writes = writes.saturating_add(self.is_primary().into());
+        let writes = self.state.recovery.replication.writes;
+        self.state.recovery.replication.writes = writes.saturating_add(self.is_primary().into());
     }
 
     pub(super) fn boot_replication(&mut self) {
         let Some(spec) = &self.service.spec.replica_of else { return };
-        let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
+        let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
         (state.as_of, state.applied_at) = (now, now);
         self.out.arm(Timer::Recovery(Replicate), Span::ZERO..=spec.interval);
         self.arm_failover(spec);
@@ -55,7 +55,7 @@ impl Step<'_> {
     pub(super) fn replicate(&mut self) {
         let Some(spec) = &self.service.spec.replica_of else { return };
         self.arm(Timer::Recovery(Replicate), spec.interval);
-        let promoted_with = self.s.recovery.replication.promoted_with;
+        let promoted_with = self.state.recovery.replication.promoted_log_length;
         for primary in self.mesh.layout.instances(&spec.primary) {
             let message = promoted_with.map_or(Control::Fetch, Control::Promoted);
             self.out.send(primary, Message::Control(message));
@@ -64,7 +64,7 @@ impl Step<'_> {
     }
 
     fn check_lag(&mut self, spec: &ReplicaSpec) {
-        let lag = self.out.monotonic().since(self.s.recovery.replication.as_of);
+        let lag = self.out.monotonic().since(self.state.recovery.replication.as_of);
         self.set_impaired(LAGGING, !self.is_primary() && lag > spec.max_lag);
     }
 
@@ -74,9 +74,9 @@ impl Step<'_> {
         // be promoted, that replica has stepped down, and the failback to this primary is done.
         let spec = self.mesh.layout.of(replica).and_then(|it| it.spec.replica_of.as_ref());
         if is_primary && spec.is_some_and(|spec| spec.promote_after.is_some()) {
-            self.s.recovery.replication.wants_failback = false;
+            self.state.recovery.replication.wants_failback = false;
         }
-        let state = self.s.recovery.replication;
+        let state = self.state.recovery.replication;
         let as_of = if is_primary { self.out.monotonic() } else { state.as_of };
         self.out.send(replica, Message::Control(Control::Log(state.writes, as_of)));
     }
@@ -86,7 +86,7 @@ impl Step<'_> {
         else {
             return;
         };
-        self.s.recovery.replication.writes = writes;
+        self.state.recovery.replication.writes = writes;
         self.apply_log(spec, as_of);
         self.arm_failover(spec);
     }
@@ -94,7 +94,7 @@ impl Step<'_> {
     /// Advances the replica's data towards the time `target`, at no more than the configured
     /// catch-up speed.
     fn apply_log(&mut self, spec: &ReplicaSpec, target: Instant) {
-        let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
+        let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
         // Count at most two fetch intervals as time spent applying the log. A longer gap means that
         // the replica was disconnected, and it cannot catch up during that time.
         let elapsed = now.since(state.applied_at).min(Span(spec.interval.0 * 2));
@@ -105,9 +105,9 @@ impl Step<'_> {
     }
 
     pub(super) fn fail_over(&mut self) {
-        let state = &mut self.s.recovery.replication;
-        state.promoted_with = Some(state.writes);
-        self.report(InstanceEvent::Promoted);
+        let state = &mut self.state.recovery.replication;
+        state.promoted_log_length = Some(state.writes);
+        self.report_event(InstanceEvent::Promoted);
         self.set_impaired(LAGGING, false);
     }
 
@@ -116,7 +116,7 @@ impl Step<'_> {
     pub(super) fn on_promoted(&mut self, successor: Address, shared: u32) {
         let spec = self.mesh.layout.of(successor).and_then(|it| it.spec.replica_of.as_ref());
         let (Some(spec), now) = (spec, self.out.monotonic()) else { return };
-        let state = &mut self.s.recovery.replication;
+        let state = &mut self.state.recovery.replication;
         if state.wants_failback && state.successor.is_none() {
             // This instance has become primary again, but `successor` still announced itself as
             // primary. Either the announcement is old or `StepDown` was lost, so resend `StepDown`.
@@ -125,11 +125,11 @@ impl Step<'_> {
         if state.successor.replace(successor).is_none() {
             let stranded = state.writes.saturating_sub(shared);
             (state.writes, state.as_of, state.applied_at) = (shared, now, now);
-            self.report(InstanceEvent::Demoted { stranded });
+            self.report_event(InstanceEvent::Demoted { stranded });
             self.set_impaired(DEMOTED, true);
             self.set_impaired(DIVERGED, stranded > 0);
         }
-        if self.s.recovery.has(DIVERGED) {
+        if self.state.recovery.has_impairment(DIVERGED) {
             return self.check_lag(spec);
         }
         self.apply_log(spec, now);
@@ -137,28 +137,29 @@ impl Step<'_> {
     }
 
     pub(super) fn request_failback(&mut self) {
-        let state = &mut self.s.recovery.replication;
+        let state = &mut self.state.recovery.replication;
         state.wants_failback = state.successor.is_some();
         self.fail_back_if_ready();
     }
 
     fn fail_back_if_ready(&mut self) {
-        let state = &mut self.s.recovery;
-        let is_ready =
-            state.replication.wants_failback && !state.has(DIVERGED) && !state.has(LAGGING);
+        let state = &mut self.state.recovery;
+        let is_ready = state.replication.wants_failback
+            && !state.has_impairment(DIVERGED)
+            && !state.has_impairment(LAGGING);
         let Some(successor) = state.replication.successor.take_if(|_| is_ready) else { return };
         self.out.send(successor, Message::Control(Control::StepDown));
-        self.report(InstanceEvent::Promoted);
+        self.report_event(InstanceEvent::Promoted);
         self.set_impaired(DEMOTED, false);
     }
 
     /// Demotes a promoted replica when the original primary takes over again. This planned failback
     /// loses no writes.
     pub(super) fn step_down(&mut self) {
-        let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
-        if state.promoted_with.take().is_some() {
+        let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
+        if state.promoted_log_length.take().is_some() {
             (state.as_of, state.applied_at) = (now, now);
-            self.report(InstanceEvent::Demoted { stranded: 0 });
+            self.report_event(InstanceEvent::Demoted { stranded: 0 });
         }
     }
 }

@@ -34,26 +34,29 @@ impl Step<'_> {
         }
     }
 
-    pub(super) fn publish(&mut self) {
-        self.s.recovery.rollout.is_published = true;
-        self.report(InstanceEvent::Published);
+    pub(super) fn publish_update(&mut self) {
+        self.state.recovery.rollout.is_published = true;
+        self.report_event(InstanceEvent::Published);
     }
 
     pub(super) fn withdraw_release(&mut self) {
-        self.s.recovery.rollout.is_published = false;
+        self.state.recovery.rollout.is_published = false;
         self.out.disarm(Timer::Recovery(Release));
     }
 
-    pub(super) fn poll(&mut self) {
+    pub(super) fn poll_for_update(&mut self) {
         let Some(updates) = &self.service.spec.updates else { return };
         self.arm(Timer::Recovery(Poll), updates.interval);
-        for publisher in self.mesh.layout.instances(&updates.from).filter(|_| self.s.is_serving()) {
+        for publisher in
+            self.mesh.layout.instances(&updates.from).filter(|_| self.state.is_serving())
+        {
             self.out.send(publisher, Message::Control(Control::Poll));
         }
     }
 
     pub(super) fn on_poll(&mut self, subscriber: Address) {
-        let (Some(release), state) = (&self.service.spec.release, &self.s.recovery.rollout) else {
+        let (Some(release), state) = (&self.service.spec.release, &self.state.recovery.rollout)
+        else {
             return;
         };
         let subscribers = &self.service.subscribers;
@@ -78,6 +81,6 @@ impl Step<'_> {
     }
 
     pub(super) fn on_loaded(&mut self, subscriber: Address) {
-        self.s.recovery.rollout.loaded.insert(subscriber);
+        self.state.recovery.rollout.loaded.insert(subscriber);
     }
 }
