@@ -12,7 +12,7 @@ use faultlab::protocols::ProtocolSpec;
 use faultlab::protocols::raft::RaftSpec;
 use faultlab::sim::Span;
 use faultlab::tui::input::keymap::Keymap;
-use faultlab::tui::lab::overview_controls;
+use faultlab::tui::lab::build_control_hints;
 use faultlab::tui::overview::Controls;
 use faultlab::tui::{RunView, Theme, ViewOptions, overview, views};
 use ratatui::buffer::Buffer;
@@ -61,7 +61,7 @@ fn main() {
         start.elapsed()
     });
     let keymap = Keymap::default();
-    let overview = overview_controls::of_picture(&keymap);
+    let overview = build_control_hints::of_picture(&keymap);
     for (view, controls) in [("overview", Some(&overview)), ("details", None)] {
         for nodes in [5, 200, 1_000] {
             let mut session = session(nodes);

@@ -10,7 +10,6 @@
 //! `Command` and `dispatch`.
 
 pub mod commands;
-mod event_limit;
 mod explain_run;
 pub mod files;
 mod help_epilogue;
@@ -21,6 +20,7 @@ mod progress_file;
 mod report;
 mod resolve_run_argument;
 mod run_seeds;
+mod run_within_event_limit;
 mod web_build_url;
 
 use std::fmt::Display;

@@ -7,7 +7,7 @@ use super::{CliError, Result, print_error};
 use crate::cli::files;
 pub use crate::lab::RunSource;
 use crate::lab::incidents::Incident;
-use crate::lab::parse::diagnostics::same_name;
+use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};

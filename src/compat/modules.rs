@@ -4,32 +4,35 @@ pub mod sim {
     pub use crate::sim::client::breaker_state as circuit;
     pub use crate::sim::injection::{fault_primitive as lever, trigger as occasion};
     pub use crate::sim::kernel::faults::{
-        corruption as corrupt, disk_writes as writes, gray_reads as content,
-        misconfiguration as rollout,
+        corruption as corrupt, disk_writes as writes, misconfiguration as rollout,
+        stale_or_wrong_reads as content,
     };
     pub use crate::sim::model::{
-        clock, disk, network, node_state as node, topology, work_queue as service,
+        clock, disk, failure_domains as topology, network, node_runtime_state as node,
+        work_queue as service,
     };
-    pub use crate::sim::protocol::{events as note, outbox, signatures as signed};
+    pub use crate::sim::protocol::{outbox, signatures as signed, trace_events as note};
+    pub use crate::sim::typed_world as world;
     pub use crate::sim::{dyn_world as seam, rng as chance, snapshot as scene, trace as record};
 }
 
 pub mod protocols {
+    pub use crate::protocols::byzantine_generals as generals;
     pub use crate::protocols::common::{
-        blocks_and_mempool as block, deferred_events as unsaid, fault_bounds as bounds,
+        blocks_and_mempool as block, defer_until_durable as unsaid, fault_bounds as bounds,
         kv_store as kv, transaction_participant as atomic, vote_set as voters,
     };
 }
 
 pub mod protocols_mesh {
     pub use crate::protocols::mesh::{
-        human_operators as repairs, resolved_graph as layout, validate as check,
-        value_types as named,
+        config_value_types as named, human_operators as repairs, resolved_graph as layout,
+        validate as check,
     };
 }
 
 pub mod protocols_raft {
-    pub use crate::protocols::raft::membership as members;
+    pub use crate::protocols::raft::cluster_configuration as members;
 }
 
 pub mod faults {
@@ -48,8 +51,9 @@ pub mod mechanisms {
         bft_agreement as agreements, byzantine_detection as liars, clients,
         correlated_failures as placement, data_integrity as integrity, elections,
         failure_detectors as detectors, gossip as epidemics, log_replication as logs,
-        membership as members, monitoring as observers, overload as load, paxos_ballots as ballots,
-        primary_backup as leases, quorum_stores as replicas, quorums as promises,
+        membership_changes as members, monitoring as observers, overload as load,
+        paxos_ballots as ballots, primary_backup as leases, quorum_stores as replicas,
+        quorums as promises,
     };
     pub use crate::mechanisms::{circuit_breaker as breaker, load_balancer as copies};
 }
@@ -72,17 +76,18 @@ pub mod oracles {
 }
 
 pub mod oracles_errors {
+    pub use crate::oracles::errors::atomic_commit as transactions;
     pub use crate::oracles::errors::{
         deleted_item_reappears as resurrection, generals_ic1 as obeys_alike,
         generals_ic2 as obeys_commander, impaired_service as impaired,
         lagging_replica as lacks_acknowledged_data, membership_accuracy as accuracy,
         one_vote_per_term as one_vote_a_term, operators_locked_out as locked_out,
-        proven_misbehaviour as proven_culprit, unique_certificate as one_certificate,
+        proven_misbehaviour as proven_culprit, unique_prepared_certificate as one_certificate,
     };
 }
 
 pub mod oracles_errors_transactions {
-    pub use crate::oracles::errors::transactions::in_doubt as doubts;
+    pub use crate::oracles::errors::atomic_commit::in_doubt as doubts;
 }
 
 pub mod oracles_failures {
@@ -104,20 +109,21 @@ pub mod oracles_progress {
 pub mod lab {
     pub use crate::lab::incidents::builtin_summaries as incident;
     pub use crate::lab::parse::{
-        diagnostics as wording, encoding, name_lookup as named, source_map as place,
-    };
-    pub use crate::lab::query::{
-        message_paths as journeys, received_messages as hearsay, service_traffic as flow,
+        encoding, name_lookup as named, source_map as place, translate_ron_errors as wording,
     };
     pub use crate::lab::replay::token;
     pub use crate::lab::scenario::{
         build_simulation as build, builtin as embedded, overrides as setting,
-        service_graph_support as system,
+        resolve_service_graph as system,
     };
     pub use crate::lab::session::{
-        command as act, comparison_run as twin, milestone, scenario_variant as change,
+        command as act, lockstep_comparison as twin, milestone, scenario_variant as change,
     };
     pub use crate::lab::text::{fault_descriptions as words, message_label as whiteboard};
+    pub use crate::lab::trace_queries::{
+        pair_sends_and_deliveries as journeys, received_messages as hearsay,
+        service_traffic as flow,
+    };
     pub use crate::lab::{parse as reading, run_source as given};
 }
 
@@ -139,6 +145,8 @@ pub mod experiments {
     pub use crate::experiments::harness::{
         parameter, parse_sweep_values as values, statistics, table,
     };
+    pub use crate::experiments::mechanism_effects as remedies;
+    pub use crate::experiments::published_figures as published;
     pub use crate::experiments::studies::{
         commit_blocking, common_cause, flp, incident_what_ifs as outage, message_cost as messages,
         partition_divergence as divergence, phi_threshold as phi, raft_election,
@@ -208,7 +216,7 @@ pub mod tui {
         pub use crate::tui::widgets::paragraphs::wrapped;
     }
     pub mod own {
-        pub use crate::tui::app::screens::user_lessons::{find, listed, read};
+        pub use crate::tui::app::controllers::load_user_lessons::{find, listed, read};
         pub use crate::tui::home::user_lessons::*;
     }
     pub mod narrate {
@@ -216,28 +224,30 @@ pub mod tui {
         pub use crate::tui::lab::status_line::*;
     }
     pub mod help {
-        pub use crate::tui::app::screens::help::{lines, scroll_max};
+        pub use crate::tui::app::controllers::help_text::{lines, scroll_max};
     }
     pub mod palette {
-        pub use crate::tui::app::screens::palette::{find, items};
+        pub use crate::tui::app::controllers::palette_keys::{find, items};
         pub use crate::tui::overlays::palette::*;
     }
     pub mod show {
-        pub use crate::tui::app::screens::talk::{key, stand};
+        pub use crate::tui::app::controllers::navigate_talk::{key, stand};
         pub use crate::tui::lab::PlaybackBounds as Cue;
         pub use crate::tui::talk::presenter::*;
     }
 
     pub use crate::tui::input::{action, keymap as keys};
     pub use crate::tui::lab::{
-        auto_speed as tempo, comparison_run as other, overview_controls as hand,
+        auto_speed as tempo, build_control_hints as hand, comparison_run as other,
         playback_speed as pace, remedy_search as helps,
     };
     pub mod guide {
-        pub use crate::tui::app::screens::lesson::{key, open, step};
+        pub use crate::tui::app::controllers::drive_lesson::{key, open, step};
         pub use crate::tui::lab::lesson_controller::LessonController as Guide;
     }
-    pub use crate::tui::overlays::{explanation as why, prompt, share_token as share};
+    pub use crate::tui::overlays::{
+        explanation as why, modal_prompts as prompt, share_token as share,
+    };
     pub mod stage {
         pub use crate::tui::overview::{Controls as Hand, *};
     }
@@ -247,7 +257,7 @@ pub mod tui {
     pub use crate::tui::widgets::{event_glyphs as words, styled_row as text, theme};
 }
 pub mod tui_home {
-    pub use crate::tui::app::screens::home::{choices, list};
+    pub use crate::tui::app::controllers::open_home_selection::{choices, list};
 }
 
 pub mod tui_overview {
@@ -266,6 +276,7 @@ pub mod tui_overview_cluster {
 }
 
 pub mod tui_views {
+    pub use crate::tui::views::cluster_pane as grid;
     pub use crate::tui::views::{
         diagnostic_log as log, fault_chain as chain, pane_layout as layout,
         sequence_diagram as space_time,

@@ -43,8 +43,8 @@ pub mod lab {
 }
 
 pub mod lab_query_message_paths {
-    pub use crate::lab::query::message_paths::DropPoint as Spot;
-    pub use crate::lab::query::message_paths::MessagePath as Journey;
+    pub use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint as Spot;
+    pub use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath as Journey;
 }
 
 pub mod lab_replay {
@@ -60,7 +60,9 @@ pub mod lab_session_command {
 }
 
 pub mod lab_session_comparison_run {
-    pub use crate::lab::session::comparison_run::{ComparisonRun as Twin, Divergence as Parting};
+    pub use crate::lab::session::lockstep_comparison::{
+        ComparisonRun as Twin, Divergence as Parting,
+    };
 }
 
 pub mod lab_session_milestone {
@@ -132,7 +134,9 @@ pub mod sim_injection_trigger {
 }
 
 pub mod sim_model_node {
-    pub use crate::sim::model::node_state::{CrashDurability as Mood, ProcessState as Life};
+    pub use crate::sim::model::node_runtime_state::{
+        CrashDurability as Mood, ProcessState as Life,
+    };
 }
 
 pub mod sim_protocol {
@@ -143,8 +147,8 @@ pub mod sim_protocol {
 }
 
 pub mod sim_protocol_events {
-    pub use crate::sim::protocol::events::ProtocolEvent as Note;
-    pub use crate::sim::protocol::events::StoredVersion as Held;
+    pub use crate::sim::protocol::trace_events::ProtocolEvent as Note;
+    pub use crate::sim::protocol::trace_events::StoredVersion as Held;
 }
 
 pub mod sim_protocol_signatures {
@@ -241,7 +245,7 @@ pub mod experiments_matrix_seed_sweep {
 }
 
 pub mod experiments_remedies {
-    pub use crate::experiments::remedies::MechanismRow as Line;
+    pub use crate::experiments::mechanism_effects::MechanismRow as Line;
 }
 
 pub mod experiments_studies_incident_what_ifs {
@@ -266,11 +270,11 @@ pub mod lab_incidents_builtin_summaries {
 }
 
 pub mod lab_query_received_messages {
-    pub use crate::lab::query::received_messages::LatestMessage as Word;
+    pub use crate::lab::trace_queries::received_messages::LatestMessage as Word;
 }
 
 pub mod lab_query_service_traffic {
-    pub use crate::lab::query::service_traffic::EdgeTraffic as Way;
+    pub use crate::lab::trace_queries::service_traffic::EdgeTraffic as Way;
 }
 
 pub mod lab_scenario_overrides {
@@ -302,7 +306,7 @@ pub mod mechanisms_circuit_breaker {
 }
 
 pub mod protocols_common_deferred_events {
-    pub use crate::protocols::common::deferred_events::DeferredEvents as Unsaid;
+    pub use crate::protocols::common::defer_until_durable::DeferredEvents as Unsaid;
 }
 
 pub mod protocols_common_transactions {
@@ -310,7 +314,9 @@ pub mod protocols_common_transactions {
 }
 
 pub mod protocols_generals {
-    pub use crate::protocols::generals::{IssuedOrder as Given, ReceivedOrders as Hearing};
+    pub use crate::protocols::byzantine_generals::{
+        IssuedOrder as Given, ReceivedOrders as Hearing,
+    };
 }
 
 pub mod protocols_gossip {
@@ -358,7 +364,7 @@ pub mod protocols_quorum_store {
 }
 
 pub mod protocols_raft_membership {
-    pub use crate::protocols::raft::membership::MembershipSchedule as Lists;
+    pub use crate::protocols::raft::cluster_configuration::MembershipSchedule as Lists;
 }
 
 pub mod protocols_swim {
@@ -380,7 +386,7 @@ pub mod sim_model_network {
 }
 
 pub mod sim_model_topology {
-    pub use crate::sim::model::topology::NodeLocation as Place;
+    pub use crate::sim::model::failure_domains::NodeLocation as Place;
 }
 
 pub mod talks_format {

@@ -413,18 +413,8 @@ impl Arrow {
                 (broken > 0 && counterexamples == 0, evidence, 2 * all, token)
             }
         };
-        let Arrow { by: by_scenario, of: of_scenario, says, source, .. } = *self;
-        Ok(Proved {
-            by: by_scenario,
-            claim: self.claim(),
-            of: of_scenario,
-            holds,
-            says,
-            evidence,
-            runs,
-            token,
-            source,
-        })
+        let Arrow { by, of, says, source, .. } = *self;
+        Ok(Proved { by, claim: self.claim(), of, holds, says, evidence, runs, token, source })
     }
 }
 

@@ -17,15 +17,15 @@ pub(crate) mod audit;
 pub mod failure_lattice;
 pub mod harness;
 pub mod matrix;
-pub mod published;
-pub mod remedies;
+pub mod mechanism_effects;
+pub mod published_figures;
 pub mod studies;
 pub mod sweep;
 
 pub use harness::parameter::{Parameter, Settings};
 pub use harness::table::{Cell, Row};
 pub use harness::trials::Trials;
-pub use published::Published;
+pub use published_figures::Published;
 use serde::Serialize;
 
 #[doc(hidden)]

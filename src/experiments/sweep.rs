@@ -15,7 +15,7 @@ use super::harness::parse_sweep_values::{Tried, Value, values};
 use super::harness::trials::parallel_map;
 #[doc(hidden)]
 pub use crate::compat::types::experiments_sweep::*;
-use crate::lab::parse::diagnostics::Wording;
+use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::OverrideError;
 use crate::lab::{Scenario, Trial};

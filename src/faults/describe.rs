@@ -307,9 +307,7 @@ impl fmt::Display for FaultSpec {
             FaultSpec::SlowDisk { .. }
             | FaultSpec::FrozenDisk { .. }
             | FaultSpec::FullDisk { .. } => self.fmt_disk_fault(f),
-            FaultSpec::EarlyAnswer { node } => {
-                write!(f, "{node} acknowledge{s} before fsync")
-            }
+            FaultSpec::EarlyAnswer { node } => write!(f, "{node} acknowledge{s} before fsync"),
             FaultSpec::Gray { .. }
             | FaultSpec::GrayContent { .. }
             | FaultSpec::GrayLink { .. }
@@ -332,9 +330,7 @@ impl fmt::Display for FaultSpec {
                 f.write_str(&configuration::own_setting_label(nodes, switch.as_deref(), *on))
             }
             FaultSpec::SoftwareBug { nodes } => write!(f, "software bug in {nodes}"),
-            FaultSpec::Surge { factor } => {
-                write!(f, "clients send {factor} times as many requests")
-            }
+            FaultSpec::Surge { factor: n } => write!(f, "clients send {n} times as many requests"),
             FaultSpec::Burst { calls: 1 } => f.write_str("burst of 1 request"),
             FaultSpec::Burst { calls } => write!(f, "burst of {calls} requests"),
             FaultSpec::Partition { kind, isolate } => {

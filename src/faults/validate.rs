@@ -67,12 +67,10 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         | FaultSpec::GrayLink { node, rate }
         | FaultSpec::Errors { node, rate }
         | FaultSpec::WrongCore { node, rate } => {
-            check_target("node", node, nodes)?;
-            check_rate(*rate)
+            check_target("node", node, nodes).and(check_rate(*rate))
         }
         FaultSpec::ChannelOmission { from, to, rate } => {
-            check_link(from, to, nodes)?;
-            check_rate(*rate)
+            check_link(from, to, nodes).and(check_rate(*rate))
         }
         FaultSpec::SlowLink { .. }
         | FaultSpec::Slow { .. }

@@ -4,7 +4,6 @@
 
 pub(crate) mod incidents;
 pub mod parse;
-pub mod query;
 pub mod replay;
 pub mod run_source;
 pub mod scenario;
@@ -12,6 +11,7 @@ pub(crate) mod service_levels;
 pub mod session;
 mod simulation_driver;
 pub mod text;
+pub mod trace_queries;
 
 pub use incidents::builtin_summaries::Incident;
 pub use parse::encoding::decode;
@@ -22,12 +22,12 @@ pub use run_source::RunSource;
 pub use scenario::custom_protocol::CustomProtocol;
 pub use scenario::file_with_what_ifs::{ScenarioFile, WhatIf, read_described};
 pub use scenario::headless_run::Trial;
-pub use scenario::service_graph_support::Names;
+pub use scenario::resolve_service_graph::Names;
 pub use scenario::validate::RUN_MAX;
 pub use scenario::voting_members::VotingMembers;
 pub use scenario::{Scenario, read_scenario};
 pub use session::command::{Fault, FaultStatus, Origin, RunCommand};
-pub use session::comparison_run::ComparisonRun;
+pub use session::lockstep_comparison::ComparisonRun;
 pub use session::milestone::{Kind, Milestone, MilestoneEvent};
 pub use session::scenario_variant::Change;
 pub use session::{Seek, Session};

@@ -1,7 +1,7 @@
 //! The built-in lessons.
 
 use super::format::Lesson;
-use super::read::read_lesson;
+use super::parse_lesson::read_lesson;
 use crate::lab::Report;
 use crate::lab::scenario::builtin;
 

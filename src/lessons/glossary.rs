@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
-use crate::lab::parse::diagnostics::same_name;
+use crate::lab::parse::translate_ron_errors::same_name;
 
 /// A group of related terms.
 #[derive(Debug, Deserialize)]

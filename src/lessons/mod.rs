@@ -21,8 +21,8 @@ pub mod format;
 pub(crate) mod glossary;
 pub mod lint;
 pub mod page_content;
+mod parse_lesson;
 pub mod progress;
-mod read;
 #[cfg(test)]
 mod tests;
 pub mod tutor;
@@ -37,8 +37,8 @@ pub use lint::autoplay::{Choices, Transcript, play};
 pub use lint::lint;
 pub(crate) use page_content::Offer;
 pub use page_content::{Input, Page};
+pub use parse_lesson::read_lesson;
 pub use progress::{Damage, LessonProgress, Progress};
-pub use read::read_lesson;
 pub use tutor::Tutor;
 pub use tutor::run_control::GRACE;
 

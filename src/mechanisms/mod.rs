@@ -52,7 +52,7 @@ pub static MECHANISMS: &[&[Mechanism]] = &[
     &catalogue::paxos_ballots::BALLOTS,
     &catalogue::overload::LOAD,
     &catalogue::log_replication::LOGS,
-    &catalogue::membership::MEMBERS,
+    &catalogue::membership_changes::MEMBERS,
     &catalogue::quorums::PROMISES,
     &catalogue::data_integrity::INTEGRITY,
     &catalogue::quorum_stores::REPLICAS,

@@ -197,7 +197,7 @@ impl FailureImpact {
     }
 
     /// Returns the maximum number of nodes that `faults` affected at the same time.
-    pub fn fault_extents(&self, faults: impl Iterator<Item = FaultId>) -> usize {
+    pub fn max_affected_nodes(&self, faults: impl Iterator<Item = FaultId>) -> usize {
         let extents: Vec<&FaultExtent> =
             faults.filter_map(|fault| self.fault_extents.get(&fault)).collect();
         let at_once = extents.iter().map(|last| {

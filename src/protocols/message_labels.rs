@@ -15,7 +15,7 @@ type Labeller = fn(&MessageSummary, Option<&MessageSummary>) -> Option<Label>;
 const LABELLERS: [Labeller; PROTOCOLS.len()] = [
     super::raft::message::label,
     super::quorum_store::message::label,
-    super::generals::message::label,
+    super::byzantine_generals::message::label,
     super::gossip::message::label,
     super::swim::message::label,
     super::phi_accrual::label,

@@ -7,9 +7,9 @@
 //!
 //! To add a protocol, add a module that implements `sim::Protocol` and an entry in the catalogue.
 
+pub mod byzantine_generals;
 pub mod common;
 mod descriptions;
-pub mod generals;
 pub mod gossip;
 pub mod hotstuff;
 pub mod mesh;
@@ -39,7 +39,7 @@ use crate::sim::{MessageKind, Span, SpanRange, Terminology};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ProtocolSpec {
     Raft(raft::RaftSpec),
-    Generals(generals::GeneralsSpec),
+    Generals(byzantine_generals::GeneralsSpec),
     PhiAccrual(phi_accrual::PhiSpec),
     /// A leaderless replicated store with read and write quorums.
     QuorumStore(quorum_store::QuorumSpec),
@@ -70,7 +70,7 @@ impl ProtocolSpec {
     pub const fn entry(&self) -> &'static Entry {
         match self {
             ProtocolSpec::Raft(_) => &raft::ENTRY,
-            ProtocolSpec::Generals(_) => &generals::ENTRY,
+            ProtocolSpec::Generals(_) => &byzantine_generals::ENTRY,
             ProtocolSpec::PhiAccrual(_) => &phi_accrual::ENTRY,
             ProtocolSpec::QuorumStore(_) => &quorum_store::ENTRY,
             ProtocolSpec::Gossip(_) => &gossip::ENTRY,
@@ -172,7 +172,7 @@ pub struct Entry {
 pub static PROTOCOLS: &[&Entry] = &[
     &raft::ENTRY,
     &quorum_store::ENTRY,
-    &generals::ENTRY,
+    &byzantine_generals::ENTRY,
     &gossip::ENTRY,
     &swim::ENTRY,
     &phi_accrual::ENTRY,

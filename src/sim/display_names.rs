@@ -3,7 +3,7 @@
 //! The strings that identify events and timers are exported in traces and must not change.
 //! `note_text` and `timer_title` map them to user-facing text.
 
-use super::protocol::events::LOCKED_OUT;
+use super::protocol::trace_events::LOCKED_OUT;
 
 /// Trace text for a service instance that received a stop command.
 pub(crate) const STOPPED: &str = "it was told to stop, and answers nobody";

@@ -21,7 +21,7 @@ pub mod rng;
 pub mod snapshot;
 pub mod time;
 pub mod trace;
-pub mod world;
+pub mod typed_world;
 
 pub use address::Address;
 pub use client::{
@@ -35,16 +35,16 @@ pub use injection::fault_primitive::{
 };
 pub use injection::trigger::{Choice, Trigger, TriggerEvent};
 pub use kernel::faults::misconfiguration::Setting;
+pub use model::failure_domains::{Domain, NodeLocation, Topology};
 pub use model::network::{Latency, LinkImpairment, Network};
-pub use model::node_state::{CrashDurability, ProcessState};
-pub use model::topology::{Domain, NodeLocation, Topology};
+pub use model::node_runtime_state::{CrashDurability, ProcessState};
 pub use model::work_queue::Service;
-pub use protocol::events::{ProtocolEvent, Role, Slot, StoredVersion};
 pub use protocol::outbox::Outbox;
 pub use protocol::service_events::{
     CallEvent, CallFailure, Exit, InstanceEvent, ProbeFailure, ProbeKind, Rejection,
 };
 pub use protocol::signatures::{ByzantineSigner, LieKind, Signed};
+pub use protocol::trace_events::{ProtocolEvent, Role, Slot, StoredVersion};
 pub use protocol::{
     Asks, Calls, Effect, Enumerable, Event, Flip, LogRow, MessageClass, MessageKind,
     MessageSummary, NodeStatus, Protocol, Report, Terminology, TimerKind, WriteId,
@@ -54,7 +54,7 @@ pub use snapshot::{
 };
 pub use time::{Instant, Rate, Span, SpanRange};
 pub use trace::{CausalParent, DropReason, EventId, EventKind, Record, TraceLevel, TraceSink};
-pub use world::{Setup, World};
+pub use typed_world::{Setup, World};
 
 #[doc(hidden)]
 pub use crate::compat::modules::sim::*;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::address::Address;
 use super::injection::fault_primitive::FaultId;
-use super::model::node_state::{CrashDurability, ProcessState};
-use super::model::topology::NodeLocation;
+use super::model::failure_domains::NodeLocation;
+use super::model::node_runtime_state::{CrashDurability, ProcessState};
 use super::protocol::{MessageSummary, NodeStatus, Report};
 use super::time::{Instant, Span};
 use super::trace::EventId;

@@ -11,10 +11,10 @@ use smallvec::SmallVec;
 use super::address::Address;
 use super::client::ClientReport;
 use super::injection::fault_primitive::{CorruptionSite, FaultId, FaultPrimitive};
-use super::model::node_state::ProcessState;
+use super::model::node_runtime_state::ProcessState;
 use super::protocol::MessageSummary;
-use super::protocol::events::ProtocolEvent;
 use super::protocol::service_events::CallEvent;
+use super::protocol::trace_events::ProtocolEvent;
 use super::time::Instant;
 #[doc(hidden)]
 pub use crate::compat::types::sim_trace::*;

@@ -6,9 +6,9 @@ use unicode_width::UnicodeWidthStr;
 
 use super::format::{Homework, Question, Talk, TalkStep, Variant};
 use super::validate_commands;
-use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lab::scenario::builtin;
 use crate::lab::{Problem, RUN_MAX, Scenario, read_scenario};
 use crate::sim::Span;

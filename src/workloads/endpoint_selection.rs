@@ -38,7 +38,8 @@ pub struct Rotation {
 }
 
 impl Rotation {
-    /// Creates a selector over `node_count` nodes. If `ejects_unhealthy` is set, it skips unhealthy nodes.
+    /// Creates a selector over `node_count` nodes. If `ejects_unhealthy` is set, it skips unhealthy
+    /// nodes.
     pub fn new(node_count: u16, policy: EndpointPolicy, ejects_unhealthy: bool) -> Rotation {
         let first = Address::Node(1);
         Rotation {

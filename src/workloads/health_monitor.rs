@@ -10,7 +10,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::anomaly_detection::Anomaly;
+use super::detect_unhealthy_nodes::Anomaly;
 use super::register::value;
 use crate::sim::{
     Address, CallId, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer, HealthMessage,
@@ -20,7 +20,7 @@ use crate::sim::{
 /// Maximum number of monitors in a scenario.
 pub const MONITORS_MAX: usize = 16;
 /// Monitors' probes read and write keys above this value, which no client workload uses.
-pub const RESERVED_KEYS: u64 = crate::sim::kernel::faults::gray_reads::CHECKED_KEYS;
+pub const RESERVED_KEYS: u64 = crate::sim::kernel::faults::stale_or_wrong_reads::CHECKED_KEYS;
 /// Number of keys reserved for each monitor's probes: one per possible node.
 const KEYS_PER_MONITOR: u64 = 10_000;
 /// A monitor generates the values that its probes write as if it were a client, whose number is the
@@ -156,8 +156,8 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Creates monitor `number` for a system with the given numbers of nodes and clients. If `uses_spec_probe`
-    /// is false, the monitor only pings, whichever probe type `spec` selects.
+    /// Creates monitor `number` for a system with the given numbers of nodes and clients. If
+    /// `uses_spec_probe` is false, the monitor only pings, whichever probe type `spec` selects.
     pub fn new(
         number: u16,
         spec: MonitorSpec,

@@ -6,8 +6,8 @@
 //!
 //! To add a workload, write a module with its spec and client, and add a variant to `WorkloadSpec`.
 
-mod anomaly_detection;
 pub mod any_client;
+mod detect_unhealthy_nodes;
 pub mod endpoint_selection;
 pub mod health_monitor;
 pub mod register;

@@ -92,8 +92,8 @@ pub struct Users {
 }
 
 impl Users {
-    /// Creates client `number`, with a mean time of `mean_interval` between requests. `request_mix` lists
-    /// operations other than the default, each with its share in parts per million.
+    /// Creates client `number`, with a mean time of `mean_interval` between requests. `request_mix`
+    /// lists operations other than the default, each with its share in parts per million.
     pub fn new(
         number: u16,
         mean_interval: Span,

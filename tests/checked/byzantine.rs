@@ -6,7 +6,7 @@
 //! Byzantine behaviour across several views is therefore checked with synchronous message rounds
 //! (lockstep).
 
-use faultlab::protocols::generals::{Generals, GeneralsSpec};
+use faultlab::protocols::byzantine_generals::{Generals, GeneralsSpec};
 use faultlab::protocols::hotstuff::{self, HotStuff, HotStuffSpec};
 use faultlab::protocols::pbft::{self, Pbft, PbftSpec};
 use faultlab::protocols::tendermint::{self, Tendermint, TendermintSpec};

@@ -5,7 +5,7 @@ use faultlab::lab::{RunSource, decode};
 use faultlab::lessons::{LESSONS, read_lesson};
 use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::touch_buttons::Button;
-use faultlab::tui::app::{draw, screens, touch_buttons};
+use faultlab::tui::app::{draw, controllers, touch_buttons};
 use faultlab::tui::export::html;
 use faultlab::tui::export::svg::Paper;
 use faultlab::tui::home::user_lessons::in_a_line;
@@ -205,7 +205,7 @@ impl Page {
             let read = read_lesson(name, &text).map_err(|report| in_a_line(&report));
             read.map(|_| {
                 storage::put_lesson(name, text);
-                screens::user_lessons::read(&mut self.state);
+                controllers::load_user_lessons::read(&mut self.state);
                 Start::Lesson(name.to_owned())
             })
         } else {
@@ -237,7 +237,7 @@ impl Page {
     pub fn draw(&mut self) -> String {
         let state = &mut self.state;
         if state.home.listed.is_none() {
-            screens::home::list(state);
+            controllers::open_home_selection::list(state);
         }
         let area = Rect::new(0, 0, state.size.0, state.size.1);
         let mut buffer = Buffer::empty(area);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::causes::conditions::{ConditionDetector, Focus};
-use crate::causes::containment::{self, ContainmentEvent, node_placement};
+use crate::causes::containment::{self, ContainmentEvent, contained_by_placement};
 use crate::causes::counterfactual::pin_fault_targets;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::trace::backward_slice::Slice;
@@ -102,7 +102,7 @@ impl OriginalRun {
         let errors = conditions.filter(|it| it.finding.is_some() && slice.holds(it.event));
         let (errors, end) = (errors.collect::<Vec<_>>(), finding.at + containment::LOOK_AHEAD);
         let mut containments = containment::find(memory, &index, (&suspects, begin), &errors, end);
-        containments.extend(node_placement::contained_by_placement(
+        containments.extend(contained_by_placement::contained_by_placement(
             memory,
             &index,
             (&suspects, inputs),

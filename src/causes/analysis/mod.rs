@@ -9,14 +9,14 @@
 pub(crate) mod blame_faults;
 mod build_chain;
 pub(crate) mod collect_evidence;
-mod containment_check;
-mod failure_window;
+mod credit_mechanisms;
+mod same_failure_criteria;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use blame_faults::Omission;
 use collect_evidence::{Measurements, OriginalRun};
-use failure_window::FailureWindow;
+use same_failure_criteria::FailureWindow;
 
 use super::chain::Chain;
 use super::conditions::Focus;
@@ -99,7 +99,7 @@ pub struct CauseAnalysis {
     /// A follow-up ignores failed requests when it measures slow or partial responses, because the
     /// earlier analysis explained those requests.
     is_follow_up: bool,
-    advance_replay: Option<Box<TraceReplay>>,
+    trace_replay: Option<Box<TraceReplay>>,
     original: Option<OriginalRun>,
     results: BTreeMap<RerunPurpose, (Answer, Measurements)>,
     running: Option<Box<(RerunPurpose, Retrial, Measurements)>>,
@@ -153,7 +153,7 @@ impl CauseAnalysis {
             focus: Focus::of(&session.evidence(finding)),
             preferred_faults: BTreeSet::new(),
             is_follow_up: false,
-            advance_replay: None,
+            trace_replay: None,
             original: None,
             results: BTreeMap::new(),
             running: None,
@@ -166,7 +166,7 @@ impl CauseAnalysis {
         } else {
             let run = IncrementalRun::new(analysis.replay(), end.min(finding.at + LOOK_AHEAD));
             let records = RegeneratedTrace::default();
-            analysis.advance_replay =
+            analysis.trace_replay =
                 Some(Box::new(TraceReplay { run, records, measurements: None }));
         }
         analysis
@@ -192,7 +192,7 @@ impl CauseAnalysis {
     pub fn work(&mut self, events_max: u64) -> Progress {
         let mut left = events_max;
         while left > 0 && !self.complete {
-            let spent = match self.advance_replay.take() {
+            let spent = match self.trace_replay.take() {
                 Some(recall) => self.advance_replay(recall, left),
                 None => self.advance_rerun(left),
             };
@@ -248,7 +248,7 @@ impl CauseAnalysis {
             }
             None => {}
         }
-        self.advance_replay = Some(recall);
+        self.trace_replay = Some(recall);
         spent
     }
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::rules::membership::Configurations;
+use super::rules::membership_change_errors::Configurations;
 use crate::lab::Scenario;
 use crate::lab::scenario::Characteristics;
 use crate::sim::{

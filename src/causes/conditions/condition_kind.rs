@@ -137,8 +137,8 @@ pub(crate) enum ConditionKind {
         impairment: Option<Impairment>,
         normal: Span,
     },
-    /// A call to the node times out after `caller_timeout`, while the node is still waiting for its own call
-    /// to a dependency, whose timeout is `callee_timeout`.
+    /// A call to the node times out after `caller_timeout`, while the node is still waiting for its
+    /// own call to a dependency, whose timeout is `callee_timeout`.
     StillWaiting {
         caller_timeout: Span,
         callee_timeout: Span,
@@ -289,69 +289,70 @@ impl ConditionKind {
         use ExplainedFailures::{Both, Liveness, Safety};
         use Importance::{Key, Minor, Supporting};
         match self {
-            ConditionKind::Reported(property, profile) => (property, *profile),
-            ConditionKind::QuorumLost { total, needed, .. } if *total == *needed => ("missing node", OUTAGE_RELEVANCE),
-            ConditionKind::QuorumLost { .. } => ("no quorum", OUTAGE_RELEVANCE),
-            ConditionKind::ImpairedQuorum { .. } => ("impaired quorum", OUTAGE_RELEVANCE),
-            ConditionKind::Minority { .. } => ("cut apart", (Both, Key)),
-            ConditionKind::TooManyFaulty { .. } => ("too many faulty", (Both, Key)),
-            ConditionKind::DisjointConfigurations { .. } => ("two lists of members", (Safety, Key)),
-            ConditionKind::RemovedCandidate => ("old list of members", OUTAGE_RELEVANCE),
-            ConditionKind::RoleImpaired { .. } => ("impaired role", (Both, Key)),
-            ConditionKind::HeartbeatsArrive => ("still heard", OUTAGE_RELEVANCE),
-            ConditionKind::AwaitingDetection => ("detection delay", OUTAGE_RELEVANCE),
-            ConditionKind::LateCrash => ("crash", (Both, Key)),
-            ConditionKind::Elected { .. } => ("elected", (Both, Supporting)),
-            ConditionKind::SteppedDown { .. } => ("gave up the lead", (Liveness, Supporting)),
-            ConditionKind::LeaseExpired => ("lease expired", (Both, Key)),
-            ConditionKind::DeposedLeader { .. } => ("deposed leader", (Safety, Key)),
-            ConditionKind::SplitVote { .. } => ("split vote", OUTAGE_RELEVANCE),
-            ConditionKind::Preempted => ("duel", (Liveness, Supporting)),
-            ConditionKind::RoundFailed { is_view: true, .. } => ("view timeout", OUTAGE_RELEVANCE),
-            ConditionKind::RoundFailed { .. } => ("round timeout", OUTAGE_RELEVANCE),
-            ConditionKind::Dropped(DropReason::Down) => ("away", (Safety, Supporting)),
-            ConditionKind::Dropped(DropReason::Network) => ("background loss", (Both, Minor)),
-            ConditionKind::Dropped(DropReason::Fault(_)) => ("dropped messages", (Both, Supporting)),
-            ConditionKind::Dropped(_) => ("discarded messages", (Both, Supporting)),
-            ConditionKind::Delayed { .. } => ("overdue message", (Both, Supporting)),
-            ConditionKind::RequestMessageLost { .. } => ("missed write", (Both, Key)),
-            ConditionKind::ProbeTimeouts { .. } => ("probe timeout", (Both, Key)),
-            ConditionKind::Falsified(_) => ("false word", (Both, Key)),
-            ConditionKind::Equivocation { .. } => ("disagreement", (Both, Key)),
-            ConditionKind::BitFlip(_) => ("bit flip", (Both, Key)),
-            ConditionKind::Timeouts { impairment: None, is_cut: false, .. }
-            | ConditionKind::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
-            ConditionKind::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
-            ConditionKind::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
-            ConditionKind::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),
-            ConditionKind::CallsFail { is_origin: false, .. } => ("error responses", (Liveness, Minor)),
-            ConditionKind::CallsFail { reason, .. } => (failure_id(*reason), OUTAGE_RELEVANCE),
-            ConditionKind::Queueing => ("queueing", OUTAGE_RELEVANCE),
-            ConditionKind::AttractsTraffic => ("traffic black hole", OUTAGE_RELEVANCE),
-            ConditionKind::DependencySkipped => ("missing dependency", OUTAGE_RELEVANCE),
-            ConditionKind::InstanceChange(event) => describe_instance(*event),
-            ConditionKind::LoadRise { .. } => ("load rise", OUTAGE_RELEVANCE),
-            ConditionKind::Retries => ("retries", OUTAGE_RELEVANCE),
-            ConditionKind::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
-            ConditionKind::WastedWork => ("wasted work", OUTAGE_RELEVANCE),
-            ConditionKind::BreakerOpens => ("breaker open", (Liveness, Supporting)),
-            ConditionKind::WorkersBlocked { .. } => ("workers wait", OUTAGE_RELEVANCE),
-            ConditionKind::InRotation(_) => ("in rotation", OUTAGE_RELEVANCE),
-            ConditionKind::OutOfRotation(_) => ("out of rotation", OUTAGE_RELEVANCE),
-            ConditionKind::DiskFull => ("disk full", OUTAGE_RELEVANCE),
-            ConditionKind::DiskLoss => ("forgotten writes", (Safety, Key)),
-            ConditionKind::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Key)),
-            ConditionKind::ClockSkew { .. } => ("wrong clock", (Both, Supporting)),
-            ConditionKind::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
-            ConditionKind::BadRead { .. } => ("old copy", (Safety, Key)),
-            ConditionKind::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Key)),
-            ConditionKind::AppliedTwice { .. } => ("applied twice", (Safety, Key)),
-            ConditionKind::TombstoneMissing { .. } => ("forgotten delete", (Safety, Key)),
-            ConditionKind::VoteMissing => ("missing vote", OUTAGE_RELEVANCE),
-            ConditionKind::VotesNo => ("votes no", (Liveness, Minor)),
-            ConditionKind::TransactionOutcome { .. } => ("transaction outcome", (Both, Key)),
-            ConditionKind::WithoutCoordinator { .. } => ("decided alone", (Safety, Key)),
-            ConditionKind::OtherEvent(..) => ("protocol event", (Both, Supporting)),
+            Self::Reported(property, profile) => (property, *profile),
+            Self::QuorumLost { total, needed, .. } if *total == *needed =>
+                ("missing node", OUTAGE_RELEVANCE),
+            Self::QuorumLost { .. } => ("no quorum", OUTAGE_RELEVANCE),
+            Self::ImpairedQuorum { .. } => ("impaired quorum", OUTAGE_RELEVANCE),
+            Self::Minority { .. } => ("cut apart", (Both, Key)),
+            Self::TooManyFaulty { .. } => ("too many faulty", (Both, Key)),
+            Self::DisjointConfigurations { .. } => ("two lists of members", (Safety, Key)),
+            Self::RemovedCandidate => ("old list of members", OUTAGE_RELEVANCE),
+            Self::RoleImpaired { .. } => ("impaired role", (Both, Key)),
+            Self::HeartbeatsArrive => ("still heard", OUTAGE_RELEVANCE),
+            Self::AwaitingDetection => ("detection delay", OUTAGE_RELEVANCE),
+            Self::LateCrash => ("crash", (Both, Key)),
+            Self::Elected { .. } => ("elected", (Both, Supporting)),
+            Self::SteppedDown { .. } => ("gave up the lead", (Liveness, Supporting)),
+            Self::LeaseExpired => ("lease expired", (Both, Key)),
+            Self::DeposedLeader { .. } => ("deposed leader", (Safety, Key)),
+            Self::SplitVote { .. } => ("split vote", OUTAGE_RELEVANCE),
+            Self::Preempted => ("duel", (Liveness, Supporting)),
+            Self::RoundFailed { is_view: true, .. } => ("view timeout", OUTAGE_RELEVANCE),
+            Self::RoundFailed { .. } => ("round timeout", OUTAGE_RELEVANCE),
+            Self::Dropped(DropReason::Down) => ("away", (Safety, Supporting)),
+            Self::Dropped(DropReason::Network) => ("background loss", (Both, Minor)),
+            Self::Dropped(DropReason::Fault(_)) => ("dropped messages", (Both, Supporting)),
+            Self::Dropped(_) => ("discarded messages", (Both, Supporting)),
+            Self::Delayed { .. } => ("overdue message", (Both, Supporting)),
+            Self::RequestMessageLost { .. } => ("missed write", (Both, Key)),
+            Self::ProbeTimeouts { .. } => ("probe timeout", (Both, Key)),
+            Self::Falsified(_) => ("false word", (Both, Key)),
+            Self::Equivocation { .. } => ("disagreement", (Both, Key)),
+            Self::BitFlip(_) => ("bit flip", (Both, Key)),
+            Self::Timeouts { impairment: None, is_cut: false, .. }
+            | Self::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
+            Self::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
+            Self::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
+            Self::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),
+            Self::CallsFail { is_origin: false, .. } => ("error responses", (Liveness, Minor)),
+            Self::CallsFail { reason, .. } => (failure_id(*reason), OUTAGE_RELEVANCE),
+            Self::Queueing => ("queueing", OUTAGE_RELEVANCE),
+            Self::AttractsTraffic => ("traffic black hole", OUTAGE_RELEVANCE),
+            Self::DependencySkipped => ("missing dependency", OUTAGE_RELEVANCE),
+            Self::InstanceChange(event) => describe_instance(*event),
+            Self::LoadRise { .. } => ("load rise", OUTAGE_RELEVANCE),
+            Self::Retries => ("retries", OUTAGE_RELEVANCE),
+            Self::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
+            Self::WastedWork => ("wasted work", OUTAGE_RELEVANCE),
+            Self::BreakerOpens => ("breaker open", (Liveness, Supporting)),
+            Self::WorkersBlocked { .. } => ("workers wait", OUTAGE_RELEVANCE),
+            Self::InRotation(_) => ("in rotation", OUTAGE_RELEVANCE),
+            Self::OutOfRotation(_) => ("out of rotation", OUTAGE_RELEVANCE),
+            Self::DiskFull => ("disk full", OUTAGE_RELEVANCE),
+            Self::DiskLoss => ("forgotten writes", (Safety, Key)),
+            Self::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Key)),
+            Self::ClockSkew { .. } => ("wrong clock", (Both, Supporting)),
+            Self::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
+            Self::BadRead { .. } => ("old copy", (Safety, Key)),
+            Self::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Key)),
+            Self::AppliedTwice { .. } => ("applied twice", (Safety, Key)),
+            Self::TombstoneMissing { .. } => ("forgotten delete", (Safety, Key)),
+            Self::VoteMissing => ("missing vote", OUTAGE_RELEVANCE),
+            Self::VotesNo => ("votes no", (Liveness, Minor)),
+            Self::TransactionOutcome { .. } => ("transaction outcome", (Both, Key)),
+            Self::WithoutCoordinator { .. } => ("decided alone", (Safety, Key)),
+            Self::OtherEvent(..) => ("protocol event", (Both, Supporting)),
         }
     }
 
@@ -363,11 +364,11 @@ impl ConditionKind {
     /// explanation.
     pub const fn occurrences_min(&self) -> u64 {
         match self {
-            ConditionKind::Queueing
-            | ConditionKind::SlowResponses { .. }
-            | ConditionKind::StillWaiting { .. }
-            | ConditionKind::WastedWork => 3,
-            ConditionKind::Dropped(DropReason::Down) => 5,
+            Self::Queueing
+            | Self::SlowResponses { .. }
+            | Self::StillWaiting { .. }
+            | Self::WastedWork => 3,
+            Self::Dropped(DropReason::Down) => 5,
             _ => 0,
         }
     }
@@ -381,7 +382,7 @@ impl ConditionKind {
     ) -> bool {
         let is_other = |node: Option<Address>| node.is_some_and(|node| !targets.contains(&node));
         match self {
-            ConditionKind::Dropped(reason) | ConditionKind::RequestMessageLost { reason, .. } => {
+            Self::Dropped(reason) | ConditionKind::RequestMessageLost { reason, .. } => {
                 match reason {
                     DropReason::Fault(fault) => !faults.contains(fault),
                     DropReason::Down => is_other(peer),
@@ -389,24 +390,22 @@ impl ConditionKind {
                     _ => false,
                 }
             }
-            ConditionKind::ImpairedQuorum { impaired, .. } => {
-                impaired.iter().any(|it| is_other(Some(it.1)))
-            }
-            ConditionKind::TooManyFaulty { faulty, tolerated, .. } => {
+            Self::ImpairedQuorum { impaired, .. } => impaired.iter().any(|it| is_other(Some(it.1))),
+            Self::TooManyFaulty { faulty, tolerated, .. } => {
                 faulty.iter().filter(|node| targets.contains(node)).count() <= *tolerated
             }
-            ConditionKind::RoleImpaired { .. }
-            | ConditionKind::HeartbeatsArrive
-            | ConditionKind::AwaitingDetection
-            | ConditionKind::InRotation(_)
-            | ConditionKind::AttractsTraffic
-            | ConditionKind::Timeouts { impairment: Some(_), is_cut: false, .. }
-            | ConditionKind::Falsified(_)
-            | ConditionKind::Equivocation { .. }
-            | ConditionKind::BitFlip(_)
-            | ConditionKind::DiskFull
-            | ConditionKind::DiskLoss
-            | ConditionKind::SlowResponses { impairment: Some(_), .. } => is_other(node),
+            Self::RoleImpaired { .. }
+            | Self::HeartbeatsArrive
+            | Self::AwaitingDetection
+            | Self::InRotation(_)
+            | Self::AttractsTraffic
+            | Self::Timeouts { impairment: Some(_), is_cut: false, .. }
+            | Self::Falsified(_)
+            | Self::Equivocation { .. }
+            | Self::BitFlip(_)
+            | Self::DiskFull
+            | Self::DiskLoss
+            | Self::SlowResponses { impairment: Some(_), .. } => is_other(node),
             _ => false,
         }
     }
@@ -416,7 +415,7 @@ impl ConditionKind {
     pub const fn is_evidence(&self) -> bool {
         matches!(
             self,
-            ConditionKind::RequestMessageLost { .. }
+            Self::RequestMessageLost { .. }
                 | ConditionKind::BadRead { .. }
                 | ConditionKind::TimestampsReversed { .. }
                 | ConditionKind::AppliedTwice { .. }

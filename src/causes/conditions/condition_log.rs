@@ -136,13 +136,13 @@ impl ConditionLog {
     }
 
     /// Logs one occurrence of an event, merging it with recent occurrences of the same event.
-    pub fn log_occurrence(&mut self, fact: Fact, record: &Record) {
-        self.log_measurement(fact, record, record.at, 0);
+    pub fn add_event(&mut self, fact: Fact, record: &Record) {
+        self.add_sample(fact, record, record.at, 0);
     }
 
     /// Logs one occurrence of an event that began at `since`. `size` is a measurement, such as a
     /// delay, of which the log keeps the maximum.
-    pub fn log_measurement(&mut self, fact: Fact, record: &Record, since: Instant, size: u64) {
+    pub fn add_sample(&mut self, fact: Fact, record: &Record, since: Instant, size: u64) {
         let is_recent = |index: &usize| {
             self.conditions[*index].until.is_some_and(|last| since.since(last) <= MERGE_GAP_MAX)
         };

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use cluster_state::Cluster;
 use condition_log::ConditionLog;
 use rules::Rule;
-pub(super) use rules::membership::changes_configuration as changes_membership;
+pub(super) use rules::membership_change_errors::changes_configuration as changes_membership;
 
 use crate::lab::Scenario;
 use crate::oracles::finding_facts::{self, Evidence, Request};

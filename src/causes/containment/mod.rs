@@ -7,7 +7,7 @@
 //! A rerun with the mechanism disabled shows whether it prevented a failure. A mechanism that
 //! has no trace event is only *presumed*, and is reported only if that rerun confirms it.
 
-pub(crate) mod node_placement;
+pub(crate) mod contained_by_placement;
 
 use std::collections::BTreeMap;
 
@@ -426,9 +426,9 @@ impl ContainmentSearch<'_> {
     /// proposal.
     fn on_decided(&mut self, record: &Record, who: Address, slot: u64) {
         let appended = self.appended.get(&(who, slot)).copied();
-        // Find when replication of the entry began: when `who` appended it, or else one `ROUND_DURATION`
-        // ago. Use that fallback only if a peer's message triggered the decision, since otherwise
-        // no votes were counted.
+        // Find when replication of the entry began: when `who` appended it, or else one
+        // `ROUND_DURATION` ago. Use that fallback only if a peer's message triggered the decision,
+        // since otherwise no votes were counted.
         let told = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let is_from_peer = told.is_some_and(
             |told| matches!(told.what, EventKind::Delivered { from, .. } if from.is_node()),
@@ -437,8 +437,8 @@ impl ContainmentSearch<'_> {
         let Some(since) = appended.or(lately) else { return };
         let Some(dropped_requests) = self.dropped_requests.get(&who) else { return };
         // Select the dropped messages whose recipient may still lack the entry. Skip a drop older
-        // than `ROUND_DURATION` if `who` has reached that peer since, because the peer may then have been
-        // part of the quorum.
+        // than `ROUND_DURATION` if `who` has reached that peer since, because the peer may then
+        // have been part of the quorum.
         let round = Instant(record.at.0.saturating_sub(ROUND_DURATION.0));
         let lacks = |(_, at, peer, _): &&(EventId, Instant, Address, FaultSet)| {
             *at >= round || self.last_delivery.get(&(who, *peer)).is_none_or(|heard| heard < at)

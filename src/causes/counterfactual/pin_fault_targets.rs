@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use crate::causes::containment::node_placement::majority;
+use crate::causes::containment::contained_by_placement::majority;
 use crate::causes::trace::index::Memory;
 use crate::lab::Session;
 use crate::sim::{

@@ -11,7 +11,7 @@ use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::expectations::Spellings;
-use crate::lab::scenario::warnings::warnings;
+use crate::lab::scenario::ineffective_settings::warnings;
 use crate::lab::service_levels::Recorder;
 use crate::lab::text::service_levels;
 use crate::lab::{ScenarioFile, Trial, decode, incidents, read_described};

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::{CliError, Result, print, print_json_line};
-use crate::lab::parse::diagnostics::{did_you_mean, one_of};
+use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lessons::glossary;
 use crate::lessons::glossary::{See, Term};
 use crate::tui::widgets::paragraphs::wrapped;

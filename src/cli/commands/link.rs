@@ -3,7 +3,9 @@
 use std::process::ExitCode;
 
 use crate::cli::resolve_run_argument::RunSource;
-use crate::cli::{CliError, Result, event_limit, print, resolve_run_argument, web_build_url};
+use crate::cli::{
+    CliError, Result, print, resolve_run_argument, run_within_event_limit, web_build_url,
+};
 use crate::lab::run_source::is_lesson;
 use crate::lab::{Replay, Session};
 use crate::lessons::LESSONS;
@@ -73,7 +75,7 @@ fn url_fragment(what: &str, args: &Args) -> Result<String> {
     let mut session =
         Session::new(described.scenario, args.seed.unwrap_or(resolve_run_argument::SEED));
     if let Some(at) = args.at
-        && let Some(message) = event_limit::advance(&mut session, &name, at.min(until))?
+        && let Some(message) = run_within_event_limit::advance(&mut session, &name, at.min(until))?
     {
         return refuse(message);
     }

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, wrap_hanging};
 use crate::cli::{CliError, Result, print, print_json_line};
-use crate::lab::parse::diagnostics::same_name;
 use crate::lab::parse::name_lookup;
+use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::read_scenario;
 use crate::lab::scenario::{build_simulation, builtin};
 use crate::mechanisms as catalogue;
@@ -26,7 +26,7 @@ static GROUPS: [(&str, &[Mechanism]); 16] = [
     ("Quorums and durability", &crate::mechanisms::catalogue::quorums::PROMISES),
     ("Leader election", &crate::mechanisms::catalogue::elections::ELECTIONS),
     ("Log replication", &crate::mechanisms::catalogue::log_replication::LOGS),
-    ("Membership changes", &crate::mechanisms::catalogue::membership::MEMBERS),
+    ("Membership changes", &crate::mechanisms::catalogue::membership_changes::MEMBERS),
     ("Paxos ballots", &crate::mechanisms::catalogue::paxos_ballots::BALLOTS),
     ("Leases and failover", &crate::mechanisms::catalogue::primary_backup::LEASES),
     ("Leaderless replication", &crate::mechanisms::catalogue::quorum_stores::REPLICAS),

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::cli::output::text_layout::{count, format_thousands, paragraph, wrap_hanging};
 use crate::cli::{Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::remedies::{
+use crate::experiments::mechanism_effects::{
     Comparison, Difference, MechanismRow, Metric, Played, Runs, Trend,
 };
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
@@ -151,7 +151,8 @@ impl Results {
 fn row(name: &str, width: usize, cells: [String; 4]) -> String {
     let [unsafe_runs, stalled, failed, slow] = cells;
     format!(
-        "  {name:width$}  {unsafe_runs:>11}  {stalled:>12} {failed:>COLUMN_WIDTH$} {slow:>COLUMN_WIDTH$}\n"
+        "  {name:width$}  {unsafe_runs:>11}  {stalled:>12} \
+         {failed:>COLUMN_WIDTH$} {slow:>COLUMN_WIDTH$}\n"
     )
 }
 

@@ -12,7 +12,7 @@ use crate::cli::{CliError, Result, explain_run, resolve_run_argument};
 use crate::lab::{Names, Session};
 use crate::tui::export::svg::{ExportPalette, svg};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::lab::overview_controls;
+use crate::tui::lab::build_control_hints;
 use crate::tui::overview::{Controls, Picture};
 use crate::tui::views::pane_layout::{HEIGHT_MIN, WIDTH_MIN};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
@@ -97,7 +97,7 @@ fn draw_screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
     if overview::fits(area) && !args.panes {
         let keymap = Keymap::default();
         let picture = if args.space_time { Picture::SpaceTime(None) } else { Picture::Cluster };
-        let controls = Controls { picture, ..overview_controls::of_picture(&keymap) };
+        let controls = Controls { picture, ..build_control_hints::of_picture(&keymap) };
         overview::draw(&run, &options, &controls, area, &mut buffer, &mut hits);
     } else {
         views::draw(&run, &options, area, &mut buffer, &mut hits);

@@ -10,18 +10,18 @@ use serde::Serialize;
 use crate::cli::output::multi_seed_summary::Summary;
 use crate::cli::output::run_json::Outcome;
 use crate::cli::output::service_graph::Internals;
-use crate::cli::output::service_graph::levels_json::Levels;
+use crate::cli::output::service_graph::service_levels_json::Levels;
 use crate::cli::output::trace_json;
 use crate::cli::report::{Report, Source};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, event_limit, explain_run, print, print_error,
-    print_json_line, resolve_run_argument, run_seeds,
+    CliError, NOT_AS_EXPECTED, Result, explain_run, print, print_error, print_json_line,
+    resolve_run_argument, run_seeds, run_within_event_limit,
 };
 use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::expectations::Spellings;
-use crate::lab::scenario::warnings::warnings;
+use crate::lab::scenario::ineffective_settings::warnings;
 use crate::lab::service_levels::ObjectiveResult;
 use crate::lab::text::service_levels;
 use crate::lab::{
@@ -364,7 +364,7 @@ pub(super) fn run_to_end(
             let ScenarioFile { scenario, what_if } = *described;
             let until = until.unwrap_or(Instant(scenario.until.0));
             let mut session = Session::new(scenario, seed.unwrap_or(resolve_run_argument::SEED));
-            let limit_error = event_limit::advance(&mut session, &name, until)?;
+            let limit_error = run_within_event_limit::advance(&mut session, &name, until)?;
             Ok(FinishedRun { name, session, divergence: None, what_if, limit_error })
         }
         RunSource::Replay(replay) => {

@@ -4,8 +4,8 @@
 //! The stages are:
 //!
 //! 1. `charset` decodes the bytes.
-//! 2. `replay_tokens` replaces each replay token in the text with a placeholder. A token has a
-//!    length and a checksum, so it can be reassembled without knowing the layout of the file.
+//! 2. `extract_replay_tokens` replaces each replay token in the text with a placeholder. A token
+//!    has a length and a checksum, so it can be reassembled without knowing the layout of the file.
 //! 3. `split_rows` splits the rest into rows and cells.
 //! 4. `students_in_table` or `students_in_text` finds the student's name for each row.
 //!
@@ -13,11 +13,11 @@
 //! header, a title or prose.
 
 mod charset;
-mod email_syntax;
-mod keywords;
+mod decode_email_text;
+mod extract_replay_tokens;
 mod name_detection;
-mod replay_tokens;
 mod split_rows;
+mod spreadsheet_header_words;
 mod students_in_table;
 mod students_in_text;
 
@@ -97,12 +97,12 @@ pub(crate) fn read(bytes: &[u8]) -> Result<SubmissionList, String> {
         format!("read as {encoding}; if names look wrong, save the file with UTF-8 encoding")
     }));
     let (text, tokens) =
-        replay_tokens::extract_tokens(&email_syntax::decode_quoted_printable(&text));
+        extract_replay_tokens::extract_tokens(&decode_email_text::decode_quoted_printable(&text));
     if tokens.is_empty() {
         let found = if text.trim().is_empty() { "is empty" } else { "has no replay token" };
         return Err(format!("the list {found}; expected a name and a token (FL3-…) per student"));
     }
-    let text = email_syntax::unquote(&text);
+    let text = decode_email_text::unquote(&text);
     match split_rows::parse_table(&text, &tokens) {
         Some(rows) => students_in_table::add_students(&rows, &mut list)?,
         None => students_in_text::add_students(&split_rows::lines(&text, &tokens), &mut list),

@@ -1,7 +1,7 @@
 //! Heuristics that distinguish student names from markup, links, dates, addresses and remarks.
 
-use super::keywords;
-use super::replay_tokens::TOKEN_MARK;
+use super::extract_replay_tokens::TOKEN_MARK;
+use super::spreadsheet_header_words;
 
 /// Maximum number of words in a text that is recognised as a name.
 const NAME_WORDS_MAX: usize = 5;
@@ -104,7 +104,7 @@ pub(super) fn could_be_name(text: &str) -> bool {
     text.contains(char::is_alphabetic)
         && !has_digit(text)
         && !text.contains(['@', TOKEN_MARK])
-        && !keywords::is_remark(text)
+        && !spreadsheet_header_words::is_remark(text)
 }
 
 /// Returns whether a text is written like a name: a few words, capitalised at both ends.
@@ -117,16 +117,16 @@ pub(super) fn is_name(text: &str) -> bool {
         && words.len() <= NAME_WORDS_MAX
         && is_capitalised(words.first())
         && is_capitalised(words.last())
-        && !keywords::is_prose(text)
-        && keywords::classify_heading(text).is_none()
+        && !spreadsheet_header_words::is_prose(text)
+        && spreadsheet_header_words::classify_heading(text).is_none()
 }
 
 /// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. `is_above`
 /// means that the row precedes the first submission, where more texts count as titles.
 pub(super) fn is_title(text: &str, is_above: bool, names_have_digits: bool) -> bool {
     let is_numbered = has_digit(text) && text.contains(' ') && !names_have_digits;
-    let has_keyword = keywords::is_title(text);
-    let is_keyword = has_keyword && text.split(' ').all(keywords::is_title);
+    let has_keyword = spreadsheet_header_words::is_title(text);
+    let is_keyword = has_keyword && text.split(' ').all(spreadsheet_header_words::is_title);
     is_keyword || (has_keyword && (is_above || !is_name(text))) || (is_above && is_numbered)
 }
 
@@ -139,7 +139,8 @@ pub(super) fn extract_name(text: &str) -> String {
     let mut name: Vec<&str> = Vec::new();
     let mut follows_time = false;
     for word in text.split_whitespace() {
-        let is_label = word.ends_with(':') && keywords::classify_heading(word).is_some();
+        let is_label =
+            word.ends_with(':') && spreadsheet_header_words::classify_heading(word).is_some();
         let is_clock = follows_time && ["AM", "PM"].contains(&word.trim_end_matches([']', ':']));
         follows_time = is_time(word);
         if email(word).is_some() && !name.is_empty() {
@@ -151,9 +152,10 @@ pub(super) fn extract_name(text: &str) -> String {
         if name.is_empty() && is_bullet(word) {
             continue;
         }
-        let is_remark =
-            (keywords::is_remark(word) || keywords::is_prose(word) || word == "faultlab")
-                && !word.contains(char::is_uppercase);
+        let is_remark = (spreadsheet_header_words::is_remark(word)
+            || spreadsheet_header_words::is_prose(word)
+            || word == "faultlab")
+            && !word.contains(char::is_uppercase);
         if !name.is_empty() && (is_remark || !has_content(word) && word != "&") {
             break;
         }

@@ -1,8 +1,8 @@
 //! Splits a list of homework submissions into rows and cells, and decides whether it is a table.
 
-use super::keywords::{self, Column};
-use super::replay_tokens::{TOKEN_MARK, Token};
-use super::{email_syntax, name_detection};
+use super::extract_replay_tokens::{TOKEN_MARK, Token};
+use super::spreadsheet_header_words::{self, Column};
+use super::{decode_email_text, name_detection};
 use crate::lab::replay::token::{VERSION, is_token_char};
 
 /// Candidate column separators, in order of preference.
@@ -116,7 +116,7 @@ impl Row {
     /// looks like a person's name, so `Eve,link` and `Link,Tom` are student rows.
     pub(super) fn is_header(&self) -> bool {
         let columns: Vec<Column> =
-            self.non_empty_cells().filter_map(keywords::classify_heading).collect();
+            self.non_empty_cells().filter_map(spreadsheet_header_words::classify_heading).collect();
         let is_header = match columns[..] {
             [] => false,
             [Column::Name | Column::FirstName | Column::LastName] => true,
@@ -129,7 +129,9 @@ impl Row {
     /// Returns whether all of the row's cells are known column headings, such as `Name` or `Email`.
     pub(super) fn has_only_headings(&self) -> bool {
         self.is_header()
-            && self.non_empty_cells().all(|cell| keywords::classify_heading(cell).is_some())
+            && self
+                .non_empty_cells()
+                .all(|cell| spreadsheet_header_words::classify_heading(cell).is_some())
     }
 
     /// Returns whether the row's first replay token is in a different cell from the student's name.
@@ -161,7 +163,7 @@ pub(super) fn parse_table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
     if let [b's', b'e', b'p', b'=', separator @ 0..0x80, ..] = first.as_bytes() {
         return Some(parse_csv(text, *separator, tokens).into_iter().skip(1).collect());
     }
-    let messages = text.lines().filter_map(email_syntax::sender).count();
+    let messages = text.lines().filter_map(decode_email_text::sender).count();
     let is_mailbox = messages * 2 > tokens.len();
     let candidates = SEPARATORS.iter().rev().filter(|it| text.as_bytes().contains(it));
     let scored =

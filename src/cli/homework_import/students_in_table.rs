@@ -1,10 +1,10 @@
 //! Finds the students in a table of submissions. The columns that hold names are taken from the
 //! header, or inferred from the cells if there is none.
 
-use super::keywords::{self, Column};
-use super::replay_tokens::TOKEN_MARK;
+use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::Row;
-use super::{SubmissionList, email_syntax, name_detection};
+use super::spreadsheet_header_words::{self, Column};
+use super::{SubmissionList, decode_email_text, name_detection};
 
 /// Minimum number of digits in a student ID, which distinguishes it from a grade or a row number.
 const ID_DIGITS_MIN: usize = 4;
@@ -33,8 +33,9 @@ impl StudentColumns {
 
     fn from_header(header: &Row) -> StudentColumns {
         let all = |wanted: Column| {
-            let is_wanted =
-                move |at: &usize| keywords::classify_heading(header.cell(*at)) == Some(wanted);
+            let is_wanted = move |at: &usize| {
+                spreadsheet_header_words::classify_heading(header.cell(*at)) == Some(wanted)
+            };
             (0..header.cells.len()).filter(is_wanted)
         };
         let [first, last, name] =
@@ -64,7 +65,9 @@ impl StudentColumns {
             rows.len() > 1 && rows.iter().all(|row| row.cell(column) == rows[0].cell(column))
         };
         let is_unexplained = |column: &usize| {
-            header.is_none_or(|header| keywords::classify_heading(header.cell(*column)).is_none())
+            header.is_none_or(|header| {
+                spreadsheet_header_words::classify_heading(header.cell(*column)).is_none()
+            })
         };
         let columns = || (0..width).filter(is_unexplained);
         let is_id = |cell: &str| {
@@ -88,7 +91,8 @@ impl StudentColumns {
         let is_one_word = |at: usize| mostly(at, &|cell| !cell.contains(' '));
         let is_pair = |at: &usize| {
             let is_name = |at: usize| mostly(at, &name_detection::is_name);
-            let is_group = mostly(at + 1, &|cell| cell.len() == 1 || keywords::is_title(cell));
+            let is_group =
+                mostly(at + 1, &|cell| cell.len() == 1 || spreadsheet_header_words::is_title(cell));
             names.contains(&(at + 1))
                 && is_one_word(*at)
                 && is_name(*at) == is_name(at + 1)
@@ -203,8 +207,10 @@ impl<'a> Table<'a> {
         let is_other_text = name.is_empty()
             || is_set_apart
             || name_detection::is_title(name, is_above, self.names_have_digits)
-            || (is_alone && keywords::is_prose(name) && !name.contains(' '))
-            || (is_loose && (keywords::is_prose(name) || email_syntax::is_header(name)));
+            || (is_alone && spreadsheet_header_words::is_prose(name) && !name.contains(' '))
+            || (is_loose
+                && (spreadsheet_header_words::is_prose(name)
+                    || decode_email_text::is_header(name)));
         !is_other_text || !id.is_empty()
     }
 }
@@ -254,15 +260,15 @@ pub(super) fn add_students(rows: &[Row], list: &mut SubmissionList) -> Result<()
 /// Returns whether the table has one student per column: `row` has no names, and each of its tokens
 /// has a name in the cell above.
 fn is_transposed(row: &Row, above: &Row) -> bool {
-    row.non_empty_cells()
-        .all(|cell| cell.contains(TOKEN_MARK) || keywords::classify_heading(cell).is_some())
-        && row.tokens.iter().all(|token| name_detection::is_name(above.cell(token.cell)))
+    row.non_empty_cells().all(|cell| {
+        cell.contains(TOKEN_MARK) || spreadsheet_header_words::classify_heading(cell).is_some()
+    }) && row.tokens.iter().all(|token| name_detection::is_name(above.cell(token.cell)))
 }
 
 /// Returns the first name-like text in any cell, as a fallback for rows that do not fit the table's
 /// columns.
 fn any_name(row: &Row) -> String {
-    let cells = row.non_empty_cells().filter(|cell| !keywords::is_remark(cell));
+    let cells = row.non_empty_cells().filter(|cell| !spreadsheet_header_words::is_remark(cell));
     let mut names = cells.map(|cell| {
         name_detection::extract_name(cell.split(TOKEN_MARK).next().unwrap_or_default())
     });

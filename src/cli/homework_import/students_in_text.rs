@@ -1,8 +1,8 @@
 //! Finds the students in a list without columns: typed lines, a chat log or email messages.
 
-use super::replay_tokens::TOKEN_MARK;
+use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::Row;
-use super::{SubmissionList, email_syntax, keywords, name_detection};
+use super::{SubmissionList, decode_email_text, name_detection, spreadsheet_header_words};
 
 /// Minimum number of words in a line that is taken for a sentence.
 const SENTENCE_WORDS_MIN: usize = 7;
@@ -21,7 +21,7 @@ pub(super) fn add_students(lines: &[Row], list: &mut SubmissionList) {
 }
 
 fn sender(line: &Row) -> Option<&str> {
-    email_syntax::sender(&line.cells[0]).filter(|_| line.tokens.is_empty())
+    decode_email_text::sender(&line.cells[0]).filter(|_| line.tokens.is_empty())
 }
 
 /// Reads one email. Its replay tokens are credited to the sender, unless the body is itself a list
@@ -89,7 +89,7 @@ fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
             _ if !line.tokens.is_empty() => add_line(line, list),
             _ if is_label(line) => list.add(line, &student_name(line), student_id(line)),
             _ if (is_header(line) && line.line < first)
-                || email_syntax::is_header(&line.cells[0]) => {}
+                || decode_email_text::is_header(&line.cells[0]) => {}
             _ => list.note_skipped_row(line),
         }
     }
@@ -118,7 +118,8 @@ fn add_line(line: &Row, list: &mut SubmissionList) {
 fn student_name(line: &Row) -> String {
     let is_name = |name: &String| {
         name_detection::has_content(name)
-            && keywords::classify_heading(name) != Some(keywords::Column::Token)
+            && spreadsheet_header_words::classify_heading(name)
+                != Some(spreadsheet_header_words::Column::Token)
     };
     line.cells[0]
         .split(TOKEN_MARK)
@@ -132,7 +133,7 @@ fn student_id(line: &Row) -> &str {
 }
 
 fn is_header(line: &Row) -> bool {
-    keywords::classify_heading(&line.cells[0]).is_some()
+    spreadsheet_header_words::classify_heading(&line.cells[0]).is_some()
 }
 
 /// Returns whether a line without a replay token is a header, prose or part of a link, and so does
@@ -142,9 +143,9 @@ fn is_other_text(line: &Row) -> bool {
     let is_capitalised = name.rsplit(' ').next().is_some_and(name_detection::is_name);
     let is_link_tail = !text.contains(' ') && text.contains(['%', '&', '=']);
     is_header(line)
-        || email_syntax::is_header(text)
+        || decode_email_text::is_header(text)
         || is_link_tail
-        || keywords::is_prose(text)
+        || spreadsheet_header_words::is_prose(text)
         || (name.split(' ').count() >= SENTENCE_WORDS_MIN && !is_capitalised)
         || (name.is_empty() && student_id(line).is_empty())
 }

@@ -6,8 +6,8 @@ use std::fmt::{self, Display};
 
 use serde_json::{Value, json};
 
-use super::service_graph::levels_json;
-use super::service_graph::levels_table::objective_name;
+use super::service_graph::service_level_tables::objective_name;
+use super::service_graph::service_levels_json;
 use super::text_layout::{count, definitions, paragraph, table, wrap_hanging};
 use crate::cli::run_seeds::SeedResult;
 use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
@@ -82,13 +82,17 @@ impl Summary<'_> {
 
     pub(crate) fn to_json(&self) -> Value {
         let objective = |(index, it): (usize, Objective)| {
-            let [worst, median] = [it.worst, it.median].map(levels_json::judgement);
-            let all = self.results.iter().map(|result| levels_json::judgement(&result.slo[index]));
+            let [worst, median] = [it.worst, it.median].map(service_levels_json::judgement);
+            let all = self
+                .results
+                .iter()
+                .map(|result| service_levels_json::judgement(&result.slo[index]));
             json!({
                 "name": worst["name"], "objective": worst["objective"], "target": worst["target"],
                 "worst": worst["measured"], "median": median["measured"],
                 "measured": all.map(|it| it["measured"].clone()).collect::<Vec<_>>(),
-                "worst_seed": it.worst_seed, "unmet_seeds": it.unmet_seeds, "met": it.unmet_seeds.is_empty(),
+                "worst_seed": it.worst_seed, "unmet_seeds": it.unmet_seeds,
+                "met": it.unmet_seeds.is_empty(),
             })
         };
         let expectation = |(text, unmet): (&str, Vec<u64>)| {

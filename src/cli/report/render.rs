@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::format_times_and_ids::reformat_times_and_ids;
 use super::service_summary::Services;
 use super::{Expectations, IncidentSection, Report, Requests, Stage, TimelineEntry};
-use crate::cli::output::service_graph::{levels_chart, levels_table};
+use crate::cli::output::service_graph::{levels_chart, service_level_tables};
 use crate::cli::output::text_layout::{WIDTH, format_thousands, paragraph, wrap_hanging};
 use crate::oracles::finding::format_over_bound;
 
@@ -21,9 +21,12 @@ impl Report {
         let mut head = format!("{summary}{details}\n{heading}{}", self.requests);
         if let Some(Services { levels, slo }) = &self.services {
             if levels.overall().whole_run.requests > 0 {
-                head.extend([levels_table::phases_table(levels), levels_chart::chart(levels)]);
+                head.extend([
+                    service_level_tables::phases_table(levels),
+                    levels_chart::chart(levels),
+                ]);
             }
-            head.push_str(&levels_table::objectives_table(levels, slo));
+            head.push_str(&service_level_tables::objectives_table(levels, slo));
         }
         head
     }

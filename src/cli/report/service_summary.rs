@@ -65,7 +65,8 @@ impl Services {
     }
 
     /// Returns the period (during or after the faults) in which bad requests were clearly more
-    /// frequent than before the faults, if any. `count_bad` counts the bad requests, such as failed ones.
+    /// frequent than before the faults, if any. `count_bad` counts the bad requests, such as failed
+    /// ones.
     fn degraded_period(&self, count_bad: fn(&Stats) -> u64) -> Option<RequestFilter> {
         let [during, after] = match self.levels.faults.len() {
             1 => [" during the fault", " after the fault"],

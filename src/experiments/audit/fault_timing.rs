@@ -1,7 +1,7 @@
 //! When the faults of an audit begin and end, and how long each run lasts.
 
-use super::objectives::DEFAULT_RECOVERY;
-use super::request_rates::time_for;
+use super::configured_request_rates::time_for;
+use super::default_slos::DEFAULT_RECOVERY;
 use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation;
 use crate::lab::scenario::validate::RUN_MAX;

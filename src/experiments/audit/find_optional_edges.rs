@@ -1,7 +1,7 @@
 //! Finds the dependencies that are marked `optional` and should therefore contain a fault.
 
+use super::configured_request_rates::streams;
 use super::fix_settings::Edge;
-use super::request_rates::streams;
 use crate::lab::service_levels::RequestGroup;
 use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 

@@ -1,11 +1,11 @@
 //! The search for the smallest change that meets the SLO despite a fault.
 
-use super::candidate_fixes::{Candidates, Change};
-use super::faults::Fault;
+use super::default_slos::{has_spent_budget, missed_objectives};
+use super::faults_to_inject::Fault;
 use super::fix_settings::with_settings;
 use super::harm_score::is_regression;
-use super::objectives::{has_spent_budget, missed_objectives};
-use super::service_level_run::Simulation;
+use super::run_without_oracles::Simulation;
+use super::slo_fix_candidates::{Candidates, Change};
 use super::{Audit, Setting};
 use crate::lab::Scenario;
 use crate::lab::replay::MOVES_MAX;

@@ -4,17 +4,17 @@
 //! [`Audit::new`] measures the healthy system, [`Audit::rank`] runs the faults, and
 //! [`Audit::find_fixes`] searches for changes. The results do not depend on the number of threads.
 
-mod candidate_fixes;
+mod configured_request_rates;
+mod default_slos;
 mod fault_timing;
-mod faults;
+mod faults_to_inject;
 mod find_optional_edges;
 mod fix_search;
 mod fix_settings;
 mod harm_score;
 mod measure_call_latency;
-mod objectives;
-mod request_rates;
-mod service_level_run;
+mod run_without_oracles;
+mod slo_fix_candidates;
 #[cfg(test)]
 mod tests;
 
@@ -22,12 +22,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 pub(crate) use fault_timing::{DURATION_MAX, Schedule};
-pub(crate) use faults::{Fault, FaultKind, Severity};
+pub(crate) use faults_to_inject::{Fault, FaultKind, Severity};
 pub(crate) use fix_search::{Fix, SEEDS, SearchResult};
 pub(crate) use fix_settings::{Edge, Setting};
 use harm_score::{Harm, loses_requests};
 use measure_call_latency::{CallTimer, Latencies};
-use service_level_run::Simulation;
+use run_without_oracles::Simulation;
 
 use super::harness::trials::parallel_map;
 use crate::lab::Scenario;
@@ -115,7 +115,7 @@ impl Audit {
         duration: Option<Span>,
     ) -> Result<Audit, AuditError> {
         let layout = original.service_graph().ok_or(AuditError::NotServiceGraph)?;
-        request_rates::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
+        configured_request_rates::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
         let mut scenario =
             Scenario { faults: Vec::new(), expect: Vec::new(), cell: None, ..original.clone() };
         let mut pilot = Simulation::new(&scenario, seed, TraceLevel::Milestones);
@@ -134,9 +134,9 @@ impl Audit {
         }
         let (baseline, has_default_slo) = (run.levels(), scenario.slo.is_empty());
         if has_default_slo {
-            scenario.slo = objectives::default_slo(&layout, &baseline, schedule.duration);
+            scenario.slo = default_slos::default_slo(&layout, &baseline, schedule.duration);
         }
-        let baseline_misses = objectives::missed_objectives(&baseline, &scenario.slo);
+        let baseline_misses = default_slos::missed_objectives(&baseline, &scenario.slo);
         let (baseline_events, latencies) = (run.events(), timer.finish());
         Ok(Audit {
             scenario,
@@ -155,7 +155,7 @@ impl Audit {
     /// their objectives to be judged.
     pub fn rare_groups(&self) -> Vec<&str> {
         let is_rare = |group: RequestGroup| {
-            let time = request_rates::time_for(&self.layout, group, REQUESTS_MIN);
+            let time = configured_request_rates::time_for(&self.layout, group, REQUESTS_MIN);
             time.is_some_and(|time| time > self.schedule.duration)
         };
         let groups = RequestGroup::list(&self.layout).into_iter();
@@ -198,7 +198,7 @@ impl Audit {
             fault,
             overall: levels.overall().clone(),
             groups: levels.breakdown().cloned().collect(),
-            missed_objectives: objectives::missed_objectives(&levels, &scenario.slo),
+            missed_objectives: default_slos::missed_objectives(&levels, &scenario.slo),
             failed_optional: losers.flat_map(|(level, _)| barriers(level)).collect(),
             is_cut_short: !is_finished,
             search: None,

@@ -1,6 +1,6 @@
 //! Tests of the audit on small service graphs whose expected results can be derived by hand.
 
-use super::candidate_fixes::Candidates;
+use super::slo_fix_candidates::Candidates;
 use super::*;
 use crate::lab::read_scenario;
 use crate::lab::scenario::overrides;

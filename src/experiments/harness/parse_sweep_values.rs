@@ -1,6 +1,6 @@
 //! Parsing of the values for a parameter sweep: a list, or a range with an optional step.
 
-use crate::lab::parse::diagnostics::Wording;
+use crate::lab::parse::translate_ron_errors::Wording;
 use crate::sim::Span;
 use crate::sim::display_names::format_thousands;
 

@@ -8,9 +8,9 @@
 //! Non-goals: stored results. A cell shows the scenario's expectation next to the measured outcome.
 
 pub mod format_results;
+mod randomise_scenario;
 pub mod seed_sweep;
 mod shrink;
-mod variations;
 pub mod verdict;
 
 use format_results::CellResult;

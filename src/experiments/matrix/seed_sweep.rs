@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::randomise_scenario::randomise;
 use super::shrink::shrink;
-use super::variations::randomise;
 use super::verdict::{Judgement, expects_failure, judge_soon, play};
 use super::{Cell, ExpectedOutcome, SEED, token};
 #[doc(hidden)]

@@ -108,8 +108,8 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     let worst = verdicts.iter().filter(|verdict| affects_verdict(scenario, verdict)).min_by_key(
         |verdict| {
             let rank = match verdict.state {
-                // Failed or late requests are often just a symptom of a stall, so report the stall in
-                // preference to them. The lowest rank wins.
+                // Failed or late requests are often just a symptom of a stall, so report the stall
+                // in preference to them. The lowest rank wins.
                 State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
                 State::Violated => 0,
                 State::Stalled => 1,

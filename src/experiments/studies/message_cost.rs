@@ -17,7 +17,7 @@ use crate::experiments::{Experiment, Measured, Trials};
 use crate::lab::Trial;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::{LatencySpec, NetworkSpec, Scenario};
-use crate::protocols::generals::GeneralsSpec;
+use crate::protocols::byzantine_generals::GeneralsSpec;
 use crate::protocols::quorum_store::QuorumSpec;
 use crate::protocols::three_phase_commit::ThreePhaseCommitSpec;
 use crate::protocols::two_phase_commit::TwoPhaseCommitSpec;

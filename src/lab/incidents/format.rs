@@ -8,7 +8,7 @@ use super::scenario_reference::World;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::Scenario;
 use crate::lab::session::service_samples::{Samples, State};
-use crate::protocols::mesh::value_types::Named;
+use crate::protocols::mesh::config_value_types::Named;
 
 /// A real outage: the scenario that models it, how to display a run of it, and the facts documented
 /// by published sources.

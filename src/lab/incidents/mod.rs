@@ -9,9 +9,9 @@
 
 pub mod builtin_summaries;
 mod compare_with_sources;
-mod display_text;
 mod format;
-mod measure_run;
+mod format_values_and_sources;
+mod measure_gauges;
 #[cfg(test)]
 mod outcome_tests;
 pub(crate) mod scenario_reference;
@@ -22,7 +22,7 @@ mod what_if_run;
 use std::sync::OnceLock;
 
 pub use format::{Case, Class, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone};
-pub use measure_run::IncidentRun;
+pub use measure_gauges::IncidentRun;
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};

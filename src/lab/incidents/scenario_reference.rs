@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::Incident;
-use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lab::parse::source_map::Step;
+use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lab::scenario::builtin;
 use crate::lab::{Problem, Scenario, incidents, read_scenario};
 use crate::protocols::ProtocolSpec;

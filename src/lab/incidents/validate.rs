@@ -1,8 +1,8 @@
 //! Checks that every name in an incident file refers to something, and that values are in range.
 
-use super::display_text::{TemplateSegment, split_template};
 use super::format::{Case, Condition, Element, Incident, Measure, Statistic, Test};
-use super::measure_run::actions;
+use super::format_values_and_sources::{TemplateSegment, split_template};
+use super::measure_gauges::actions;
 use super::scenario_reference::unknown_name_error;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::parse::source_map::Step;

@@ -4,7 +4,7 @@
 //! Non-goals: legacy code pages. A file does not declare its code page, and a wrong guess would
 //! silently corrupt the text.
 
-use super::diagnostics::Wording;
+use super::translate_ron_errors::Wording;
 use super::{FILE_BYTES_MAX, Report, read_text, report};
 
 /// The advice for a file that cannot be decoded.

@@ -3,21 +3,21 @@
 //! Scenarios, lessons and replays are all parsed here. Parsing stops at the first error and never
 //! panics, whatever the input.
 
-pub mod diagnostics;
+mod autocorrect_ron;
 pub mod encoding;
-mod lenient;
 pub mod name_lookup;
 pub mod source_map;
+pub mod translate_ron_errors;
 
 use std::fmt;
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
-use diagnostics::{Wording, word};
-use lenient::LenientParser;
+use autocorrect_ron::LenientParser;
 use ron::extensions::Extensions;
 use serde::de::DeserializeOwned;
 use source_map::Step;
+use translate_ron_errors::{Wording, word};
 
 /// Maximum file size in bytes, far above that of any hand-written file.
 pub const FILE_BYTES_MAX: usize = 1 << 20;
@@ -161,14 +161,15 @@ fn check_header(name: &str, text: &str) -> Result<(), Report> {
     let length = source_map::header_length(text);
     let next = source_map::header_token_at(text, length);
     if text[next.start..].starts_with("#![") {
-        return Err(report(name, text, next, &diagnostics::malformed_header()));
+        return Err(report(name, text, next, &translate_ron_errors::malformed_header()));
     }
-    let header = lenient::with_ascii_blanks(&text[..length]);
+    let header = autocorrect_ron::with_ascii_blanks(&text[..length]);
     ron::from_str::<()>(&format!("{header}()")).map_err(|error| {
         let is_name = matches!(error.code, ron::Error::NoSuchExtension(_));
         let at = if is_name { error.span.start } else { error.span.end };
         let range = source_map::header_token_at(text, source_map::offset(text, at.line, at.col));
-        let wording = if is_name { word(&error.code) } else { diagnostics::malformed_header() };
+        let wording =
+            if is_name { word(&error.code) } else { translate_ron_errors::malformed_header() };
         report(name, text, range, &wording)
     })
 }

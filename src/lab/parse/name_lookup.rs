@@ -1,6 +1,6 @@
 //! Name lookup that ignores case and separators: `Raft`, `leader_crash`, `two phase commit`.
 
-use super::diagnostics::{did_you_mean, same_name};
+use super::translate_ron_errors::{did_you_mean, same_name};
 use crate::protocols::{Entry, PROTOCOLS};
 
 /// Returns the first of `names` that equals `typed`, ignoring case and separators.

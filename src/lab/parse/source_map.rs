@@ -9,7 +9,7 @@
 
 use std::ops::Range;
 
-use super::diagnostics::same_name;
+use super::translate_ron_errors::same_name;
 use crate::protocols::mesh::renamed_fields;
 
 /// Maximum nesting depth. The parser rejects deeper values.

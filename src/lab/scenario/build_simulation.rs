@@ -1,16 +1,16 @@
 //! Builds the simulated world, the oracles and the input schedule for a scenario.
 
-use super::service_graph_support::Names;
+use super::resolve_service_graph::Names;
 use super::{
     LatencySpec, Mechanism, NetworkSpec, PlannedFault, Scenario, TopologySpec, VersionsSpec,
-    service_graph_support,
+    resolve_service_graph,
 };
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::mechanisms::setting_id;
 use crate::oracles::{Bounds, OF_LOAD, OF_MONITORS, OracleSet};
 use crate::protocols::ProtocolSpec;
-use crate::protocols::generals::Generals;
+use crate::protocols::byzantine_generals::Generals;
 use crate::protocols::gossip::Gossip;
 use crate::protocols::hotstuff::HotStuff;
 use crate::protocols::mesh::Mesh;
@@ -97,7 +97,7 @@ pub fn world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<dyn Si
         ProtocolSpec::Mesh(spec) => {
             let mesh = Mesh::new(spec);
             let users =
-                service_graph_support::users(&mesh.layout).into_iter().map(Actor::Users).collect();
+                resolve_service_graph::users(&mesh.layout).into_iter().map(Actor::Users).collect();
             world_with_clients(mesh, users, scenario, seed, sink)
         }
     }
@@ -309,7 +309,7 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 /// Builds the injection plan for a fault. `heal_after` overrides the fault's own duration.
 pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
     let mut plan =
-        faults::plan(&service_graph_support::resolve_targets(scenario, fault), scenario.nodes);
+        faults::plan(&resolve_service_graph::resolve_targets(scenario, fault), scenario.nodes);
     for (_, primitive) in &mut plan.steps {
         if let FaultPrimitive::Turn { switch: Some(switch), .. } = primitive {
             *switch = setting_id(switch).to_owned();
@@ -323,7 +323,7 @@ pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) ->
 pub fn bounds(scenario: &Scenario) -> Bounds {
     Bounds {
         deadline: match &scenario.protocol {
-            ProtocolSpec::Mesh(spec) => service_graph_support::client_deadline(spec),
+            ProtocolSpec::Mesh(spec) => resolve_service_graph::client_deadline(spec),
             _ => scenario.workload.deadline(),
         },
         on_time: scenario.bounds.on_time,

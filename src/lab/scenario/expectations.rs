@@ -6,13 +6,13 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::Expectation;
-use crate::lab::parse::diagnostics::same_name;
 use crate::lab::parse::source_map;
+use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::{WhatIf, read_ron};
 use crate::oracles;
 use crate::oracles::display_names::{self, PropertyNames};
 use crate::oracles::{Severity, State, Verdict};
-use crate::protocols::mesh::value_types::Named;
+use crate::protocols::mesh::config_value_types::Named;
 
 /// An expectation in any spelling that a scenario file accepts. It is normalised to an
 /// [`Expectation`] with a property id when read, so that the spelling does not affect the
@@ -97,8 +97,8 @@ impl Spelling {
 /// A scenario file's expectations exactly as they are written in it, for quoting in error messages.
 #[derive(Debug)]
 pub(crate) struct Spellings {
-    quote_expectation: Vec<Spelling>,
-    quote_what_if: Option<Named<Spelling>>,
+    expect: Vec<Spelling>,
+    what_if: Option<Named<Spelling>>,
 }
 
 impl Spellings {
@@ -109,20 +109,20 @@ impl Spellings {
             let [_, value] = source_map::locate_field(text, name)?;
             read_ron(name, text.get(value)?).ok()
         }
-        let quote_expectation = field(text, "expect").unwrap_or_default();
-        Spellings { quote_expectation, quote_what_if: field(text, "what_if") }
+        let expect = field(text, "expect").unwrap_or_default();
+        Spellings { expect, what_if: field(text, "what_if") }
     }
 
     /// Formats entry `index` of the scenario file's `expect` list, exactly as it is written in the
     /// file.
     pub(crate) fn quote_expectation(&self, index: usize, expectation: &Expectation) -> String {
-        Spelling::quote(self.quote_expectation.get(index), expectation)
+        Spelling::quote(self.expect.get(index), expectation)
     }
 
-    /// Formats an entry of the scenario file's `quote_what_if` map, quoting its expectation exactly as it
-    /// is written in the file.
+    /// Formats an entry of the scenario file's `what_if` map, quoting its expectation exactly
+    /// as it is written in the file.
     pub(crate) fn quote_what_if(&self, entry: &WhatIf) -> String {
-        let mut entries = self.quote_what_if.iter().flat_map(Named::iter);
+        let mut entries = self.what_if.iter().flat_map(Named::iter);
         let spelling = entries.find(|(change, _)| *change == entry.change).map(|(_, found)| found);
         format!("{:?}: {}", entry.change, Spelling::quote(spelling, entry.expect()))
     }

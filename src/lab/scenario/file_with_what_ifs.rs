@@ -5,12 +5,12 @@ use std::fmt;
 use std::ops::ControlFlow;
 
 use super::validate::{EXPECTATIONS_MAX, require};
-use super::{Expectation, Scenario, overrides, service_graph_support};
-use crate::lab::parse::diagnostics::Wording;
+use super::{Expectation, Scenario, overrides, resolve_service_graph};
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
+use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::parse::{Problem, Report, source_map};
 use crate::lab::{Trial, parse};
-use crate::protocols::mesh::value_types::Named;
+use crate::protocols::mesh::config_value_types::Named;
 use crate::sim::{Instant, TraceLevel};
 
 /// The name of the one top-level field of a scenario file that is not a field of `Scenario` and is
@@ -89,7 +89,7 @@ pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
 
 fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
     let mut scenario: Scenario = parse::read_part(name, text, part)?;
-    service_graph_support::infer_node_count(&mut scenario, name, text)?;
+    resolve_service_graph::infer_node_count(&mut scenario, name, text)?;
     scenario.expect.iter_mut().for_each(|one| one.resolve(scenario.protocol.entry().judged));
     scenario.check().map_err(|problem| problem.report(name, text))?;
     Ok(scenario)

@@ -6,14 +6,14 @@ pub(crate) mod custom_protocol;
 pub(crate) mod expectations;
 pub(crate) mod file_with_what_ifs;
 pub(crate) mod headless_run;
+pub(crate) mod ineffective_settings;
 pub mod overrides;
-pub mod service_graph_support;
+pub mod resolve_service_graph;
 pub mod slo;
 pub(crate) mod suggested_overrides;
 pub(crate) mod validate;
 mod validate_topology;
 pub(crate) mod voting_members;
-pub(crate) mod warnings;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
 use validate::NODES_MAX;
@@ -26,7 +26,7 @@ use crate::oracles::client_harm::HarmLog;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::common::fault_bounds;
 use crate::protocols::common::fault_bounds::Bound;
-pub(crate) use crate::protocols::common::protocol_characteristics::{
+pub(crate) use crate::protocols::common::quorum_and_timeout_summary::{
     Characteristics, FailureDetection, LeaderRotation, QuorumRule, TimeoutReaction,
 };
 pub(crate) use crate::protocols::mesh::Layout;
@@ -315,7 +315,7 @@ impl Mechanism {
     /// Returns a hint for a name that is not a variant of `Mechanism`. The hint gives the
     /// mechanism's correct name, or the scenario field in which it is configured instead.
     pub fn elsewhere(name: &str) -> Option<&'static str> {
-        parse::diagnostics::mechanism_hint(name)
+        parse::translate_ron_errors::mechanism_hint(name)
     }
 }
 
@@ -443,7 +443,7 @@ impl Scenario {
 
     /// Returns a warning about a setting that is valid but probably unintended.
     pub fn doubt(&self) -> Option<Problem> {
-        warnings::warnings(self, "").into_iter().next()
+        ineffective_settings::warnings(self, "").into_iter().next()
     }
 
     /// Returns how many faults the protocol tolerates. A scenario may inject more.

@@ -12,9 +12,11 @@ use super::Scenario;
 #[doc(hidden)]
 pub use crate::compat::types::lab_scenario_overrides::*;
 use crate::lab::parse;
-use crate::lab::parse::diagnostics::{EXPECTED_STRING, Wording, did_you_mean, one_of, same_name};
 use crate::lab::parse::source_map;
 use crate::lab::parse::source_map::{Kind, Token};
+use crate::lab::parse::translate_ron_errors::{
+    EXPECTED_STRING, Wording, did_you_mean, one_of, same_name,
+};
 use crate::mechanisms::setting_id;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::renamed_fields;

@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 use super::validate::{Checked, RUN_MAX, check_span, require};
 use super::{Layout, Scenario};
 use crate::lab::parse::Problem;
-use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lab::parse::source_map::Step::{Entry, Field};
+use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::protocols::mesh::Kind;
-use crate::protocols::mesh::value_types::Named;
+use crate::protocols::mesh::config_value_types::Named;
 use crate::sim::{Rate, Span};
 
 /// Service level objectives, keyed by the requests that they cover: a request type, a traffic

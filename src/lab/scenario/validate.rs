@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Expectation, LatencySpec, PlannedFault, Scenario, service_graph_support, validate_topology,
+    Expectation, LatencySpec, PlannedFault, Scenario, resolve_service_graph, validate_topology,
 };
 use crate::faults::FaultSpec;
 use crate::lab::parse::Problem;
-use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::oracles::{ORACLES, Severity};
 use crate::protocols::{ProtocolSpec, TIMER_MIN};
 use crate::sim::display_names::format_thousands;
@@ -185,7 +185,7 @@ fn check_cell_expectations(scenario: &Scenario) -> Checked {
 
 fn check_protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
     if let ProtocolSpec::Mesh(spec) = protocol {
-        service_graph_support::validate_graph(spec)?;
+        resolve_service_graph::validate_graph(spec)?;
     }
     protocol.check(nodes).map_err(|wrong| {
         // Report the error at `protocol.<field>`. The exception is `nodes`, which is a top-level
@@ -333,7 +333,7 @@ pub(crate) fn check_fault_spec(planned: &PlannedFault, scenario: &Scenario) -> C
     let message = "this fault applies only to a service graph (`Mesh`)";
     let expected = "`CrashStop`, `CrashRecovery` or `Gray`";
     require(!fails_fast || scenario.services().is_some(), &[Field("fault")], message, expected)?;
-    let aimed = service_graph_support::resolve_targets(scenario, &planned.fault);
+    let aimed = resolve_service_graph::resolve_targets(scenario, &planned.fault);
     faults::check(&aimed, scenario.nodes).map_err(|wrong| {
         let mut path = vec![Field("fault"), Field(wrong.field)];
         if let Some(member) = wrong.member {
@@ -341,7 +341,7 @@ pub(crate) fn check_fault_spec(planned: &PlannedFault, scenario: &Scenario) -> C
         } else if wrong.names_a_node {
             path.push(Item(0));
         }
-        let misnamed = service_graph_support::unknown_target(scenario, &aimed, &path);
+        let misnamed = resolve_service_graph::unknown_target(scenario, &aimed, &path);
         misnamed.unwrap_or_else(|| Problem::at(&path, wrong.message, wrong.expected))
     })?;
     validate_topology::check_link_endpoints(planned, scenario)?;

@@ -6,9 +6,9 @@ use super::validate::{Checked, ZONES_MAX, check_name, check_number, require};
 use super::{PlannedFault, Scenario, TopologySpec, VersionsSpec, build_simulation};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::parse::Problem;
-use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::sim::{Address, Domain, Topology};
 
 /// Maximum number of software versions in a cluster.

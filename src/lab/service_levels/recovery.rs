@@ -245,8 +245,8 @@ impl Cusum {
     /// Adds one request to the test, and returns whether the cumulative sum has reached the alarm
     /// threshold.
     fn add(&mut self, has_symptom: bool) -> bool {
-        // Cap the sum at `ALARM_THRESHOLD`, so that the alarm clears soon after the symptom stops, however
-        // long it has lasted.
+        // Cap the sum at `ALARM_THRESHOLD`, so that the alarm clears soon after the symptom stops,
+        // however long it has lasted.
         let step = if has_symptom { self.symptom_weight } else { self.normal_weight };
         self.sum = (self.sum + step).clamp(0.0, ALARM_THRESHOLD);
         self.sum >= ALARM_THRESHOLD

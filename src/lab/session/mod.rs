@@ -5,23 +5,23 @@
 //! Non-goals: rendering and wall-clock time. The caller decides how far simulated time advances.
 
 mod accessors;
-mod branch_history;
 pub mod command;
-pub mod comparison_run;
+pub mod lockstep_comparison;
 pub mod milestone;
 pub(crate) mod outage_or_gray_failure;
-pub(crate) mod recent_calls;
+mod recorded_branch;
 pub(crate) mod request_log;
 pub mod scenario_variant;
 pub(crate) mod service_samples;
 mod trace_buffer;
+pub(crate) mod track_service_calls;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use branch_history::{Snapshot, Timeline};
 use command::{Fault, Origin, RunCommand};
 use milestone::{Kind, Milestone};
+use recorded_branch::{Snapshot, Timeline};
 
 use super::scenario::custom_protocol::{CustomProtocol, world_and_oracles};
 use super::scenario::headless_run::Trial;

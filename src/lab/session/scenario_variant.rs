@@ -7,7 +7,7 @@ use std::fmt;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
-    service_graph_support,
+    resolve_service_graph,
 };
 use crate::lab::{CustomProtocol, Names, RunCommand, Session};
 use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload};
@@ -111,7 +111,7 @@ impl Change {
         // settings, not by feature toggles.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
             let settings =
-                service_graph_support::candidate_mitigations(spec).into_iter().map(Change::Setting);
+                resolve_service_graph::candidate_mitigations(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
         }
         let toggled = switches.iter().map(|(switch, on)| Change::Switch { switch, on: !on });

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use imbl::Vector;
 use serde::Deserialize;
 
-use super::recent_calls::CallMeter;
+use super::track_service_calls::CallMeter;
 use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::Layout;
@@ -17,7 +17,7 @@ use crate::sim::display_names::{
     COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING_UP,
     RESTORING, STOPPED,
 };
-use crate::sim::protocol::events::LOCKED_OUT;
+use crate::sim::protocol::trace_events::LOCKED_OUT;
 use crate::sim::{
     Address, CallEvent, ClientReport, EventKind, FaultId, InstanceEvent, Instant, Outcome,
     ProcessState, ProtocolEvent, Record, Span,

@@ -4,7 +4,7 @@
 //! whether it mattered, is for the caller to establish.
 
 use crate::oracles::finding::{format_exact, format_rounded};
-use crate::protocols::mesh::value_types::ServiceTime;
+use crate::protocols::mesh::config_value_types::ServiceTime;
 use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};

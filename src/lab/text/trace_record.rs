@@ -88,8 +88,8 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
             (ClientReport::Saw(_), None) => {
                 format!("{who}: {}", client_reports::describe_terse(report))
             }
-            // Any other report comes from a monitor. `describe_terse` omits the monitor's name, so prepend
-            // it.
+            // Any other report comes from a monitor. `describe_terse` omits the monitor's name, so
+            // prepend it.
             (_, None) => format!("{who} {}", client_reports::describe_terse(report)),
         },
         EventKind::Life(ProcessState::Up) => format!("{who} {is} running again"),

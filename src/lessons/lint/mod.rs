@@ -11,7 +11,7 @@ pub(crate) mod visit_pages;
 use autoplay::{Answers, Choices, PlaybackProblem, TroubleKind, play};
 
 use super::format::{Lesson, LessonStep};
-use super::read::read_with_problems;
+use super::parse_lesson::read_with_problems;
 use super::tutor::learner_experiment::missing_event_label;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};

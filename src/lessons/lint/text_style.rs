@@ -5,7 +5,7 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
 use crate::lessons::format::extract_text::texts;
-use crate::lessons::read::read_with_problems;
+use crate::lessons::parse_lesson::read_with_problems;
 
 /// Recommended maximum number of words that a lesson step shows before the learner acts.
 pub const STEP_WORDS_MAX: usize = 60;

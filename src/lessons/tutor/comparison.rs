@@ -4,7 +4,7 @@
 use super::run_control::command_of;
 use super::{StepState, Tutor};
 use crate::lab::scenario::overrides;
-use crate::lab::session::comparison_run::{Divergence, Shared, is_lived};
+use crate::lab::session::lockstep_comparison::{Divergence, Shared, is_lived};
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{ComparisonRun, Session};
 use crate::lessons::conditions::predicate::{Predicate, Who};

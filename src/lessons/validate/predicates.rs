@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::faults::{FAULTS, Variant};
 use crate::lab::Problem;
-use crate::lab::parse::diagnostics::{a, did_you_mean, one_of};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::translate_ron_errors::{a, did_you_mean, one_of};
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::mechanisms;
 use crate::mechanisms::Mechanism;

@@ -4,9 +4,9 @@
 use super::{TIME_LIMIT_MAX, Validator, predicates};
 use crate::faults::FAULTS;
 use crate::lab::Problem;
-use crate::lab::parse::diagnostics::Wording;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::format::Key;

@@ -9,7 +9,7 @@ pub mod elections;
 pub mod failure_detectors;
 pub mod gossip;
 pub mod log_replication;
-pub mod membership;
+pub mod membership_changes;
 pub mod monitoring;
 pub mod overload;
 pub mod paxos_ballots;

@@ -41,7 +41,7 @@ impl Oracle for ElectionSafety {
         else {
             return;
         };
-        let (Some(who), Some(led)) = (record.who, truth.epoch_leaders(epoch)) else { return };
+        let (Some(who), Some(led)) = (record.who, truth.epoch_leader(epoch)) else { return };
         if led.by != who && self.reported_terms.insert(epoch) {
             let (a, b) = (who.min(led.by), who.max(led.by));
             let text = format!("{a} and {b} were both elected in term {epoch}");

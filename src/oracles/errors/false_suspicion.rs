@@ -86,7 +86,7 @@ const MAX_ADDRESS: Address = Address::Client(u16::MAX);
 fn is_obsolete(truth: &GroundTruth, who: Address, target: Address) -> bool {
     truth.member(who).is_some_and(|member| {
         matches!(member.role, Role::Follower | Role::Leader)
-            && truth.epoch_leaders(member.epoch).is_some_and(|led| led.by != target)
+            && truth.epoch_leader(member.epoch).is_some_and(|led| led.by != target)
     })
 }
 

@@ -36,8 +36,8 @@ pub(crate) static PROPERTY: Property = Property {
 };
 
 /// The log matching oracle. For each (index, term), it stores a hash of the log up to that entry.
-/// `first_hash_by_index` holds the hash for the first term seen at each index, which is usually the only one.
-/// `other_term_hashes` holds the hashes for any other terms.
+/// `first_hash_by_index` holds the hash for the first term seen at each index, which is usually the
+/// only one. `other_term_hashes` holds the hashes for any other terms.
 #[derive(Clone, Debug, Default)]
 struct LogMatching {
     first_hash_by_index: ChunkedList<(u64, u64)>,

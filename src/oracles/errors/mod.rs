@@ -13,6 +13,7 @@
 
 pub mod accountability;
 pub mod agreement;
+pub mod atomic_commit;
 pub mod deleted_item_reappears;
 pub mod diverged_log;
 pub mod election_safety;
@@ -36,9 +37,8 @@ pub mod proven_misbehaviour;
 pub mod stale_leader;
 pub mod stale_write;
 pub mod state_machine_safety;
-pub mod transactions;
 pub mod two_leaders;
-pub mod unique_certificate;
+pub mod unique_prepared_certificate;
 pub mod validity;
 
 #[doc(hidden)]

@@ -2,7 +2,7 @@
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::protocol::events::LOCKED_OUT;
+use crate::sim::protocol::trace_events::LOCKED_OUT;
 use crate::sim::{EventKind, ProtocolEvent, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace

@@ -355,8 +355,8 @@ mod tests {
     use crate::oracles::{Bounds, Signal, State};
     use crate::sim::Span;
 
-    /// Appends requests to a test trace at ten per second. Each succeeds at once if `responses`, and
-    /// otherwise fails after three attempts.
+    /// Appends requests to a test trace at ten per second. Each succeeds at once if `responses`,
+    /// and otherwise fails after three attempts.
     fn calls(script: &mut String, serials: std::ops::Range<u64>, answered: bool) {
         for k in serials {
             let at = k * 100;

@@ -14,7 +14,7 @@ pub mod eventual_delivery;
 pub mod membership_completeness;
 pub(crate) mod message_backlog;
 pub mod metastable;
-mod partition_detector;
+mod partitioned_store;
 pub mod strong_completeness;
 pub mod suspects_failing_service;
 

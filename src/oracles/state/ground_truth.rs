@@ -166,7 +166,7 @@ impl GroundTruth {
     }
 
     /// Returns the first leader of `epoch`.
-    pub fn epoch_leaders(&self, epoch: u64) -> Option<EpochLeader> {
+    pub fn epoch_leader(&self, epoch: u64) -> Option<EpochLeader> {
         self.epoch_leaders.get(&epoch).copied()
     }
 

@@ -4,8 +4,8 @@ use std::ops::Bound;
 
 use smallvec::SmallVec;
 
+use super::event_handlers::Step;
 use super::message::{DigestEntry, Message, Update};
-use super::step::Step;
 use super::{LINES_MAX, Timer, UPDATES_MAX};
 use crate::sim::Address;
 

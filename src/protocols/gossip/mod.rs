@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `message.rs` | messages |
 //! | `state.rs` | node state: items, rumours, death certificates |
-//! | `step.rs` | shared logic: versions, merging, client requests |
+//! | `event_handlers.rs` | shared logic: versions, merging, client requests |
 //! | `rumour.rs` | rumour mongering: spreading rumours and losing interest |
 //! | `anti_entropy.rs` | comparing whole stores |
 //! | `byzantine.rs` | message forgery and bit flips |
@@ -66,20 +66,20 @@
 
 mod anti_entropy;
 mod byzantine;
+mod event_handlers;
 pub(crate) mod message;
 mod rumour;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 
+use event_handlers::Step;
 pub use message::{
     ASK, Batch, COMPARE, Claim, DigestEntry, FEEDBACK, Message, RUMOURS, UPDATES, Update, Version,
 };
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Hot, Item, Stable, State};
-use step::Step;
 
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]

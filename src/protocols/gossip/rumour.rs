@@ -4,9 +4,9 @@
 use smallvec::SmallVec;
 
 use super::Timer;
+use super::event_handlers::{MergeResult, Step};
 use super::message::{Message, RumourFeedback, Update};
 use super::state::Hot;
-use super::step::{MergeResult, Step};
 use crate::sim::Address;
 
 impl Step<'_> {

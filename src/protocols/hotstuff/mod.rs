@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `message.rs` | messages, in protocol order |
 //! | `state.rs` | replica state |
-//! | `step.rs` | event dispatch and execution of decided blocks |
+//! | `event_handlers.rs` | event dispatch and execution of decided blocks |
 //! | `phases.rs` | algorithm 2: leader and replica rules |
 //! | `pacemaker.rs` | view timeouts and view synchronisation |
 //! | `byzantine.rs` | message forgery and bit flips |
@@ -58,15 +58,16 @@
 //! every replica and accepts a result after `f + 1` matching replies.
 
 mod byzantine;
+mod event_handlers;
 pub(crate) mod message;
 mod pacemaker;
 mod phases;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 
+use event_handlers::Step;
 pub use message::{
     Branch, COMMIT, COMMIT_VOTE, Certificate, DECIDE, DECIDED, Entry, FETCH, GARBLED, Message,
     NEW_VIEW, PRE_COMMIT, PRE_COMMIT_VOTE, PREPARE, PREPARE_VOTE, Phase, TIMEOUT, TimeoutVote,
@@ -74,7 +75,6 @@ pub use message::{
 };
 use serde::{Deserialize, Serialize};
 pub use state::{DecidedBlock, Delta, Promise, Stable, State};
-use step::Step;
 
 use super::common::blocks_and_mempool::bears;
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};

@@ -14,9 +14,9 @@
 
 use std::sync::Arc;
 
+use super::event_handlers::Step;
 use super::message::{Certificate, Entry, Message, Phase, TimeoutVote, is_replica};
 use super::state::DecidedBlock;
-use super::step::Step;
 use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
 use crate::protocols::common::blocks_and_mempool::Block;
 use crate::sim::{Signed, Span};
@@ -203,7 +203,8 @@ impl Step<'_> {
                     && high.is_proven(self.hotstuff.nodes, self.quorum())
             });
             if !before && !entry.as_ref().is_some_and(proven) {
-                let kept = matches!(&self.state.early, Some((_, Message::Prepare { view: kept, .. }))
+                let early = &self.state.early;
+                let kept = matches!(early, Some((_, Message::Prepare { view: kept, .. }))
                     if kept > view);
                 if !kept {
                     self.state.early = Some((from, msg));

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use super::event_handlers::Step;
 use super::message::{Branch, Certificate, Entry, Message, Phase, Vote, is_replica};
 use super::state::view_of;
-use super::step::Step;
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
 use crate::sim::{Address, ProtocolEvent, Signed};
 

@@ -13,7 +13,7 @@ use super::message::Message;
 use super::resolved_graph::ResolvedService;
 use crate::sim::ProtocolEvent;
 use crate::sim::display_names::OUTAGE_NOTICED;
-use crate::sim::protocol::events::LOCKED_OUT;
+use crate::sim::protocol::trace_events::LOCKED_OUT;
 
 impl Step<'_> {
     /// Handles a monitoring result. After enough consecutive failures, starts the incident

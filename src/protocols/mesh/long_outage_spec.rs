@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::value_types::{ServiceTime, Times};
+use super::config_value_types::{ServiceTime, Times};
 use crate::sim::{Rate, Span};
 
 /// A lease that each instance renews in the background, and without which it serves no requests.

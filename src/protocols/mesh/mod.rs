@@ -30,6 +30,7 @@
 //!
 //! Non-goals: request payloads.
 
+pub mod config_value_types;
 pub mod human_operators;
 mod instance;
 mod long_outage_spec;
@@ -38,10 +39,10 @@ pub(crate) mod renamed_fields;
 pub mod resolved_graph;
 pub mod spec;
 pub mod validate;
-pub mod value_types;
 
 use std::sync::Arc;
 
+use config_value_types::{Named, PerTime};
 pub use instance::durable_state::{DiskContents, DiskWrite};
 pub use instance::long_outage::{Control, RecoveryTimer};
 pub use instance::message_queue::QueuedMessage;
@@ -55,7 +56,6 @@ pub use spec::{
     PartSpec, QueueSpec, RepairsSpec, Stale,
 };
 pub use validate::{InvalidGraph, PathSegment};
-use value_types::{Named, PerTime};
 
 use super::{Entry as Listed, ProtocolSpec};
 #[doc(hidden)]

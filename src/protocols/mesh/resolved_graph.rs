@@ -3,8 +3,8 @@
 //! Services that generate requests are external and run as clients. The instances of all other
 //! services are nodes, numbered in file order.
 
+use super::config_value_types::{Named, ServiceTime, Times};
 use super::spec::{KindSpec, MeshSpec, NeedSpec, PartSpec};
-use super::value_types::{Named, ServiceTime, Times};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_mesh_service_graph::*;
 use crate::mechanisms::load_balancer::LoadBalancer;

@@ -9,8 +9,8 @@
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::config_value_types::{Named, PerTime, ServiceTime, Times, names_or_map};
 use super::long_outage_spec::{ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
-use super::value_types::{Named, PerTime, ServiceTime, Times, names_or_map};
 use crate::mechanisms::circuit_breaker::{Breaker, BreakerSpec};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::mechanisms::retry::{Jitter, Retry, RetryLimits, RetryOn, RetrySpec};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::MARKS_MAX;
 use super::certificates::Proof;
+use super::event_handlers::Step;
 use super::message::{CheckpointStatement, Message, Snapshot};
 use super::state::{Checkpoint, Delta};
-use super::step::Step;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 impl Step<'_> {

@@ -10,7 +10,7 @@
 //! | `message.rs` | messages, in protocol order |
 //! | `certificates.rs` | certificates and their validation |
 //! | `state.rs` | persistent and volatile state |
-//! | `step.rs` | shared helpers: sending, persistence, timers |
+//! | `event_handlers.rs` | shared helpers: sending, persistence, timers |
 //! | `normal_case.rs` | the three phases, and execution |
 //! | `checkpoint.rs` | garbage collection and state transfer |
 //! | `view_change.rs` | replacing the primary |
@@ -86,17 +86,18 @@
 mod byzantine;
 mod certificates;
 mod checkpoint;
+mod event_handlers;
 pub(crate) mod message;
 mod normal_case;
 mod retransmission;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 mod view_change;
 
 pub use certificates::{Decision, NewView, Opening, Prepared, Proof, ViewChange};
+use event_handlers::Step;
 pub use message::{
     CHECKPOINT, COMMIT, CheckpointStatement, DECISION, Digest, GARBLED, Message, NEW_VIEW, Order,
     PRE_PREPARE, PREPARE, Phase, REQUEST, Request, STATE, STATUS, Snapshot, Statement, Status,
@@ -104,7 +105,6 @@ pub use message::{
 };
 use serde::{Deserialize, Serialize};
 pub use state::{Checkpoint, Delta, DurableSlot, Slot, Stable, State, Waiting, Watch};
-use step::Step;
 
 use super::common::kv_store::Store;
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::WAITING_MAX;
 use super::certificates::{Decision, Prepared};
+use super::event_handlers::Step;
 use super::message::{Digest, Message, Order, Phase, Request, Statement};
 use super::state::{Delta, Slot, Waiting};
-use super::step::Step;
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::{Address, CallId, Outcome, ProtocolEvent, Signed, Slot as Entry};
 

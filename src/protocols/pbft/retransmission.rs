@@ -8,9 +8,9 @@
 use std::sync::Arc;
 
 use super::certificates::Decision;
+use super::event_handlers::Step;
 use super::message::{Message, Order, Phase, Snapshot, Status};
 use super::state::Slot;
-use super::step::Step;
 use super::{DECISIONS_MAX, PUSHED_MAX, RELAYED_MAX};
 use crate::sim::Address;
 

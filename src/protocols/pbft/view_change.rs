@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::certificates::{NewView, Opening, ViewChange};
+use super::event_handlers::Step;
 use super::message::{Message, Phase};
 use super::state::{Delta, Watch};
-use super::step::Step;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 impl Step<'_> {

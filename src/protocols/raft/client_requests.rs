@@ -1,9 +1,9 @@
 //! Client requests, including reads that bypass the log (§8; Raft dissertation ch. 6).
 
 use super::READS_MAX;
+use super::event_handlers::Step;
 use super::log::{Entries, Entry};
 use super::state::WaitingRead;
-use super::step::Step;
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::{CallId, Op, Outcome, Role};
 

@@ -2,10 +2,10 @@
 //! §4.2.3, §9.6).
 
 use super::Timer;
+use super::event_handlers::Step;
 use super::log::{Entries, Entry};
 use super::message::{LogEnd, Message};
 use super::state::Peer;
-use super::step::Step;
 use crate::sim::{Address, Outcome, ProtocolEvent, Role, Span};
 
 impl Step<'_> {

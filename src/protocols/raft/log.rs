@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::membership::Members;
+use super::cluster_configuration::Members;
 use crate::protocols::common::kv_store;
 use crate::protocols::common::kv_store::Command;
 use crate::sim::Slot;

@@ -1,10 +1,10 @@
 //! Membership changes: the leader moves the cluster from the current configuration to the requested
 //! one while it keeps serving (§6; Raft dissertation ch. 4).
 
+use super::cluster_configuration::{Group, Members};
+use super::event_handlers::Step;
 use super::log::Entries;
-use super::membership::{Group, Members};
 use super::state::State;
-use super::step::Step;
 use super::{ENTRIES_MAX, Raft};
 use crate::sim::{ProtocolEvent, Role};
 

@@ -10,10 +10,10 @@
 //! |---|---|
 //! | `message.rs` | messages, in protocol order |
 //! | `log.rs`, `state.rs` | persistent and volatile state |
-//! | `step.rs` | shared logic: terms, persisting before replying, applying entries |
+//! | `event_handlers.rs` | shared logic: terms, persisting before replying, applying entries |
 //! | `election.rs` | leader election |
 //! | `replication.rs` | log replication and commitment |
-//! | `membership.rs`, `membership_change.rs` | configurations and membership changes |
+//! | `cluster_configuration.rs`, `membership_change.rs` | configurations and membership changes |
 //! | `client_requests.rs` | client requests, and reads that bypass the log |
 //! | `status_report.rs` | status reports for the UI |
 //! | `byzantine.rs` | message forgery and bit flips |
@@ -112,27 +112,27 @@
 
 mod byzantine;
 mod client_requests;
+pub mod cluster_configuration;
 mod election;
+mod event_handlers;
 mod log;
-pub mod membership;
 mod membership_change;
 pub(crate) mod message;
 mod replication;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 
+use cluster_configuration::MembershipSchedule;
+use event_handlers::Step;
 pub use log::{Entries, Entry, Log};
-use membership::MembershipSchedule;
 pub use message::{
     APPEND_ENTRIES, APPEND_REFUSAL, APPEND_REPLY, Check, HEARTBEAT, LogEnd, Message, PRE_VOTE,
     PRE_VOTE_REPLY, REQUEST_VOTE, VOTE,
 };
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Peer, Stable, State, WaitingRead};
-use step::Step;
 
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]

@@ -1,8 +1,8 @@
 //! Log replication (§5.3) and the commit rule (§5.4.2).
 
+use super::event_handlers::Step;
 use super::log::Entries;
 use super::message::{Check, Message};
-use super::step::Step;
 use super::{ENTRIES_MAX, Timer, UNANSWERED_MAX};
 use crate::sim::{Address, ProtocolEvent, Role};
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::log::{Entries, Entry, Log};
 use super::message::LogEnd;
-use crate::protocols::common::deferred_events::DeferredEvents;
+use crate::protocols::common::defer_until_durable::DeferredEvents;
 use crate::protocols::common::kv_store::Store;
 use crate::protocols::common::vote_set::Voters;
 use crate::sim::{Address, CallId, Instant, Role, WriteId};

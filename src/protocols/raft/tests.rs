@@ -1,7 +1,7 @@
 //! Single-node tests of rules that cluster runs rarely exercise. Cluster tests are in
 //! `tests/transcripts`.
 
-use super::membership::Members;
+use super::cluster_configuration::Members;
 use super::*;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{CallId, Effect, Instant, Op, Outcome, WriteId};

@@ -7,8 +7,8 @@
 use std::sync::Arc;
 
 use super::Timer;
+use super::event_handlers::Step;
 use super::message::{Commit, Message, Proposal, Vote, VoteKind};
-use super::step::Step;
 use crate::sim::{Address, Signed};
 
 /// Maximum number of decided blocks in one catch-up message.

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use super::Timer;
+use super::event_handlers::Step;
 use super::message::{Commit, Message, Proposal, VoteKind};
 use super::state::{DecidedBlock, Delta, Phase, Promise, reached};
-use super::step::Step;
 use crate::protocols::common::blocks_and_mempool::{Block, bears};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, ProtocolEvent};

@@ -35,8 +35,8 @@
 use std::sync::Arc;
 
 use super::catch_up::{DECISIONS_MAX, votes_of};
+use super::event_handlers::Step;
 use super::message::{Commit, Message, Vote, VoteKind, signer};
-use super::step::Step;
 use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
@@ -168,7 +168,7 @@ impl Step<'_> {
     /// Checks the votes that a peer saw at a fork height (its `Testimony` message) for evidence of
     /// misbehavior.
     pub(super) fn on_testimony(&mut self, from: u16, commit: &Arc<Commit>, votes: &[Signed<Vote>]) {
-        let most = 2 * super::votes::ROUNDS_MAX * usize::from(self.config.nodes);
+        let most = 2 * super::received_votes::ROUNDS_MAX * usize::from(self.config.nodes);
         if votes.len() > most || !commit.is_proven(self.config.nodes, self.quorum()) {
             return;
         }

@@ -10,8 +10,8 @@
 //! | File | Contents |
 //! |---|---|
 //! | `message.rs` | messages, in protocol order |
-//! | `votes.rs`, `state.rs` | received proposals and votes; volatile and durable state |
-//! | `step.rs` | event handling, and persisting votes before sending them |
+//! | `received_votes.rs`, `state.rs` | received proposals and votes; volatile and durable state |
+//! | `event_handlers.rs` | event handling, and persisting votes before sending them |
 //! | `consensus_rules.rs` | algorithm 1 |
 //! | `catch_up.rs` | recovery from lost messages |
 //! | `evidence.rs` | proof of misbehavior |
@@ -70,26 +70,26 @@
 mod byzantine;
 mod catch_up;
 mod consensus_rules;
+mod event_handlers;
 mod evidence;
 pub(crate) mod message;
+mod received_votes;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
-mod votes;
 
 use std::ops::RangeInclusive;
 
+use event_handlers::Step;
 pub use evidence::convicting;
 pub use message::{
     Commit, DECISIONS, GARBLED, KNOWN, Message, PRECOMMIT, PREVOTE, PROPOSAL, Proposal, STATUS,
     TESTIMONY, Vote, VoteKind,
 };
+pub use received_votes::{Choice, Round, Rounds};
 use serde::{Deserialize, Serialize};
 pub use state::{DecidedBlock, Delta, Phase, Promise, Stable, State};
-use step::Step;
-pub use votes::{Choice, Round, Rounds};
 
 use super::common::blocks_and_mempool::bears;
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec, TIMER_MAX};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use imbl::Vector;
 
 use super::message::{Commit, Message, Vote};
-use super::votes::{Choice, Rounds};
+use super::received_votes::{Choice, Rounds};
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Address, Signed, Slot};

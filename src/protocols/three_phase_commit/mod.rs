@@ -67,7 +67,7 @@ pub use message::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::common::deferred_events::DeferredEvents;
+use super::common::defer_until_durable::DeferredEvents;
 use super::common::transaction_participant::{Change, Locks, Outcomes, Phase, Records};
 use super::two_phase_commit::require_cluster_node;
 use super::{Entry, InvalidSetting, ProtocolSpec};

@@ -76,7 +76,7 @@ pub use message::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::common::deferred_events::DeferredEvents;
+use super::common::defer_until_durable::DeferredEvents;
 use super::common::transaction_participant as atomic;
 use super::common::transaction_participant::{Change, Locks, Outcomes, Records, Write};
 use super::{Entry, InvalidSetting, ProtocolSpec};

@@ -14,8 +14,8 @@ const RECENT_MAX: usize = 1_792;
 /// entries.
 #[derive(Clone, Debug)]
 pub struct SnapshotMap<K: Ord, V> {
-    /// Entries that were recently inserted or accessed through `get_or_insert_with`. Lookups check this table
-    /// before the `shared` map.
+    /// Entries that were recently inserted or accessed through `get_or_insert_with`. Lookups check
+    /// this table before the `shared` map.
     recent: Table<K, V>,
     shared: OrdMap<K, V>,
 }

@@ -9,8 +9,8 @@ use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
-use crate::sim::model::node_state::ProcessState;
-use crate::sim::protocol::events::ProtocolEvent;
+use crate::sim::model::node_runtime_state::ProcessState;
+use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::trace::EventId;
 
 /// An event that can trigger a fault.

@@ -11,7 +11,7 @@ use super::host::TimerKey;
 use super::schedule::pending_event::{Envelope, Payload};
 use crate::sim::address::Address;
 use crate::sim::client::ClientTimer;
-use crate::sim::model::node_state::{ArmedTimer, LOSSES_MAX, MissedMessage};
+use crate::sim::model::node_runtime_state::{ArmedTimer, LOSSES_MAX, MissedMessage};
 use crate::sim::time::Instant;
 use crate::sim::trace::{
     CausalParent, Causes, DropReason, EventId, EventKind, Record, TraceLevel, TraceSink,

@@ -9,7 +9,7 @@ use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::injection::fault_primitive::Direction;
-use crate::sim::model::node_state::HeldMessage;
+use crate::sim::model::node_runtime_state::HeldMessage;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::{Instant, Span};
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSink};

@@ -7,7 +7,7 @@ use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::{ClientEvent, ClientTimer, HealthMessage};
 use crate::sim::injection::fault_primitive::{Direction, FaultId};
-use crate::sim::model::node_state::{ArmedTimer, INBOX_MAX, ProcessState};
+use crate::sim::model::node_runtime_state::{ArmedTimer, INBOX_MAX, ProcessState};
 use crate::sim::protocol::WriteId;
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::rng::{Identity, Purpose};

@@ -10,7 +10,7 @@ use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
 };
 use crate::sim::model::network::LinkImpairment;
-use crate::sim::model::node_state::{Node, ProcessState};
+use crate::sim::model::node_runtime_state::{Node, ProcessState};
 use crate::sim::model::work_queue::{INBOX_FIRST, Worker};
 use crate::sim::protocol::MessageSummary;
 use crate::sim::snapshot::{

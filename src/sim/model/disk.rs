@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use super::network::Latency;
-use super::node_state::CrashDurability;
+use super::node_runtime_state::CrashDurability;
 use crate::sim::protocol::{Flip, Protocol, WriteId};
 use crate::sim::time::{Instant, Span};
 

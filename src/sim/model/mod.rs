@@ -2,7 +2,7 @@
 
 pub mod clock;
 pub mod disk;
+pub mod failure_domains;
 pub mod network;
-pub mod node_state;
-pub mod topology;
+pub mod node_runtime_state;
 pub mod work_queue;

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::topology::{Distance, Topology};
+use super::failure_domains::{Distance, Topology};
 #[doc(hidden)]
 pub use crate::compat::types::sim_model_network::*;
 use crate::sim::address::Address;

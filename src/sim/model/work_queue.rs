@@ -8,12 +8,12 @@
 
 use std::collections::VecDeque;
 
-use super::node_state::{ArmedTimer, INBOX_MAX, Node, ProcessState};
+use super::node_runtime_state::{ArmedTimer, INBOX_MAX, Node, ProcessState};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
-use crate::sim::protocol::events::ProtocolEvent;
+use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::rng::{Identity, mix};
 use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSink};

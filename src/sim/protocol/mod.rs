@@ -12,19 +12,19 @@
 //! - Saves reach the disk in order.
 //! - Arming a timer that is already armed reschedules it.
 
-pub mod events;
 pub mod outbox;
 pub mod service_events;
 pub mod signatures;
+pub mod trace_events;
 
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::ops::RangeInclusive;
 
-use events::{ProtocolEvent, Role};
 use outbox::Outbox;
 use service_events::{Exit, Rejection};
 use signatures::ByzantineSigner;
+use trace_events::{ProtocolEvent, Role};
 
 use super::address::Address;
 use super::client::{CallId, HealthMessage, Op, Outcome};

@@ -9,9 +9,9 @@ use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::events::ProtocolEvent;
 use super::service_events::CallEvent;
 use super::signatures::Signed;
+use super::trace_events::ProtocolEvent;
 use super::{Effect, Protocol, WriteId};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, Op, Outcome};

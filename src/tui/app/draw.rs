@@ -9,7 +9,7 @@ use super::state::{Overlay, State};
 use crate::talks::audience_votes;
 use crate::tui::input::action::{ACTIONS, Action, Entry};
 use crate::tui::lab::{Lab, choose_overview};
-use crate::tui::overlays::prompt::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
@@ -84,11 +84,8 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
                 };
                 let panes = split_top(area, area.height - status_rows - bar).0;
                 draw_lab(state, lab, panes, buf, &mut drawn);
-                clear_area(
-                    &state.theme,
-                    Rect { y: bottom.y - bar, height: rows + bar, ..area },
-                    buf,
-                );
+                let covered = Rect { y: bottom.y - bar, height: rows + bar, ..area };
+                clear_area(&state.theme, covered, buf);
                 draw_status_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
                 draw_footer(state, bottom, buf);
                 if has_bar {

@@ -1,15 +1,16 @@
 //! The application's update logic: applies keys, mouse events and actions to the state.
 
+pub mod controllers;
 pub mod draw;
 mod lesson_layout_lint;
 pub mod mouse_and_arrows;
 #[cfg(feature = "terminal")]
 pub(crate) mod question_sheet_diagram;
-pub mod screens;
 pub mod state;
 pub mod talk_rehearsal;
 pub mod touch_buttons;
 
+use self::controllers::open_home_selection as home;
 pub use lesson_layout_lint::lint as lint_lesson;
 use state::{Overlay, State};
 
@@ -18,8 +19,8 @@ use super::input::{Code, Event, Key, Modifiers};
 use super::lab::Lab;
 use super::lab::playback_speed::PlaybackSpeed;
 use super::lab::remedy_search::RemedySearch;
+use super::overlays::modal_prompts::{Ask, Prompt};
 use super::overlays::palette::Palette;
-use super::overlays::prompt::{Ask, Prompt};
 use super::overview::Picture;
 use super::screen::builtin_content;
 use super::screen::startup_options::Shared;
@@ -51,7 +52,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             state.size = (width, height);
             true
         }
-        Event::Paste(text) if screens::talk::paste(state, &text) => true,
+        Event::Paste(text) if controllers::navigate_talk::paste(state, &text) => true,
         Event::Paste(text) => {
             paste(state, &text);
             true
@@ -80,13 +81,15 @@ fn handle_key(state: &mut State, key: Key) {
         Code::Char('c') if control => (state.quit, state.at_once) = (true, true),
         Code::Char('z') if control => state.suspend = true,
         Code::F(12) if state.options.panic_key => panic!("the panic key was pressed"),
-        _ if screens::talk::key(state, key) => {}
-        _ if state.over.is_none() && screens::lesson::key(state, key) => {}
+        _ if controllers::navigate_talk::key(state, key) => {}
+        _ if state.over.is_none() && controllers::drive_lesson::key(state, key) => {}
         _ => match &state.over {
-            Some(Overlay::Palette(_)) => screens::palette::handle_key(state, key),
-            Some(Overlay::Prompt(_)) => screens::prompt::handle_key(state, key),
-            Some(Overlay::Glossary(_)) => screens::lesson::handle_glossary_key(state, key),
-            Some(Overlay::Board(_)) => screens::boards::handle_key(state, key),
+            Some(Overlay::Palette(_)) => controllers::palette_keys::handle_key(state, key),
+            Some(Overlay::Prompt(_)) => controllers::prompt_keys::handle_key(state, key),
+            Some(Overlay::Glossary(_)) => {
+                controllers::drive_lesson::handle_glossary_key(state, key)
+            }
+            Some(Overlay::Board(_)) => controllers::open_full_screen_pages::handle_key(state, key),
             Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) | None => {
                 match state.keymap.action(key) {
                     Some(action) => update(state, action),
@@ -117,7 +120,7 @@ pub fn update(state: &mut State, action: Action) {
     if let Some(Overlay::Help(scroll)) = state.over {
         return update_help(state, scroll, action);
     }
-    if state.over.is_none() && screens::incident::handle_action(state, action) {
+    if state.over.is_none() && controllers::forward_incident_actions::handle_action(state, action) {
         return;
     }
     let opened_by = match state.over {
@@ -125,11 +128,11 @@ pub fn update(state: &mut State, action: Action) {
         Some(Overlay::Share(_)) => Some(Action::Share),
         _ => None,
     };
-    if opened_by == Some(Action::Why) && screens::explanation::select_step(state, action) {
+    if opened_by == Some(Action::Why) && controllers::open_explanation::select_step(state, action) {
         return;
     }
     if matches!(opened_by, None | Some(Action::Why))
-        && screens::explanation::jump_to_steepest_rise(state, action)
+        && controllers::open_explanation::jump_to_steepest_rise(state, action)
     {
         return;
     }
@@ -158,7 +161,7 @@ pub fn update(state: &mut State, action: Action) {
         | Action::Table
         | Action::Lattice
         | Action::Remedies => {
-            screens::boards::show(state, action);
+            controllers::open_full_screen_pages::show(state, action);
         }
         Action::Term(index) => open_term(state, index),
         Action::Suspend => state.suspend = true,
@@ -168,18 +171,18 @@ pub fn update(state: &mut State, action: Action) {
             change_display_setting(state, action);
         }
         Action::Share => share_run(state),
-        Action::Again if screens::prompt::confirm_if_unsaved(state, action) => {}
-        Action::Again => screens::prompt::restart(state, None),
-        Action::Remedy if screens::prompt::confirm_if_unsaved(state, action) => {}
-        Action::Remedy => screens::explanation::rerun_with_fix(state),
+        Action::Again if controllers::prompt_keys::confirm_if_unsaved(state, action) => {}
+        Action::Again => controllers::prompt_keys::restart(state, None),
+        Action::Remedy if controllers::prompt_keys::confirm_if_unsaved(state, action) => {}
+        Action::Remedy => controllers::open_explanation::rerun_with_fix(state),
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
         Action::Back => back(state),
-        Action::Open if is_home => screens::home::choose(state, state.home.selected),
+        Action::Open if is_home => home::choose(state, state.home.selected),
         Action::Move(way) if is_home => move_home_selection(state, way, 1),
         Action::Page(way) if is_home => move_home_selection(state, way, PAGE_ROWS),
-        Action::Beginning if is_home => screens::home::move_selection(state, isize::MIN),
-        Action::Frontier if is_home => screens::home::move_selection(state, isize::MAX),
+        Action::Beginning if is_home => home::move_selection(state, isize::MIN),
+        Action::Frontier if is_home => home::move_selection(state, isize::MAX),
         Action::Listed(place) => open_home_entry(state, place),
         Action::Heal if healed_before => update_run_screen(state, Action::HealAll),
         _ => update_run_screen(state, action),
@@ -190,7 +193,7 @@ pub fn update(state: &mut State, action: Action) {
 fn open_home_entry(state: &mut State, place: usize) {
     let listed = state.home.listed.iter().flatten().nth(place).cloned();
     if let Some(listed) = listed {
-        screens::home::open(state, &listed);
+        home::open(state, &listed);
     }
 }
 
@@ -226,8 +229,9 @@ fn change_display_setting(state: &mut State, action: Action) {
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
 pub fn ends(state: &mut State) -> bool {
-    let asks =
-        state.quit && !state.at_once && screens::prompt::confirm_if_unsaved(state, Action::Quit);
+    let asks = state.quit
+        && !state.at_once
+        && controllers::prompt_keys::confirm_if_unsaved(state, Action::Quit);
     state.quit &= !asks;
     state.quit
 }
@@ -251,14 +255,14 @@ fn share_run(state: &mut State) {
 
 fn move_home_selection(state: &mut State, direction: Arrow, by: isize) {
     match direction {
-        Arrow::Up => screens::home::move_selection(state, -by),
-        Arrow::Down => screens::home::move_selection(state, by),
-        Arrow::Left | Arrow::Right => screens::home::switch_column(state, direction),
+        Arrow::Up => home::move_selection(state, -by),
+        Arrow::Down => home::move_selection(state, by),
+        Arrow::Left | Arrow::Right => home::switch_column(state, direction),
     }
 }
 
 fn update_help(state: &mut State, scroll: usize, action: Action) {
-    let most = screens::help::scroll_max(state);
+    let most = controllers::help_text::scroll_max(state);
     let scroll = scroll.min(most);
     let to = match action {
         Action::Move(Arrow::Up) => scroll.saturating_sub(1),
@@ -292,7 +296,7 @@ fn next_theme(state: &mut State) {
 /// screen.
 fn back(state: &mut State) {
     let Some(lab) = state.shown_lab() else {
-        if screens::home::back(state) {
+        if home::back(state) {
             return;
         }
         if state.lab.is_some() {
@@ -318,7 +322,7 @@ fn back(state: &mut State) {
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
     } else if state.show.is_some() {
-        screens::talk::resume(state);
+        controllers::navigate_talk::resume(state);
     } else {
         state.place = OpenScreen::Home;
         state.home.selected = 0;
@@ -356,8 +360,8 @@ fn update_run_screen(state: &mut State, action: Action) {
             return;
         }
         Action::Class(digit) => return begin_fault(state, digit),
-        Action::Why => return screens::explanation::open(state),
-        Action::Talk(action) => return screens::talk::perform(state, action),
+        Action::Why => return controllers::open_explanation::open(state),
+        Action::Talk(action) => return controllers::navigate_talk::perform(state, action),
         _ => {}
     }
     let Some(lab) = state.lab.as_deref_mut() else { return };
@@ -491,7 +495,7 @@ fn begin_fault(state: &mut State, digit: char) {
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     state.age_toast();
     if matches!(&state.over, Some(Overlay::Board(board)) if !matches!(board, Board::Switches(_))) {
-        return screens::boards::tick(state, out_of_time);
+        return controllers::open_full_screen_pages::tick(state, out_of_time);
     }
     // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
@@ -502,7 +506,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     }
     let asks = matches!(state.over, Some(Overlay::Why));
     if asks {
-        screens::explanation::refresh(state);
+        controllers::open_explanation::refresh(state);
     }
     if let Some(lab) = state.shown_lab() {
         if !asks && lab.seeks_help() {
@@ -512,6 +516,6 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }
         lab.tick(real_us, out_of_time);
-        screens::talk::pause_if_reached(state);
+        controllers::navigate_talk::pause_if_reached(state);
     }
 }

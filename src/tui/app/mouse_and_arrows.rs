@@ -4,10 +4,10 @@ use ratatui::layout::{Position, Rect};
 
 use super::state::{Overlay, State};
 use crate::lab::Seek;
-use crate::lab::query::service_traffic::Flow;
+use crate::lab::trace_queries::service_traffic::Flow;
 use crate::sim::{Address, EventId};
 use crate::tui::app;
-use crate::tui::app::screens;
+use crate::tui::app::controllers;
 use crate::tui::input::Mouse;
 use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
@@ -47,13 +47,13 @@ fn handle_click(state: &mut State, at: Position) {
     state.toast = None;
     let row = state.drawn.rows.iter().find(|(area, _)| area.contains(at)).map(|(_, row)| *row);
     match (&state.over, row) {
-        (Some(Overlay::Palette(_)), Some(row)) => screens::palette::choose(state, row),
-        (Some(Overlay::Prompt(_)), Some(row)) => screens::prompt::choose(state, row),
-        (Some(Overlay::Board(_)), row) => screens::boards::click(state, row),
+        (Some(Overlay::Palette(_)), Some(row)) => controllers::palette_keys::choose(state, row),
+        (Some(Overlay::Prompt(_)), Some(row)) => controllers::prompt_keys::choose(state, row),
+        (Some(Overlay::Board(_)), row) => controllers::open_full_screen_pages::click(state, row),
         (Some(_), _) => state.over = None,
         (None, Some(row)) if state.place == OpenScreen::Home => {
             state.home.selected = row;
-            screens::home::choose(state, row);
+            controllers::open_home_selection::choose(state, row);
         }
         (None, _) => click_run_screen(state, at),
     }
@@ -97,21 +97,26 @@ fn seek_to(state: &mut State, at: Position) {
 fn handle_wheel(state: &mut State, at: Position, up: bool) {
     let rows = if up { -WHEEL_ROWS } else { WHEEL_ROWS };
     let turn = |scroll: usize| scroll.saturating_add_signed(rows);
-    let most = screens::help::scroll_max(state);
+    let most = controllers::help_text::scroll_max(state);
     match &mut state.over {
         Some(Overlay::Help(scroll)) => *scroll = turn(*scroll).min(most),
         Some(Overlay::Palette(palette)) => {
             palette.selected = turn(palette.selected).min(palette.found.len().saturating_sub(1));
         }
         Some(Overlay::Board(_)) => {
-            screens::boards::move_selection(state, if up { Arrow::Up } else { Arrow::Down });
+            controllers::open_full_screen_pages::move_selection(
+                state,
+                if up { Arrow::Up } else { Arrow::Down },
+            );
         }
         Some(Overlay::Prompt(_) | Overlay::Why | Overlay::Share(_) | Overlay::Glossary(_)) => {}
         None if state.place == OpenScreen::Home => {
-            screens::home::move_selection(state, if up { -1 } else { 1 })
+            controllers::open_home_selection::move_selection(state, if up { -1 } else { 1 })
         }
         None => {
-            if screens::lesson::scroll(state, rows) || select_row(state, up, WHEEL_ROWS as usize) {
+            if controllers::drive_lesson::scroll(state, rows)
+                || select_row(state, up, WHEEL_ROWS as usize)
+            {
                 return;
             }
             let pane = pane_at(state, at);

@@ -5,15 +5,15 @@ use std::collections::VecDeque;
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_state::*;
 use crate::lab::{Names, Session};
-use crate::tui::app::screens;
+use crate::tui::app::controllers;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
 use crate::tui::home::user_lessons::UserLesson;
 use crate::tui::input::action::Action;
 use crate::tui::input::keymap::{Keymap, KeysError};
 use crate::tui::lab::Lab;
+use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::palette::Palette;
-use crate::tui::overlays::prompt::Prompt;
 use crate::tui::screen::Context;
 pub use crate::tui::screen::OpenScreen;
 use crate::tui::screen::startup_options::{FIRST_RUN, Options, Shared, Start, first_run};
@@ -136,7 +136,7 @@ impl State {
         if let Some(notice) = state.options.notice.take() {
             state.say(notice);
         }
-        screens::user_lessons::read(&mut state);
+        controllers::load_user_lessons::read(&mut state);
         state.report_keymap_errors(&wrong);
         state.open(start);
         Ok(state)
@@ -180,11 +180,11 @@ impl State {
             Start::Talk(show) => {
                 let stop = show.stop;
                 self.show = Some(show);
-                screens::talk::stand(self, stop);
+                controllers::navigate_talk::stand(self, stop);
             }
             Start::Lesson(name) => {
                 self.place = OpenScreen::Home;
-                screens::lesson::open(self, &name);
+                controllers::drive_lesson::open(self, &name);
             }
             Start::Incident { incident, run } => {
                 self.open(*run);
@@ -192,7 +192,7 @@ impl State {
             }
             Start::Review => {
                 self.place = OpenScreen::Home;
-                screens::review::open(self);
+                controllers::run_spaced_review::open(self);
             }
         }
     }

@@ -9,7 +9,7 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use super::state::State;
-use super::{draw, screens};
+use super::{controllers, draw};
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::sim::rng::mix;
@@ -17,7 +17,7 @@ use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::app;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
-use crate::tui::overview::headline::{Headline, former_names};
+use crate::tui::overview::headline::{Headline, legacy_headline_aliases};
 use crate::tui::overview::slide::caption;
 use crate::tui::overview::slide::caption::Card;
 use crate::tui::overview::summary::RunSummary;
@@ -83,7 +83,7 @@ fn overview_headline(lab: &Lab) -> String {
 /// Returns whether the run's status headline matches the one that the talk expects, ignoring case
 /// and accepting headline names from earlier releases.
 fn headline_matches(headline: &str, expected: &str) -> bool {
-    former_names::satisfies(&headline.to_uppercase(), &expected.trim().to_uppercase())
+    legacy_headline_aliases::satisfies(&headline.to_uppercase(), &expected.trim().to_uppercase())
 }
 
 /// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
@@ -138,7 +138,7 @@ pub fn give(
                 // Play until the talk's next scripted pause. If the run is an incident that ends
                 // sooner, playback stops there and the next key press skips ahead.
                 let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
-                while screens::talk::is_playing_to_stop(&state) && plays(&state) {
+                while controllers::navigate_talk::is_playing_to_stop(&state) && plays(&state) {
                     app::tick(&mut state, frame_us, &mut || true);
                 }
             }
@@ -192,7 +192,7 @@ pub fn try_things(state: &mut State, salt: u64) {
     }
     // The random key presses may have entered audience votes, which would outlast this experiment.
     // Close the vote prompt and restore the earlier votes.
-    if screens::talk::is_vote_prompt_open(state) {
+    if controllers::navigate_talk::is_vote_prompt_open(state) {
         state.over = None;
     }
     if let Some((show, votes)) = state.show.as_mut().zip(votes) {

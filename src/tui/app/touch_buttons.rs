@@ -3,11 +3,11 @@
 use super::draw;
 use super::state::{Overlay, State};
 use crate::lessons::{Input, Offer};
-use crate::tui::app::screens;
+use crate::tui::app::controllers;
 use crate::tui::input::action::Action;
 use crate::tui::input::keymap::parse;
 use crate::tui::input::{Key, action};
-use crate::tui::overlays::prompt::Prompt;
+use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen::{OpenScreen, key_hints};
 use crate::tui::{home, overview};
 
@@ -91,7 +91,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
                 key_hints::run_controls(&state.context(), lab);
             // The left and right arrow keys share one on-screen hint, but a button presses a single
             // key, so replace the hint with the two key names.
-            let target = crate::tui::lab::overview_controls::target_key_hint(&state.keymap, &aim);
+            let target = crate::tui::lab::build_control_hints::target_key_hint(&state.keymap, &aim);
             if let Some(place) = keys.iter().position(|hint| *hint == target) {
                 let arrows = ("left right".to_owned(), target.1);
                 keys.splice(place..=place, injectable_classes(state).chain([arrows]));
@@ -114,7 +114,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
     };
     let is_led = lesson.is_some_and(|lesson| lesson.leads());
     let glossary = is_led.then(|| Button::new(crate::tui::lesson::glossary::KEY, "glossary"));
-    let scrolls = is_led && screens::lesson::hidden_rows(state) > 0;
+    let scrolls = is_led && controllers::drive_lesson::hidden_rows(state) > 0;
     let scroll = ["pageup", "pagedown"].map(|key| scrolls.then(|| Button::new(key, "scroll")));
     offers.chain(glossary).chain(scroll.into_iter().flatten()).chain(named).collect()
 }

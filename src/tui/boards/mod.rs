@@ -7,17 +7,17 @@
 //! To add a board, add a file here, a `Board` variant and an action.
 
 mod failure_lattice;
+mod mechanism_effects_table;
 mod mechanism_switches;
 mod outcome_cell;
-mod remedies_table;
 mod scrolling_table;
 pub(crate) mod taxonomy;
 mod tolerance_table;
 
 pub use failure_lattice::Lattice;
+pub use mechanism_effects_table::Remedies;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-pub use remedies_table::Remedies;
 pub use taxonomy::Taxonomy;
 pub use tolerance_table::Table;
 
@@ -192,8 +192,8 @@ pub(super) enum BoardRequest {
 mod tests {
     use super::*;
     use crate::tui::app;
+    use crate::tui::app::controllers::open_full_screen_pages::{handle_key, tick};
     use crate::tui::app::draw as frame;
-    use crate::tui::app::screens::boards::{handle_key, tick};
     use crate::tui::app::state::State;
     use crate::tui::screen::startup_options::{Options, Start};
 

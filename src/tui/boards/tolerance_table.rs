@@ -77,8 +77,8 @@ impl Table {
         };
         let scenario = &self.cells[index].scenario;
         let (until, world) = (Instant(scenario.until.0), trial.world());
-        // Advance by `SIMULATION_SLICE`, or to the next event if that is later, so that every call makes
-        // progress.
+        // Advance by `SIMULATION_SLICE`, or to the next event if that is later, so that every call
+        // makes progress.
         let next =
             world.next_at().map_or(until, |at| at.max(world.now() + SIMULATION_SLICE).min(until));
         trial.run(next, |_, _| ControlFlow::Continue(()));

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, draw_rows, tone_style};
+use super::screen_layout::{View, draw_rows, tone_style};
 use crate::lab::incidents::{IncidentRun, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;

@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, section_heading};
+use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{IncidentRun, Indicator, Test};
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};

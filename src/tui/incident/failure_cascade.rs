@@ -3,7 +3,7 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, section_heading};
+use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::widgets::paragraphs::{first_visible, wrapped};

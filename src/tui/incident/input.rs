@@ -1,7 +1,7 @@
 //! Handles user actions, such as seeking or opening a page, in the incident view.
 
+use super::screen_layout::View;
 use super::text_pages;
-use super::view::View;
 use crate::lab::Names;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};

@@ -9,11 +9,11 @@ mod banner;
 mod chart;
 mod failure_cascade;
 mod input;
+mod screen_layout;
 mod system_diagram;
 mod text_pages;
-mod view;
 
 pub(super) use input::{Handled, footer_actions, go_to, handle_action};
-pub(super) use view::{ROWS_MIN, draw, headline, is_shown};
+pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown};
 #[cfg(feature = "terminal")]
-pub(crate) use view::{draw_still, draw_system_diagram};
+pub(crate) use screen_layout::{draw_still, draw_system_diagram};

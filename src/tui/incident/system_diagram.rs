@@ -9,7 +9,7 @@ use ratatui::style::Modifier;
 use ratatui::widgets::{Block, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, draw_rows, tone_style};
+use super::screen_layout::{View, draw_rows, tone_style};
 use crate::lab::incidents::{Case, Element, IncidentRun, Tone};
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::Row;

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::{details, role_style};
-use super::view::{View, section_heading};
+use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::Step;
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::widgets::paragraphs::wrapped;

@@ -10,9 +10,9 @@
 
 pub mod action;
 #[cfg(feature = "terminal")]
-mod convert_crossterm;
+mod classify_escape_sequence;
 #[cfg(feature = "terminal")]
-mod escape_sequence;
+mod convert_crossterm;
 mod event;
 pub mod keymap;
 mod line_editor;

@@ -6,8 +6,8 @@
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 
-use super::escape_sequence;
-use super::escape_sequence::{Classification, ESCAPE};
+use super::classify_escape_sequence;
+use super::classify_escape_sequence::{Classification, ESCAPE};
 use super::keymap::Keymap;
 
 /// Maximum number of bytes buffered for a sequence. Only terminal responses are longer, and their
@@ -56,7 +56,7 @@ impl Parser {
                 continue;
             }
             self.pending.push(*byte);
-            match escape_sequence::classify(&self.pending) {
+            match classify_escape_sequence::classify(&self.pending) {
                 Classification::Unfinished => self.truncate_response(),
                 Classification::Done(event) => {
                     self.pending.clear();
@@ -89,7 +89,7 @@ impl Parser {
     /// sequence that the terminal cut short, discards them instead.
     fn take_as_typed(&mut self, events: &mut Vec<Event>) {
         let mut held = std::mem::take(&mut self.pending);
-        if escape_sequence::is_truncated(&held) {
+        if classify_escape_sequence::is_truncated(&held) {
             // Discard the truncated escape sequence, but keep the control key (such as Ctrl-c) that
             // interrupted it, if any.
             let broken_off = held.iter().rposition(u8::is_ascii_control).filter(|at| *at > 0);
@@ -133,8 +133,8 @@ impl Parser {
         let Some(paste) = &mut self.pasted else { return };
         let length = paste.text.len();
         let key_at = match paste.len_when_idle.replace(length) {
-            Some(at) if escape_sequence::is_one_key(&paste.text[at..]) => at,
-            _ if paste.text.ends_with(&[escape_sequence::INTERRUPT]) => length - 1,
+            Some(at) if classify_escape_sequence::is_one_key(&paste.text[at..]) => at,
+            _ if paste.text.ends_with(&[classify_escape_sequence::INTERRUPT]) => length - 1,
             _ => return,
         };
         let key = paste.text.split_off(key_at);
@@ -172,7 +172,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::tui::input::escape_sequence::INTERRUPT;
+    use crate::tui::input::classify_escape_sequence::INTERRUPT;
 
     fn parser() -> Parser {
         let mut keymap = Keymap::default();

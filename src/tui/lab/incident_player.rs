@@ -54,7 +54,7 @@ pub(crate) struct Player {
     /// Completed reruns of the incident, keyed by the indices of the alternative scenarios
     /// (what-ifs) applied in each.
     pub completed_reruns: BTreeMap<Vec<usize>, IncidentRun>,
-    pub advance_rerun: Option<(Vec<usize>, Box<Rerun>)>,
+    pub rerun: Option<(Vec<usize>, Box<Rerun>)>,
     /// The session's scenario, and the indices of the incident's what-if changes that it applies.
     /// The indices are `None` if the scenario has been changed in any other way.
     pub applied: (Scenario, Option<Vec<usize>>),
@@ -72,7 +72,7 @@ impl Player {
             menu: (suggested.unwrap_or(0), BTreeSet::new()),
             compared_what_ifs: Vec::new(),
             completed_reruns: BTreeMap::new(),
-            advance_rerun: None,
+            rerun: None,
             applied: (scenario.clone(), incident.applied_what_ifs(scenario)),
             pending_seek: None,
         }
@@ -112,7 +112,7 @@ impl Player {
     /// rerun is needed.
     fn advance_rerun(&mut self) -> bool {
         let Some(wanted) = self.next_needed_rerun() else { return false };
-        let current = self.advance_rerun.take().filter(|(what_ifs, _)| *what_ifs == wanted);
+        let current = self.rerun.take().filter(|(what_ifs, _)| *what_ifs == wanted);
         let mut rerun = current.map_or_else(
             || {
                 let scenario =
@@ -124,7 +124,7 @@ impl Player {
         if rerun.advance() {
             self.completed_reruns.insert(wanted, rerun.finish());
         } else {
-            self.advance_rerun = Some((wanted, rerun));
+            self.rerun = Some((wanted, rerun));
         }
         true
     }

@@ -1,15 +1,15 @@
 //! The state of an open run: its session, the selection and the playback speed.
 //!
-//! The user commands that change the run are in `commands`.
+//! The user commands that change the run are in `inject_heal_seek`.
 
 pub mod auto_speed;
+pub mod build_control_hints;
 pub(crate) mod choose_overview;
-mod commands;
 pub mod comparison_run;
 mod fault_targeting;
 pub(crate) mod incident_player;
+mod inject_heal_seek;
 pub mod lesson_controller;
-pub mod overview_controls;
 pub mod playback_speed;
 pub mod remedy_search;
 pub mod status_line;
@@ -18,9 +18,9 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use choose_overview::Viewpoint;
-pub use commands::PlaybackBounds;
-pub(super) use commands::new_branch_message;
 use comparison_run::ComparisonView;
+pub use inject_heal_seek::PlaybackBounds;
+pub(super) use inject_heal_seek::new_branch_message;
 use playback_speed::PlaybackSpeed;
 use remedy_search::RemedySearch;
 use status_line::StatusLine;

@@ -123,7 +123,7 @@ pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut B
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tui::app::screens::help::lines;
+    use crate::tui::app::controllers::help_text::lines;
     use crate::tui::app::state::State;
     use crate::tui::screen::startup_options::{Options, Start};
 

@@ -3,6 +3,6 @@
 pub mod explanation;
 pub(crate) mod fault_variant_menu;
 pub mod help;
+pub mod modal_prompts;
 pub mod palette;
-pub mod prompt;
 pub mod share_token;

@@ -6,7 +6,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Position, Rect};
 use tui_input::Input;
 
-use crate::lab::parse::diagnostics::same_name;
+use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lessons::glossary;
 use crate::lessons::glossary::{Term, contains_words};
 use crate::tui::input::action::{ACTIONS, Action};
@@ -312,7 +312,7 @@ fn summary<'a>(context: &Context<'a>, item: &Item) -> &'a str {
 mod tests {
     use super::*;
     use crate::faults::FAULTS;
-    use crate::tui::app::screens::palette::{find, items};
+    use crate::tui::app::controllers::palette_keys::{find, items};
     use crate::tui::app::state::State;
     use crate::tui::screen::startup_options::{HomeEntry, Options, Start};
 

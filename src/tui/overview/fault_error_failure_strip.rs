@@ -10,7 +10,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::headline::Headline;
-use super::summary::error_and_failure::{Diagnosis, Error, Failure, FaultEffect};
+use super::summary::error_and_failure_types::{Diagnosis, Error, Failure, FaultEffect};
 use super::summary::{RunSummary, ShownFault};
 use crate::causes::Confirmed;
 use crate::faults;

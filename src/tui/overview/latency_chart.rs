@@ -6,7 +6,7 @@ use ratatui::widgets::{Sparkline, SparklineBar, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
-use super::summary::error_and_failure::Diagnosis;
+use super::summary::error_and_failure_types::Diagnosis;
 use crate::faults;
 use crate::lab::session::request_log::{Counts, Status};
 use crate::sim::{Instant, Span};
@@ -74,8 +74,8 @@ impl Series {
             .map(Span::millis)
             .find(|bucket_size| bucket_size.0 * columns >= period);
         let bucket_size = bucket_size.unwrap_or(Span::secs(10));
-        // Start the time buckets at multiples of `bucket_size`, so that a bar keeps its height as the
-        // chart scrolls.
+        // Start the time buckets at multiples of `bucket_size`, so that a bar keeps its height as
+        // the chart scrolls.
         let start = Instant((now.0 / bucket_size.0 + 1).saturating_sub(columns) * bucket_size.0);
         let (start, bucket_size) =
             fixed.map_or((start, bucket_size), |Axes { start, end, .. }| {

@@ -29,7 +29,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use slide::caption::Card;
 use summary::RunSummary;
-use summary::error_and_failure::Diagnosis;
+use summary::error_and_failure_types::Diagnosis;
 use unicode_width::UnicodeWidthStr;
 
 use super::input::action::Action;

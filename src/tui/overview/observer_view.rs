@@ -13,7 +13,7 @@ use super::summary::RunSummary;
 use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_observer_view::*;
-use crate::lab::query::received_messages;
+use crate::lab::trace_queries::received_messages;
 use crate::lab::{Kind, Session};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};

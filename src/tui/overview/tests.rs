@@ -7,7 +7,7 @@ use super::*;
 use crate::lab::Session;
 use crate::sim::Span;
 use crate::tui::input::keymap::Keymap;
-use crate::tui::lab::{Lab, overview_controls};
+use crate::tui::lab::{Lab, build_control_hints};
 use crate::tui::screen::startup_options::first_run;
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
@@ -25,7 +25,7 @@ fn drawn(lab: &Lab, (width, height): (u16, u16), theme: &Theme) -> String {
     let (options, keymap) = (ViewOptions::at_rest(theme), Keymap::default());
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
     let mut hits = Vec::new();
-    draw(&run, &options, &overview_controls::of_picture(&keymap), buf.area, &mut buf, &mut hits);
+    draw(&run, &options, &build_control_hints::of_picture(&keymap), buf.area, &mut buf, &mut hits);
     for hit in hits {
         assert_eq!(hit.area.intersection(buf.area), hit.area, "{hit:?} lies on the screen");
     }

@@ -4,8 +4,8 @@ use crate::faults::Target;
 use crate::sim::Span;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::lab::Lab;
+use crate::tui::lab::build_control_hints::{KEYS, key_hint, target_key_hint};
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lab::overview_controls::{KEYS, key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};
 use crate::tui::screen::Context;
 

@@ -35,7 +35,7 @@ use super::input::action::Action;
 use super::input::paste_detection::{self, InputItem};
 use super::input::{Code, Event, Input, Mouse};
 use super::screen::startup_options::{Options, Start};
-use crate::tui::app::screens;
+use crate::tui::app::controllers;
 use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, IS_RAW_MODE, restore};
 use crate::tui::screen::OpenScreen;
 
@@ -193,7 +193,8 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                 if read == 0 {
                     return Ok(HANGUP_EXIT_CODE);
                 }
-                dirty |= apply_events(state, paste_detection::detect_pastes(&mut input, &mut batch).await);
+                let events = paste_detection::detect_pastes(&mut input, &mut batch).await;
+                dirty |= apply_events(state, events);
             }
             _ = frames.tick(), if state.is_busy() => {
                 let now = Instant::now();
@@ -204,10 +205,10 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                 dirty = true;
             }
             _ = notes_polls.tick(), if state.show.is_some() => {
-                dirty |= screens::talk::run_notes_command(state);
+                dirty |= controllers::navigate_talk::run_notes_command(state);
             }
             _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
-                dirty |= screens::user_lessons::read(state);
+                dirty |= controllers::load_user_lessons::read(state);
             }
         }
         if app::ends(state) {
@@ -272,7 +273,7 @@ fn load_home_entries(state: &mut State) -> bool {
         state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Palette(_)));
     let wanted = is_shown && state.home.listed.is_none();
     if wanted {
-        screens::home::list(state);
+        controllers::open_home_selection::list(state);
     }
     wanted
 }
@@ -309,7 +310,7 @@ const fn supersedes(next: &Event, this: &Event) -> bool {
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
     let is_one_line = !line.contains('\n');
-    if is_one_line && screens::talk::paste(state, line) {
+    if is_one_line && controllers::navigate_talk::paste(state, line) {
         return !has_enter || app::input(state, Code::Enter);
     }
     if let Some(first) = line.chars().next().filter(|_| is_one_line && !state.has_text_input())

@@ -7,10 +7,10 @@
 //! the type in `VIEWS`, and give it a position in `pane_layout`.
 
 pub mod clients;
+pub mod cluster_pane;
 pub mod diagnostic_log;
 pub mod events;
 pub mod fault_chain;
-pub mod grid;
 pub mod inspector;
 mod messages_in_flight;
 mod node_health;
@@ -28,7 +28,7 @@ use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
 #[doc(hidden)]
 pub use crate::compat::modules::tui_views::*;
-use crate::lab::session::recent_calls::Phase;
+use crate::lab::session::track_service_calls::Phase;
 use crate::lab::{Kind, Milestone, Origin, Session};
 use crate::oracles::finding::format_count;
 use crate::sim::EventId;
@@ -37,7 +37,7 @@ use crate::tui::widgets::styled_row::capitalised;
 
 /// All views, in the order in which the Tab key cycles through them.
 pub static VIEWS: [&dyn View; 7] = [
-    &grid::Grid,
+    &cluster_pane::Grid,
     &fault_chain::Chain,
     &inspector::Inspector,
     &clients::Clients,

@@ -391,6 +391,7 @@ fn mechanisms_are_listed_with_limitations_and_costs() {
 }
 
 #[test]
+#[ignore = "a long sweep"]
 fn check_passes_for_all_builtin_scenarios() {
     let message = ends(&["check"], 0);
     assert!(

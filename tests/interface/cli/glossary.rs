@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
-use faultlab::lab::parse::diagnostics::same_name;
+use faultlab::lab::parse::translate_ron_errors::same_name;
 use faultlab::lab::scenario::builtin;
 use faultlab::lessons::LESSONS;
 use serde_json::Value;

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use crossterm::event::KeyCode;
 use faultlab::lab::Session;
-use faultlab::lab::query::received_messages;
+use faultlab::lab::trace_queries::received_messages;
 use faultlab::lessons::progress::Answer;
 use faultlab::lessons::{Input, LessonProgress, Tutor, find};
 use faultlab::sim::{Address, Instant, Span};

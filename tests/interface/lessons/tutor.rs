@@ -17,7 +17,7 @@ use faultlab::lessons::{
 };
 use faultlab::sim::{Address, CrashDurability, Span};
 use faultlab::tui::State;
-use faultlab::tui::app::screens;
+use faultlab::tui::app::controllers;
 use faultlab::tui::screen::startup_options::{Options, OwnLesson, Start};
 
 /// A lesson with one step of every kind.
@@ -383,9 +383,9 @@ fn author(file: &Path) -> State {
     let start = Start::Lesson(file.display().to_string());
     let mut state = State::new(start, options).expect("the standard keys");
     for input in [Input::Next, Input::Skip, Input::Next, Input::Digit(2), Input::Digit(3)] {
-        screens::lesson::step(&mut state, input);
+        controllers::drive_lesson::step(&mut state, input);
     }
-    assert!(!screens::user_lessons::read(&mut state), "nothing has changed");
+    assert!(!controllers::load_user_lessons::read(&mut state), "nothing has changed");
     state
 }
 
@@ -406,7 +406,7 @@ fn live_reload_shows_edits_and_errors() {
     for (old, new, expected) in edits {
         assert_eq!(SMALL.matches(old).count(), 1, "{old} is there once");
         std::fs::write(&file, SMALL.replace(old, new)).expect("written");
-        assert!(screens::user_lessons::read(&mut state), "{new} is seen");
+        assert!(controllers::load_user_lessons::read(&mut state), "{new} is seen");
         let lab = state.lab.as_ref().expect("the lab stays open");
         let page = &lab.guide.as_ref().expect("the lesson stays open").page;
         assert!(page.plain().contains(expected) && page.kind == "do", "{new}: {}", page.plain());
@@ -415,7 +415,7 @@ fn live_reload_shows_edits_and_errors() {
     let lab = state.lab.as_ref().expect("the lab stays open");
     assert_eq!(lab.session.scenario().nodes, 3, "it goes back as well");
     std::fs::remove_file(&file).expect("removed");
-    screens::user_lessons::read(&mut state);
+    controllers::load_user_lessons::read(&mut state);
     assert!(state.lab.is_some_and(|lab| lab.guide.is_some()), "what was read stays open");
 }
 

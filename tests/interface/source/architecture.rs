@@ -95,7 +95,7 @@ const UNLISTED: &[&str] = &[
     // This module is not a fault class. It only adds service graph variants to other classes.
     "src/faults/classes/fail_fast",
     // The remaining entries are helper modules, which define nothing to register.
-    "src/oracles/progress/partition_detector",
+    "src/oracles/progress/partitioned_store",
     "src/protocols/common",
     "src/protocols/descriptions",
     "src/protocols/message_labels",

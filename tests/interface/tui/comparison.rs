@@ -5,7 +5,7 @@
 use faultlab::causes::RunVariant;
 use faultlab::faults::{FaultSpec, Target};
 use faultlab::lab::scenario::builtin;
-use faultlab::lab::session::comparison_run::ComparisonRun;
+use faultlab::lab::session::lockstep_comparison::ComparisonRun;
 use faultlab::lab::{Change, RunCommand, Seek, Session, read_scenario};
 use faultlab::sim::{Address, EventId, FaultId, Instant, Span};
 use faultlab::tui::app::draw;

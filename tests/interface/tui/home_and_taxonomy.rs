@@ -7,7 +7,7 @@ use faultlab::faults;
 use faultlab::faults::FAULTS;
 use faultlab::lessons::{COURSE, LESSONS, LessonProgress, read_lesson};
 use faultlab::tui::app::touch_buttons::Button;
-use faultlab::tui::app::{draw, screens};
+use faultlab::tui::app::{controllers, draw};
 use faultlab::tui::input::{Code, Event, Key, Mouse, action};
 use faultlab::tui::screen::startup_options::{HomeEntry, Options, Start};
 use faultlab::tui::screen::{OpenScreen, builtin_content};
@@ -32,7 +32,7 @@ fn at_home(size: (u16, u16)) -> State {
     };
     let mut state = State::new(Start::Home, options).expect("the default keymap is valid");
     state.size = size;
-    screens::home::list(&mut state);
+    controllers::open_home_selection::list(&mut state);
     state
 }
 

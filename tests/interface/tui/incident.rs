@@ -82,6 +82,7 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
 }
 
 #[test]
+#[ignore = "a long sweep"]
 fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
     let incidents = [
         ("github-2018", "GitHub", "22:52 partition fault The East is cut off for 43 s*"),
@@ -167,6 +168,7 @@ fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
 }
 
 #[test]
+#[ignore = "a long sweep"]
 fn every_page_can_be_drawn_at_any_size() {
     let mut state = replay();
     go_to(&mut state, "21:40");

@@ -5,7 +5,7 @@
 
 use faultlab::sim::ProcessState;
 use faultlab::talks::{self, Phase, TALKS, TalkPosition, Votes};
-use faultlab::tui::app::screens;
+use faultlab::tui::app::controllers;
 use faultlab::tui::app::touch_buttons::{self, Button};
 use faultlab::tui::input::Event;
 use faultlab::tui::input::keymap::{Keymap, parse};
@@ -49,7 +49,7 @@ fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
     for (name, _) in TALKS {
         let mut state = open(name, TalkPosition::OPENS, "");
         for stop in talks::find(name).unwrap().unwrap().stops().take(4) {
-            screens::talk::stand(&mut state, stop);
+            controllers::navigate_talk::stand(&mut state, stop);
             let before = screen(&mut state);
             for (blanks, restores) in [(".", "."), ("b", "b"), (".", "esc"), ("b", "right")] {
                 press(&mut state, blanks);
@@ -179,7 +179,7 @@ fn answers_and_explanations_are_whole_on_a_small_screen() {
         let mut state = open(name, TalkPosition::OPENS, "");
         for stop in talk.stops().filter(|stop| stop.phase == Phase::Stands) {
             let Some(question) = &talk.beats[stop.beat].asks else { continue };
-            screens::talk::stand(&mut state, stop);
+            controllers::navigate_talk::stand(&mut state, stop);
             let shown = screen(&mut state).split_whitespace().collect::<Vec<_>>().join(" ");
             for answer in &question.answers {
                 assert!(shown.contains(answer.text()) && shown.contains(answer.why()), "{shown}");

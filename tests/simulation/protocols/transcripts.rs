@@ -80,7 +80,7 @@ macro_rules! folders {
 
 folders! {
     pbft: faultlab::protocols::pbft::Pbft,
-    generals: faultlab::protocols::generals::Generals,
+    generals: faultlab::protocols::byzantine_generals::Generals,
     phi_accrual: faultlab::protocols::phi_accrual::PhiAccrual,
     quorum_store: faultlab::protocols::quorum_store::QuorumStore,
     raft: faultlab::protocols::raft::Raft,

@@ -64,7 +64,7 @@ impl TrafficMeter {
             let fact = Fact { node, peer, ..Fact::of_cluster(ConditionKind::LoadRise { normal }) };
             let since = Instant(interval * RATE_INTERVAL.0)
                 .max(seen.cluster.last_fault.unwrap_or_default());
-            log.log_measurement(fact, seen.record, since, count);
+            log.add_sample(fact, seen.record, since, count);
         }
     }
 
@@ -159,10 +159,8 @@ impl Rule for Requests {
                         by_client: true,
                         is_final: !self.retries,
                     };
-                    log.log_occurrence(
-                        Fact::between(node, client, kind).caused_by(cluster.worst_fault_at(node)),
-                        record,
-                    );
+                    let fact = Fact::between(node, client, kind);
+                    log.add_event(fact.caused_by(cluster.worst_fault_at(node)), record);
                 }
             }
             EventKind::Delivered { from, detail } if detail.kind == &ANSWER => {
@@ -172,29 +170,21 @@ impl Rule for Requests {
                 let Some(attempt) = latest.and_then(|id| self.attempts.remove(id)) else { return };
                 let (latency, impairment) = (record.at.since(attempt.sent), attempt.impairment);
                 if let Some(normal) = self.meter.record_response(seen, latency)
-                    && impairment
-                        .is_some_and(|it| [Impairment::Slow, Impairment::Gray].contains(&it))
+                    && matches!(impairment, Some(Impairment::Slow | Impairment::Gray))
                 {
-                    let fact = Fact::between(
-                        *from,
-                        client,
-                        ConditionKind::SlowResponses { impairment, normal },
-                    );
-                    log.log_measurement(
-                        fact.caused_by(cluster.worst_fault_at(*from)),
-                        record,
-                        attempt.sent,
-                        latency.0,
-                    );
+                    let kind = ConditionKind::SlowResponses { impairment, normal };
+                    let fault = cluster.worst_fault_at(*from);
+                    let fact = Fact::between(*from, client, kind).caused_by(fault);
+                    log.add_sample(fact, record, attempt.sent, latency.0);
                 }
             }
             EventKind::Client(ClientReport::Retried { .. })
                 if self.meter.is_rate_high(record.at) =>
             {
-                log.log_occurrence(Fact::at_node(client, ConditionKind::Retries), record);
+                log.add_event(Fact::at_node(client, ConditionKind::Retries), record);
             }
             EventKind::Client(ClientReport::Circuit { state: Circuit::Open, .. }) => {
-                log.log_occurrence(Fact::at_node(client, ConditionKind::BreakerOpens), record);
+                log.add_event(Fact::at_node(client, ConditionKind::BreakerOpens), record);
             }
             EventKind::Client(
                 ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },

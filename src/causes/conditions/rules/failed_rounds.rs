@@ -37,14 +37,14 @@ impl Rounds {
             }
             Some((epoch, candidates)) if candidates.len() > 1 => {
                 let candidates = Vec::from_iter(candidates);
-                log.log_occurrence(
+                log.add_event(
                     Fact::of_cluster(ConditionKind::SplitVote { epoch, candidates }),
                     seen.record,
                 );
             }
             Some((_, candidates)) => {
                 for earlier in candidates.into_iter().filter(|earlier| *earlier != node) {
-                    log.log_occurrence(
+                    log.add_event(
                         Fact::between(earlier, node, ConditionKind::Preempted),
                         seen.record,
                     );
@@ -79,7 +79,7 @@ impl Rounds {
             let impairment = seen.cluster.impairment(leader);
             let kind =
                 ConditionKind::RoundFailed { is_view: uses_views, role, impairment, timeout };
-            log.log_occurrence(Fact::at_node(leader, kind), seen.record);
+            log.add_event(Fact::at_node(leader, kind), seen.record);
         }
     }
 }

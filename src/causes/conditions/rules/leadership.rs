@@ -79,7 +79,7 @@ impl Leadership {
                 Some(((role, _), on)) => ConditionKind::SteppedDown { role, trigger: on },
                 None => return,
             };
-            return log.log_occurrence(Fact::at_node(node, kind), seen.record);
+            return log.add_event(Fact::at_node(node, kind), seen.record);
         }
         self.leaders.insert(node, (role, epoch));
         // If a restarted primary resumes the view that it already led, there was no election to
@@ -93,12 +93,12 @@ impl Leadership {
         let voters = self.votes.remove(&node).filter(|(voted_in, _)| *voted_in == epoch);
         let voters = Vec::from_iter(voters.map(|(_, voters)| voters).unwrap_or_default());
         for voter in voters.iter().filter(|voter| self.lost_disk.contains(voter)) {
-            log.log_occurrence(
+            log.add_event(
                 Fact::between(*voter, node, ConditionKind::VoteAfterDiskLoss { epoch }),
                 seen.record,
             );
         }
-        log.log_occurrence(
+        log.add_event(
             Fact::at_node(node, ConditionKind::Elected { role, epoch, voters }),
             seen.record,
         );
@@ -126,7 +126,7 @@ impl Rule for Leadership {
                 let is_proposer = cluster.role(*candidate).is_some_and(|it| it.0 == Role::Proposer);
                 if is_proposer && self.lost_disk.contains(&voter) {
                     let kind = ConditionKind::VoteAfterDiskLoss { epoch: *epoch };
-                    log.log_occurrence(Fact::between(voter, *candidate, kind), record);
+                    log.add_event(Fact::between(voter, *candidate, kind), record);
                 }
                 let votes = self.votes.entry(*candidate).or_default();
                 if votes.0 < *epoch {
@@ -139,10 +139,7 @@ impl Rule for Leadership {
             {
                 let has_led = self.leaders.remove(&node).is_some();
                 if cluster.protocol.detection.is_some() && (has_led || cluster.leader.is_none()) {
-                    log.log_occurrence(
-                        Fact::at_node(node, ConditionKind::AwaitingDetection),
-                        record,
-                    );
+                    log.add_event(Fact::at_node(node, ConditionKind::AwaitingDetection), record);
                 }
             }
             (EventKind::Noted(ProtocolEvent::Suspects(node)), _) => {
@@ -155,7 +152,7 @@ impl Rule for Leadership {
                     && !self.suspected.contains(from) =>
             {
                 let fact = Fact::at_node(*from, ConditionKind::HeartbeatsArrive);
-                log.log_occurrence(fact.labelled(detail.kind.name), record);
+                log.add_event(fact.labelled(detail.kind.name), record);
             }
             (EventKind::Forgot { writes: 1.. }, Some(node)) => {
                 self.lost_disk.insert(node);
@@ -167,7 +164,7 @@ impl Rule for Leadership {
                     && cluster.leader.is_some_and(|it| it.0 == *from && it.1.is_alone()) =>
             {
                 let fact = Fact::at_node(*from, ConditionKind::HeartbeatsArrive);
-                log.log_occurrence(fact.caused_by(cluster.worst_fault_at(*from)), record);
+                log.add_event(fact.caused_by(cluster.worst_fault_at(*from)), record);
             }
             (
                 EventKind::Client(ClientReport::Returned {
@@ -179,7 +176,7 @@ impl Rule for Leadership {
                 if let Some(Trigger::Message { from, .. }) = cluster.trigger(client)
                     && let Some(fact) = self.deposed(cluster, from)
                 {
-                    log.log_occurrence(fact, record);
+                    log.add_event(fact, record);
                 }
             }
             _ => {}

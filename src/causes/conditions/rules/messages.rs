@@ -72,7 +72,7 @@ impl Rule for Messages {
                 if let (Some(target), Some(TimeoutReaction::PingTimeout(timeout))) =
                     (self.probed.get(&who), cluster.protocol.on_silence)
                 {
-                    log.log_occurrence(
+                    log.add_event(
                         Fact::between(who, *target, ConditionKind::ProbeTimeouts { timeout }),
                         record,
                     );
@@ -92,7 +92,7 @@ impl Rule for Messages {
                         ConditionKind::Delayed { normal: self.normal_latency },
                     )
                     .caused_by(fault);
-                    log.log_measurement(fact.labelled(detail.kind.name), record, sent, latency.0);
+                    log.add_sample(fact.labelled(detail.kind.name), record, sent, latency.0);
                 }
             }
             EventKind::Withheld { from, detail, why } => {
@@ -103,11 +103,11 @@ impl Rule for Messages {
                 // instead.
                 let is_attempt = detail.kind == &CALL && why == DropReason::Down;
                 if !is_monitoring([*from, who]) && !is_attempt {
-                    log.log_occurrence(fact(ConditionKind::Dropped(why)), record);
+                    log.add_event(fact(ConditionKind::Dropped(why)), record);
                 }
                 let request = self.request(detail, [*from, who]).filter(|_| detail.kind != &CALL);
                 if let Some(request) = request.filter(|it| focus.requests.contains(it)) {
-                    log.log_occurrence(
+                    log.add_event(
                         fact(ConditionKind::RequestMessageLost { request, reason: why }),
                         record,
                     );

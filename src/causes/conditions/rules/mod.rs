@@ -3,11 +3,11 @@
 //! To add a condition, add a [`Kind`](super::condition_kind::Kind), log it in a rule here, and give
 //! it a sentence in `render::conditions`.
 
-mod byzantine;
+mod altered_data;
 mod client_requests;
 mod failed_rounds;
 mod leadership;
-pub(super) mod membership;
+pub(super) mod membership_change_errors;
 mod messages;
 mod oracle_errors;
 mod quorum;
@@ -35,7 +35,7 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     let mut rules: Vec<Box<dyn Rule>> = vec![
         Box::<oracle_errors::OracleErrors>::default(),
         Box::new(messages::Messages::new(scenario)),
-        Box::<byzantine::Tampering>::default(),
+        Box::<altered_data::Tampering>::default(),
     ];
     if let Some(services) = service_calls::Services::new(scenario) {
         rules.push(Box::new(services));
@@ -47,7 +47,7 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     rules.push(Box::<transactions_and_other_events::Transactions>::default());
     rules.push(Box::<quorum::Quorum>::default());
     rules.push(Box::<failed_rounds::Rounds>::default());
-    rules.push(Box::<membership::Membership>::default());
+    rules.push(Box::<membership_change_errors::Membership>::default());
     rules
 }
 

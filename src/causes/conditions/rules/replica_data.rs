@@ -71,7 +71,7 @@ impl Replicas {
         };
         write.timestamp = Some(stamp);
         if let Some(kind) = kind {
-            log.log_occurrence(Fact::at_node(node, kind), seen.record);
+            log.add_event(Fact::at_node(node, kind), seen.record);
         }
     }
 
@@ -97,7 +97,7 @@ impl Replicas {
                 deleted: *deleted,
                 lifetime: seen.cluster.protocol.tombstone_lifetime,
             };
-            log.log_occurrence(Fact::between(node, from, kind), seen.record);
+            log.add_event(Fact::between(node, from, kind), seen.record);
         }
     }
 
@@ -137,7 +137,7 @@ impl Replicas {
                 let write = value.and_then(|value| self.writes.get(&value)).map(|it| it.request);
                 let kind =
                     ConditionKind::BadRead { read: (call.client, call.serial), key, value, write };
-                log.log_occurrence(Fact::at_node(from, kind), seen.record);
+                log.add_event(Fact::at_node(from, kind), seen.record);
             }
             _ => {}
         }
@@ -154,7 +154,7 @@ impl Rule for Replicas {
                     && onset.take().is_some_and(|onset| onset < record.at)
                 {
                     for node in node.members() {
-                        log.log_occurrence(
+                        log.add_event(
                             Fact::at_node(*node, ConditionKind::LateCrash).caused_by(Some(*fault)),
                             record,
                         );
@@ -171,7 +171,7 @@ impl Rule for Replicas {
                 }
             }
             (EventKind::Forgot { writes: writes @ 1.. }, Some(node)) => {
-                log.log_measurement(
+                log.add_sample(
                     Fact::at_node(node, ConditionKind::DiskLoss),
                     record,
                     record.at,
@@ -179,7 +179,7 @@ impl Rule for Replicas {
                 );
             }
             (EventKind::Noted(ProtocolEvent::Other(NO_ROOM, _)), Some(node)) => {
-                log.log_occurrence(Fact::at_node(node, ConditionKind::DiskFull), record);
+                log.add_event(Fact::at_node(node, ConditionKind::DiskFull), record);
             }
             (EventKind::Client(report), _) => self.on_client_event(seen, report, log),
             (EventKind::Sent { detail, .. }, _) => {
@@ -201,7 +201,7 @@ impl Rule for Replicas {
                     && *self.slots.entry(write).or_insert(*slot) != *slot
                 {
                     let kind = ConditionKind::AppliedTwice { write, is_restamped: false };
-                    log.log_occurrence(Fact::of_cluster(kind), record);
+                    log.add_event(Fact::of_cluster(kind), record);
                 }
             }
             _ => {}

@@ -10,8 +10,8 @@ use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::Scenario;
-use crate::lab::query::open_calls::{Call, OpenCalls, Response};
 use crate::lab::scenario::Layout;
+use crate::lab::trace_queries::in_flight_calls::{Call, OpenCalls, Response};
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, MessageClass,
     ProbeFailure, ProbeKind, ProcessState, ProtocolEvent, Rate,
@@ -50,7 +50,7 @@ impl Services {
         if let Some((workers, since)) = self.calls.pool_exhaustion(call, seen.record.at) {
             let fact =
                 Fact::between(call.caller, call.callee, ConditionKind::WorkersBlocked { workers });
-            log.log_measurement(fact, seen.record, since, 0);
+            log.add_sample(fact, seen.record, since, 0);
         }
     }
 
@@ -61,7 +61,7 @@ impl Services {
             let is_busy = seen.cluster.overloaded.contains(&callee)
                 || self.calls.blocked_workers(callee).is_some();
             if impairment.is_none() && is_busy && latency.0 > call.timeout.0 * 3 / 2 {
-                log.log_measurement(
+                log.add_sample(
                     Fact::at_node(callee, ConditionKind::WastedWork),
                     record,
                     record.at,
@@ -81,7 +81,7 @@ impl Services {
         if caller.is_node() && latency.0 > normal.0 * 12 || impairment.is_some() {
             let fact =
                 Fact::between(callee, caller, ConditionKind::SlowResponses { impairment, normal });
-            log.log_measurement(fact, record, call.sent, latency.0);
+            log.add_sample(fact, record, call.sent, latency.0);
             self.note_blocked_workers(seen, call, log);
         }
         self.note_queue(seen, callee, log);
@@ -90,7 +90,7 @@ impl Services {
     fn note_queue(&self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
         let is_working = matches!(seen.cluster.impairment(node), None | Some(Impairment::Slow));
         if is_working && self.calls.queues_for_own_work(node) {
-            log.log_occurrence(Fact::at_node(node, ConditionKind::Queueing), seen.record);
+            log.add_event(Fact::at_node(node, ConditionKind::Queueing), seen.record);
         }
     }
 
@@ -103,7 +103,7 @@ impl Services {
         if caller.is_node() || !is_healthy || is_too_slow {
             let kind =
                 ConditionKind::Timeouts { impairment, is_cut, timeout, by_client: false, is_final };
-            log.log_occurrence(Fact::between(callee, caller, kind), seen.record);
+            log.add_event(Fact::between(callee, caller, kind), seen.record);
             self.note_blocked_workers(seen, call, log);
         }
         if let Some(inner) =
@@ -113,7 +113,7 @@ impl Services {
                 caller_timeout: timeout,
                 callee_timeout: inner.timeout,
             };
-            log.log_occurrence(Fact::between(callee, inner.callee, kind), seen.record);
+            log.add_event(Fact::between(callee, inner.callee, kind), seen.record);
         } else if caller != callee && !is_cut {
             self.note_queue(seen, callee, log);
         }
@@ -140,12 +140,12 @@ impl Services {
             // rejection. The overload oracle already reports the latter.
             why => ![CallFailure::Overloaded, CallFailure::Timeout].contains(&why),
         };
-        log.log_occurrence(
+        log.add_event(
             Fact::between(callee, caller, ConditionKind::CallsFail { reason: why, is_origin }),
             record,
         );
         if let Some(percent) = self.calls.excess_share(callee).filter(|_| impairment.is_some()) {
-            log.log_measurement(
+            log.add_sample(
                 Fact::at_node(callee, ConditionKind::AttractsTraffic),
                 record,
                 record.at,
@@ -195,10 +195,8 @@ impl Rule for Services {
             EventKind::Call(
                 CallEvent::Skipped { service } | CallEvent::FellBack { from: service, .. },
             ) => {
-                log.log_occurrence(
-                    Fact::between(who, service, ConditionKind::DependencySkipped),
-                    record,
-                );
+                let fact = Fact::between(who, service, ConditionKind::DependencySkipped);
+                log.add_event(fact, record);
             }
             EventKind::Call(CallEvent::ProbeFailed { probe: ProbeKind::Readiness, why }) => {
                 self.failed_checks.insert(who, why);
@@ -206,23 +204,14 @@ impl Rule for Services {
             EventKind::Noted(ProtocolEvent::Instance(event)) => match event {
                 InstanceEvent::Restarted(_) => {
                     self.calls.remove_caller(who);
-                    log.log_occurrence(
-                        Fact::at_node(who, ConditionKind::InstanceChange(event)),
-                        record,
-                    );
+                    log.add_event(Fact::at_node(who, ConditionKind::InstanceChange(event)), record);
                 }
-                InstanceEvent::Starting => log.log_occurrence(
-                    Fact::at_node(who, ConditionKind::InstanceChange(event)),
-                    record,
-                ),
+                InstanceEvent::Starting => {
+                    log.add_event(Fact::at_node(who, ConditionKind::InstanceChange(event)), record)
+                }
                 InstanceEvent::Added { replicas } => {
                     let kind = ConditionKind::InstanceChange(InstanceEvent::Added { replicas: 0 });
-                    log.log_measurement(
-                        Fact::at_node(who, kind),
-                        record,
-                        record.at,
-                        replicas.into(),
-                    );
+                    log.add_sample(Fact::at_node(who, kind), record, record.at, replicas.into());
                 }
                 _ => {}
             },
@@ -230,7 +219,7 @@ impl Rule for Services {
                 let mut own =
                     self.meters.iter().filter(|(path, _)| path.0 == self.service_address(who));
                 if own.any(|(_, meter)| meter.is_rate_high(record.at)) {
-                    log.log_occurrence(Fact::at_node(who, ConditionKind::Retries), record);
+                    log.add_event(Fact::at_node(who, ConditionKind::Retries), record);
                 }
             }
             EventKind::Life(ProcessState::Down) => self.calls.remove_caller(who),

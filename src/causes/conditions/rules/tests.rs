@@ -99,7 +99,7 @@ fn a_delay_is_measured_on_the_slow_link_only() {
 #[test]
 fn only_conflicting_messages_are_equivocation() {
     let equivocates = |fault| {
-        let rule = |_: &Scenario| byzantine::Tampering::default();
+        let rule = |_: &Scenario| altered_data::Tampering::default();
         let conditions = logged(rule, "protocol: Pbft(), nodes: 4", fault);
         conditions.iter().any(|it| matches!(it.fact.kind, ConditionKind::Equivocation { .. }))
     };

@@ -52,15 +52,12 @@ impl Transactions {
             let awaited = self.awaited_votes.remove(&id).unwrap_or_default();
             for voter in awaited.into_iter().filter(|_| on == Some(Trigger::Timer("vote timeout")))
             {
-                log.log_occurrence(
-                    Fact::between(voter, node, ConditionKind::VoteMissing),
-                    seen.record,
-                );
+                log.add_event(Fact::between(voter, node, ConditionKind::VoteMissing), seen.record);
             }
         }
         // Log only the first node to commit and the first to abort; the others merely follow them.
         if seen.focus.requests.contains(&id) && self.logged.insert((id, commit)) {
-            log.log_occurrence(
+            log.add_event(
                 Fact::at_node(node, ConditionKind::TransactionOutcome { transaction: id, commit }),
                 seen.record,
             );
@@ -85,7 +82,7 @@ impl Rule for Transactions {
                 }
             }
             EventKind::Noted(ProtocolEvent::TransactionVoted { yes: false, .. }) => {
-                log.log_occurrence(Fact::at_node(node, ConditionKind::VotesNo), seen.record);
+                log.add_event(Fact::at_node(node, ConditionKind::VotesNo), seen.record);
             }
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }) => {
                 self.on_outcome(seen, (transaction.client, transaction.serial), *commit, log);
@@ -97,13 +94,13 @@ impl Rule for Transactions {
                 if let Some(transaction) = id {
                     let is_guess = *what == TRANSACTION_EVENTS[1];
                     let kind = ConditionKind::WithoutCoordinator { transaction, is_guess };
-                    log.log_occurrence(Fact::at_node(node, kind), seen.record);
+                    log.add_event(Fact::at_node(node, kind), seen.record);
                 }
             }
             EventKind::Noted(ProtocolEvent::Other(what, numbers))
                 if !ROUTINE_EVENTS.contains(what) =>
             {
-                log.log_occurrence(
+                log.add_event(
                     Fact::at_node(node, ConditionKind::OtherEvent(*numbers)).labelled(what),
                     seen.record,
                 );

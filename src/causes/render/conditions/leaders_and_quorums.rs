@@ -54,8 +54,7 @@ fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
             format!("{who}, and every quorum ({needed} of {total}) must include {them}")
         }
         ConditionKind::Minority { role, reachable: reached, total, needed } => {
-            let role =
-                role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
+            let role = role.map_or(String::new(), |it| format!("the {} ", narrator.terms.role(it)));
             let others = match *reached as u64 - 1 {
                 0 => "no other node".to_owned(),
                 others => format!("only {}", number(others, "other node")),

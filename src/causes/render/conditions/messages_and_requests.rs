@@ -171,11 +171,10 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
              {peer}, so new requests queue"
         ),
         ConditionKind::StillWaiting { caller_timeout, callee_timeout } => {
-            let (caller_timeout, callee_timeout) =
-                (format_exact(*caller_timeout), format_exact(*callee_timeout));
+            let (outer, inner) = (format_exact(*caller_timeout), format_exact(*callee_timeout));
             format!(
-                "when calls to {node} time out after {caller_timeout}, it is still waiting for {peer}, with \
-                 a timeout of {callee_timeout}"
+                "when calls to {node} time out after {outer}, it is still waiting for {peer}, with \
+                 a timeout of {inner}"
             )
         }
         ConditionKind::WastedWork => {
@@ -214,10 +213,8 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
         }
         ConditionKind::Retries => {
             let by = if is_graph { &node } else { "clients" };
-            format!(
-                "{} retries by {by} add to the load of the first attempts",
-                format_thousands(it.count)
-            )
+            let count = format_thousands(it.count);
+            format!("{count} retries by {by} add to the load of the first attempts")
         }
         _ => return None,
     })

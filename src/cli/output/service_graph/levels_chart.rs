@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use unicode_width::UnicodeWidthStr;
 
-use super::levels_table::{label, rows};
+use super::service_level_tables::{label, rows};
 use crate::cli::output::text_layout::{padded, wrap_hanging};
 use crate::lab::service_levels::{GroupServiceLevel, Recovery, RequestGroup, ServiceLevels, Stats};
 use crate::lab::text::service_levels::recovery;

@@ -2,9 +2,9 @@
 
 mod call_statistics;
 pub(crate) mod levels_chart;
-pub(crate) mod levels_json;
-pub(crate) mod levels_table;
 mod queues_and_scaling;
+pub(crate) mod service_level_tables;
+pub(crate) mod service_levels_json;
 
 use std::fmt::{self, Display};
 use std::ops::ControlFlow;

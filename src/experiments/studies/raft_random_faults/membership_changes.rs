@@ -16,7 +16,7 @@ use crate::faults::{Cut, FaultSpec, Target};
 use crate::lab::scenario::{PlannedFault, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::raft::RaftSpec;
-use crate::protocols::raft::membership::MembershipSchedule;
+use crate::protocols::raft::cluster_configuration::MembershipSchedule;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Span, TriggerEvent};
 

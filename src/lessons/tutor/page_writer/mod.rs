@@ -1,7 +1,7 @@
 //! Builds the page for the current lesson step: its content and the available actions.
 
 mod end_page;
-mod live_data;
+mod key_and_queue_history;
 
 use super::learner_experiment::{letter, missing_event_label};
 use super::{CONFIDENCE_MAX, StepState, Tutor};
@@ -378,8 +378,8 @@ impl PageWriter<'_> {
         self.write_timelines(&explain.lanes);
     }
 
-    /// Appends one timeline to the page for each entry of `write_timelines`. A timeline starts where its run
-    /// branched off, and ends at the event that the entry's predicate matches.
+    /// Appends one timeline to the page for each entry of `write_timelines`. A timeline starts
+    /// where its run branched off, and ends at the event that the entry's predicate matches.
     fn write_timelines(&mut self, lanes: &[Named]) {
         let look = self.tutor.predicate_context(self.session);
         let found = lanes.iter().map(|lane| (lane, lane.is.holds(&look)));

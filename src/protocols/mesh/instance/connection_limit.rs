@@ -20,7 +20,7 @@ const IDLE_TIMEOUT: Span = Span::secs(600);
 pub(crate) struct Connections {
     pub in_use: u32,
     /// The times at which each caller will close its idle connections, earliest first.
-    idle_count: BTreeMap<Address, VecDeque<Instant>>,
+    idle: BTreeMap<Address, VecDeque<Instant>>,
     /// Whether the instance has reported reaching its connection limit, and has not yet reported
     /// recovery.
     is_exhausted: bool,
@@ -28,12 +28,12 @@ pub(crate) struct Connections {
 
 impl Connections {
     pub fn idle_count(&self) -> u32 {
-        self.idle_count.values().map(|idle| idle.len() as u32).sum()
+        self.idle.values().map(|idle| idle.len() as u32).sum()
     }
 
     pub fn close_all(&mut self) {
         self.in_use = 0;
-        self.idle_count.clear();
+        self.idle.clear();
     }
 }
 
@@ -43,10 +43,10 @@ impl<'a> Step<'a> {
     pub(super) fn accept_connection(&mut self, origin: WorkOrigin) -> bool {
         let Some(limit) = self.service.spec.max_connections else { return true };
         let (open, now) = (&mut self.state.connections, self.out.monotonic());
-        for idle in open.idle_count.values_mut() {
+        for idle in open.idle.values_mut() {
             while idle.pop_front_if(|closes| *closes <= now).is_some() {}
         }
-        let own = origin.instance().and_then(|caller| open.idle_count.get_mut(&caller));
+        let own = origin.instance().and_then(|caller| open.idle.get_mut(&caller));
         let reuses = own.and_then(VecDeque::pop_back).is_some();
         let has_room = open.in_use + open.idle_count() + u32::from(reuses) < limit;
         let accepts = reuses || has_room;
@@ -70,7 +70,7 @@ impl<'a> Step<'a> {
         self.state.connections.in_use -= 1;
         let Some(caller) = origin.instance() else { return };
         let Some(pool) = self.caller_dependency(caller) else { return };
-        let idle = self.state.connections.idle_count.entry(caller).or_default();
+        let idle = self.state.connections.idle.entry(caller).or_default();
         if idle.len() < pool.pool as usize {
             idle.push_back(self.out.monotonic() + pool.idle_timeout.unwrap_or(IDLE_TIMEOUT));
         }
@@ -81,7 +81,7 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn close_idle_connections(&mut self, caller: Address) {
-        self.state.connections.idle_count.remove(&caller);
+        self.state.connections.idle.remove(&caller);
     }
 
     /// Notifies each dependency that has a connection limit that this instance's connections are

@@ -11,9 +11,9 @@ use crate::sim::{Address, CallEvent, CallFailure, ProtocolEvent, Span};
 const FAIL_FAST_DELAY: Span = Span::millis(1);
 
 impl Step<'_> {
-    /// Starts a call to the dependency at index `dependency` on behalf of `job` (a request or internal
-    /// task). If `is_optional` is set, the job continues even if the call fails. That is the case
-    /// when the call is the fallback for an optional dependency.
+    /// Starts a call to the dependency at index `dependency` on behalf of `job` (a request or
+    /// internal task). If `is_optional` is set, the job continues even if the call fails. That is
+    /// the case when the call is the fallback for an optional dependency.
     pub(super) fn start_call(&mut self, job: u32, dependency: usize, is_optional: bool) {
         let settings = self.service.need(dependency);
         let Some(caller) = self.state.jobs.get_mut(&job) else { return };

@@ -1,14 +1,14 @@
 //! Semantic validation of a service graph. Each error includes the path to the invalid value.
 
 mod cycles;
-mod long_outage;
+mod leases_replicas_and_actions;
 mod optional_features;
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use super::config_value_types::Named;
 use super::spec::{MeshSpec, NeedSpec, PartSpec, RepairsSpec};
-use super::value_types::Named;
 #[doc(hidden)]
 pub use crate::compat::types::protocols_mesh_validate::*;
 use crate::protocols::InvalidSetting;
@@ -130,7 +130,7 @@ impl MeshSpec {
             check_service_name(name).and_then(|()| self.check_service(part)).map_err(under)?;
             self.check_operational_settings(part).map_err(under)?;
             optional_features::check(part).map_err(under)?;
-            long_outage::check(self, part).map_err(under)?;
+            leases_replicas_and_actions::check(self, part).map_err(under)?;
         }
         for (index, (_, part)) in self.parts.iter().enumerate() {
             let under = |error: InvalidGraph| error.with_path_prefix(&[PathSegment::Entry(index)]);

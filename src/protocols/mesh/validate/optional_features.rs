@@ -6,7 +6,7 @@ use super::{
     Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown_name_error,
 };
 use crate::mechanisms::load_balancer::Balancer;
-use crate::protocols::mesh::value_types::ServiceTime;
+use crate::protocols::mesh::config_value_types::ServiceTime;
 use crate::protocols::mesh::{NeedSpec, PartSpec};
 use crate::sim::{Rate, Span};
 

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use super::event_handlers::Step;
 use super::message::{Entries, Entry, Message};
 use super::state::Open;
-use super::step::Step;
 use super::{AHEAD_MAX, OPEN_MAX, RESENT_MAX, Timer};
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::protocols::common::vote_set::Voters;

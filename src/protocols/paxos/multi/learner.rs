@@ -1,8 +1,8 @@
 //! The Multi-Paxos learner: learning chosen values, catching up, and applying commands to the
 //! store.
 
+use super::event_handlers::Step;
 use super::message::{Entries, Message};
-use super::step::Step;
 use super::{AHEAD_MAX, TAUGHT_MAX};
 use crate::protocols::common::kv_store::Applied;
 use crate::protocols::paxos::Ballot;

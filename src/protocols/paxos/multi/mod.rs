@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `message.rs` | messages, in protocol order |
 //! | `state.rs` | durable and in-memory state |
-//! | `step.rs` | shared logic and the acceptor |
+//! | `event_handlers.rs` | shared logic and the acceptor |
 //! | `leader.rs` | the leader: phase 1 once for all slots, then phase 2 per slot |
 //! | `learner.rs` | the learner: learning, catching up and applying |
 //! | `byzantine.rs` | message forgery and bit flips |
@@ -37,22 +37,22 @@
 //! detects missing entries from the leader's heartbeat and requests them.
 
 mod byzantine;
+mod event_handlers;
 mod leader;
 mod learner;
 pub(crate) mod message;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 
+use event_handlers::Step;
 pub use message::{
     ACCEPT, ACCEPTED, ASK, Entries, Entry, HEARTBEAT, LEARN, Message, PREPARE, PROMISE, REFUSAL,
     TEACH,
 };
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Log, Open, SelfAcceptance, Stable, State};
-use step::Step;
 
 use super::Quorums;
 #[doc(hidden)]

@@ -11,21 +11,21 @@
 //! value.
 
 mod byzantine;
+mod event_handlers;
 pub(crate) mod message;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 
 use std::ops::RangeInclusive;
 
+use event_handlers::Step;
 pub use message::{
     ACCEPT, ACCEPTED, LEARN, Message, PREPARE, PROMISE, PROMISE_BOUND, Proposal, REFUSAL, Value,
 };
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Phase, Round, Stable, State, Waiting};
-use step::Step;
 
 use super::Quorums;
 use crate::protocols::{Entry, InvalidSetting, ProtocolSpec};

@@ -1,12 +1,12 @@
 //! The faults active on one node. Each applied primitive is stored until its fault heals.
 
-use super::gray_reads::GrayReadState;
 use super::misconfiguration::Setting;
+use super::stale_or_wrong_reads::GrayReadState;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
     Content, CorruptionSite, Direction, DiskFault, FaultId, FaultPrimitive, Lie,
 };
-use crate::sim::model::node_state::{CrashDurability, ProcessState};
+use crate::sim::model::node_runtime_state::{CrashDurability, ProcessState};
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::ByzantineSigner;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};

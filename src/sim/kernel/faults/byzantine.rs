@@ -13,7 +13,7 @@ use crate::sim::injection::fault_primitive::{FaultId, Lie};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::MessageHandle;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
-use crate::sim::model::node_state::CrashDurability;
+use crate::sim::model::node_runtime_state::CrashDurability;
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
 use crate::sim::protocol::signatures::{ByzantineSigner, LieKind};

@@ -11,7 +11,7 @@ use crate::sim::client::Outcome;
 use crate::sim::injection::fault_primitive::{FaultId, FaultPrimitive};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
-use crate::sim::model::node_state::ProcessState;
+use crate::sim::model::node_runtime_state::ProcessState;
 use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, EventId, TraceSink};
 

@@ -5,16 +5,16 @@ pub(crate) mod active_on_node;
 pub(crate) mod byzantine;
 pub mod corruption;
 pub mod disk_writes;
-pub(crate) mod fail_fast;
-pub mod gray_reads;
+pub(crate) mod fail_fast_services;
 pub(crate) mod load_surge;
 pub mod misconfiguration;
+pub mod stale_or_wrong_reads;
 
 use std::sync::Arc;
 
 use active_on_node::ActiveProcessFault;
-use gray_reads::GrayReadState;
 use load_surge::ActiveSurge;
+use stale_or_wrong_reads::GrayReadState;
 
 use super::schedule::pending_event::PendingEvent;
 use super::service_nodes::Degradations;
@@ -24,9 +24,9 @@ use crate::sim::injection::fault_primitive::{
     FaultId, FaultPrimitive, Lie, NodeSelector, Of, Plan, StartCondition,
 };
 use crate::sim::injection::trigger::{AwaitingTrigger, TriggerEvent};
+use crate::sim::model::failure_domains::Domain;
 use crate::sim::model::network::Overlay;
-use crate::sim::model::node_state::{HeldMessage, ProcessState};
-use crate::sim::model::topology::Domain;
+use crate::sim::model::node_runtime_state::{HeldMessage, ProcessState};
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};

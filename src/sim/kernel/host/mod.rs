@@ -5,9 +5,9 @@
 //! and the kernel refers to them by handle. The kernel is therefore compiled once instead of once
 //! per protocol.
 
-pub(crate) mod client_host;
-mod handle_ownership;
 pub(crate) mod protocol_host;
+mod release_payload_handles;
+pub(crate) mod type_erased_client;
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -16,10 +16,10 @@ use super::faults::active_on_node::SwitchOverride;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, HealthMessage, Op, Outcome};
 use crate::sim::model::disk::AnyDisk;
-use crate::sim::model::node_state::ArmedTimer;
-use crate::sim::protocol::events::ProtocolEvent;
+use crate::sim::model::node_runtime_state::ArmedTimer;
 use crate::sim::protocol::service_events::{CallEvent, Exit, Rejection};
 use crate::sim::protocol::signatures::ByzantineSigner;
+use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::protocol::{MessageSummary, NodeStatus, Report, TimerKind, WriteId};
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::snapshot::{RunningTimer, Utilisation};

@@ -10,7 +10,7 @@ use crate::sim::client::HealthMessage;
 use crate::sim::kernel::faults::active_on_node::SwitchOverride;
 use crate::sim::kernel::schedule::timer_map::Timers;
 use crate::sim::model::disk::{AnyDisk, Disk};
-use crate::sim::model::node_state::{ArmedTimer, CrashDurability};
+use crate::sim::model::node_runtime_state::{ArmedTimer, CrashDurability};
 use crate::sim::protocol::outbox::Outbox;
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::ByzantineSigner;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::sim::model::node_state::ArmedTimer;
+use crate::sim::model::node_runtime_state::ArmedTimer;
 
 /// Number of timers stored in a `Vec`, where linear search is fastest. Further timers overflow into
 /// a `BTreeMap`.

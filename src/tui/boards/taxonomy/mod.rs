@@ -161,8 +161,8 @@ fn class_index(digit: char) -> Option<usize> {
     PROFILES.iter().position(|profile| profile.digit == digit)
 }
 
-/// Returns a protocol's sort rank in the table. Those in `FEATURED_PROTOCOLS` come first, in that order, and
-/// all others rank last.
+/// Returns a protocol's sort rank in the table. Those in `FEATURED_PROTOCOLS` come first, in that
+/// order, and all others rank last.
 fn protocol_rank(protocol: &str) -> usize {
     FEATURED_PROTOCOLS.iter().position(|name| *name == protocol).unwrap_or(FEATURED_PROTOCOLS.len())
 }

@@ -11,8 +11,8 @@ use serde::{Deserialize, Deserializer};
 
 use super::key_names::parse;
 use super::{KEYMAP_MAX_BYTES, KeysError};
-use crate::lab::parse::diagnostics::did_you_mean;
 use crate::lab::parse::source_map;
+use crate::lab::parse::translate_ron_errors::did_you_mean;
 use crate::tui::input::action::Entry;
 use crate::tui::input::{Code, Key, Modifiers, action};
 

@@ -23,8 +23,8 @@ const MESSAGE: u8 = 8;
 /// A message line's route on screen: its start point, each bend and its end point.
 type Corners = Vec<Position>;
 
-/// One screen cell of a message line, with its direction flags (`HORIZONTAL`, `VERTICAL`, or both at a
-/// bend).
+/// One screen cell of a message line, with its direction flags (`HORIZONTAL`, `VERTICAL`, or both
+/// at a bend).
 type PathCell = (Position, u8);
 
 /// Tracks which screen cells are occupied by boxes, labels and lines, so that new message lines can

@@ -14,7 +14,7 @@ use crate::oracles::Subject;
 use crate::oracles::finding::format_count;
 use crate::sim::display_names::timer_title;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
-use crate::tui::overview::summary::error_and_failure::{BACKLOG_MIN, FaultEffect};
+use crate::tui::overview::summary::error_and_failure_types::{BACKLOG_MIN, FaultEffect};
 use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use crate::lab::Session;
-use crate::lab::query::message_paths;
-use crate::lab::query::message_paths::{DropPoint, End, MessagePath};
 use crate::lab::text::message_label;
+use crate::lab::trace_queries::pair_sends_and_deliveries;
+use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
 use crate::sim::{
     Address, CausalParent, EventKind, Instant, MessageClass, MessageSummary, Span, WorldSnapshot,
 };
@@ -47,7 +47,7 @@ pub(super) fn visible_messages(
 ) -> Vec<Message> {
     let since = Instant(scene.now.0.saturating_sub(glow.0));
     let mut newest: BTreeMap<(Address, Address), Message> = BTreeMap::new();
-    for path in message_paths::travelling(session, scene, since) {
+    for path in pair_sends_and_deliveries::travelling(session, scene, since) {
         let ended = path.ended_at();
         if ended.is_some_and(|at| at < since) || path.from == path.to {
             continue;

@@ -7,7 +7,7 @@ use crate::sim::{Address, ProcessState};
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::overview::summary::error_and_failure::FaultEffect;
+use crate::tui::overview::summary::error_and_failure_types::FaultEffect;
 
 /// The suggested faults in order, as (digit of the failure class, prompt). A `#` in the prompt is
 /// replaced with the fault's target.

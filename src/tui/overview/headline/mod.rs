@@ -5,7 +5,7 @@
 //! → error → failure strip. It therefore never reports a healthy cluster while that strip shows a
 //! failure.
 
-pub(crate) mod former_names;
+pub(crate) mod legacy_headline_aliases;
 mod service_graph;
 pub(crate) mod violation_headlines;
 
@@ -13,7 +13,7 @@ pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
 use violation_headlines::{LOG_DIVERGENCE, PERMANENT};
 
 use super::cluster::dense_grid::Squares;
-use super::summary::error_and_failure::{
+use super::summary::error_and_failure_types::{
     BACKLOG_MIN, Diagnosis, Error, Failure, FaultEffect, backlog,
 };
 use super::summary::{RunSummary, ShownFault, quorum_counts};

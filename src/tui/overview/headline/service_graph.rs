@@ -6,7 +6,7 @@ use crate::lab::service_levels::RequestGroup;
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::{format_count, format_rounded};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::overview::summary::error_and_failure::{Diagnosis, Error, Failure, backlog};
+use crate::tui::overview::summary::error_and_failure_types::{Diagnosis, Error, Failure, backlog};
 use crate::tui::overview::summary::service_levels::Levels;
 use crate::tui::widgets::theme::StyleRole;
 

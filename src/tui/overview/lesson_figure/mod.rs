@@ -12,7 +12,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::headline::{HEALTHY, Headline};
 use super::summary::RunSummary;
-use super::summary::error_and_failure::{BACKLOG_MIN, Diagnosis};
+use super::summary::error_and_failure_types::{BACKLOG_MIN, Diagnosis};
 use super::{
     RowAllocator, cluster, draw_headline, draw_topology, fault_error_failure_strip, latency_chart,
     observer_view,

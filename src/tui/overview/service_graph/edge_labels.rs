@@ -3,8 +3,8 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::graph_state::{Edge, GraphState};
 use super::layout::Route;
+use super::service_and_edge_health::{Edge, GraphState};
 use super::service_box::{percent, rate};
 use crate::lab::text::service_events::failure_reason;
 use crate::tui::widgets::canvas::Canvas;

@@ -1,8 +1,8 @@
 //! The live service graph: services from traffic sources to storage, and the calls between them.
 //!
-//! `graph_state` reads the state of the services and edges, and `select_subgraph` chooses which of
-//! them fit. `assign_columns` and `layout` position them. `edge_glyphs`, `edge_labels` and
-//! `service_box` draw them.
+//! `service_and_edge_health` reads the state of the services and edges, and `select_subgraph`
+//! chooses which of them fit. `assign_columns` and `layout` position them. `edge_glyphs`,
+//! `edge_labels` and `service_box` draw them.
 //!
 //! A service's error rate and its health check status are always shown separately, because the user
 //! needs to see when they disagree.
@@ -10,20 +10,20 @@
 mod assign_columns;
 mod edge_glyphs;
 mod edge_labels;
-mod graph_state;
 mod layout;
 mod select_subgraph;
+mod service_and_edge_health;
 mod service_box;
 
 use edge_glyphs::Emphasis;
-use graph_state::GraphState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use select_subgraph::{PlacedSubgraph, Subgraph};
+use service_and_edge_health::GraphState;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
-use crate::lab::query::service_traffic::Flow;
+use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};

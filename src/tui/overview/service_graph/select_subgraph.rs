@@ -6,8 +6,8 @@ use std::collections::{BTreeSet, VecDeque};
 use ratatui::layout::{Rect, Size};
 
 use super::assign_columns::Layers;
-use super::graph_state::GraphState;
 use super::layout::{Placement, place};
+use super::service_and_edge_health::GraphState;
 use super::service_box::{Node, Shape, full_height};
 
 /// Minimum height of a service's box: two borders and one line of text.

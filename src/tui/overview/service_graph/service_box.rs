@@ -3,7 +3,7 @@
 use ratatui::layout::{Margin, Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
-use super::graph_state::{Instance, InstanceStatus, Service};
+use super::service_and_edge_health::{Instance, InstanceStatus, Service};
 use crate::oracles::finding::format_count;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::styled_row::first_fit;

@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::cluster::dense_grid::Squares;
-use super::summary::error_and_failure::{Diagnosis, Failure};
+use super::summary::error_and_failure_types::{Diagnosis, Failure};
 use super::summary::{MILESTONES_MAX, RunSummary};
 use super::{RowAllocator, latency_chart};
 use crate::lab::MilestoneEvent;

@@ -2,7 +2,7 @@
 //! the failover and the effect on clients.
 
 mod equivocation;
-pub(crate) mod error_and_failure;
+pub(crate) mod error_and_failure_types;
 pub mod quorum_counts;
 pub(crate) mod service_levels;
 
@@ -10,16 +10,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use equivocation::Equivocation;
-use error_and_failure::corrupts_state;
+use error_and_failure_types::corrupts_state;
 use service_levels::Levels;
 
 use super::headline::violation_headlines;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
-use crate::lab::query::service_traffic::Flow;
 use crate::lab::session::outage_or_gray_failure;
-use crate::lab::session::recent_calls::Phase;
+use crate::lab::session::track_service_calls::Phase;
 use crate::lab::text::fault_descriptions;
+use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus, Incident, MilestoneEvent};
 use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Operation, Severity, Signal, Subject};

@@ -11,9 +11,9 @@ use super::quorum_counts::QuorumCount;
 use super::rows::{DiagramRow, Message, RowContent};
 use super::select_rows::{Line, is_crash};
 use super::trace_window::TraceWindow;
-use crate::lab::query::message_paths::{DropPoint, End, MessagePath};
 use crate::lab::text::message_label;
 use crate::lab::text::service_events::is_service_graph;
+use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Role,
 };

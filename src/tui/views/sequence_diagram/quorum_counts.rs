@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::row_priority::Priority;
 use super::rows::{DiagramRow, Message, Reaction, RowContent, reactions};
 use super::trace_window::TraceWindow;
-use crate::lab::query::message_paths::End;
+use crate::lab::trace_queries::pair_sends_and_deliveries::End;
 use crate::sim::{Address, MessageSummary};
 
 /// Progress towards a quorum.

@@ -9,9 +9,9 @@ use super::quorum_counts::QuorumCount;
 use super::row_priority::{Priority, SeenReports};
 use super::trace_window::{Annotation, TraceWindow};
 use super::{quorum_counts, row_priority};
-use crate::lab::query::message_paths;
-use crate::lab::query::message_paths::{End, MessagePath};
 use crate::lab::text::message_label;
+use crate::lab::trace_queries::pair_sends_and_deliveries;
+use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
 use crate::sim::{
     Address, CausalParent, ClientReport, EventId, EventKind, Instant, MessageSummary, Outcome,
     ProtocolEvent, Record, Role,
@@ -189,9 +189,10 @@ fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
 
 /// Pairs each message sent in `window` with its delivery or loss.
 pub(super) fn read_message_paths(window: &TraceWindow<'_>) -> Vec<MessagePath> {
-    let mut paths = message_paths::read(window.records.iter().copied(), |id| window.record(id));
+    let mut paths =
+        pair_sends_and_deliveries::read(window.records.iter().copied(), |id| window.record(id));
     if window.ends_at_present {
-        message_paths::due(&mut paths, &window.snapshot.flights);
+        pair_sends_and_deliveries::due(&mut paths, &window.snapshot.flights);
     }
     paths
 }

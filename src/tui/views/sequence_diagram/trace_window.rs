@@ -111,7 +111,8 @@ impl<'a> TraceWindow<'a> {
         let session = run.session;
         let next = session.next_record().0;
         // End the diagram shortly after the selected event. Round the end down to a multiple of
-        // `START_ALIGNMENT`, so that the diagram does not shift each time the user selects another row.
+        // `START_ALIGNMENT`, so that the diagram does not shift each time the user selects another
+        // row.
         let after =
             |id: EventId| id.0.saturating_add(AFTER_SELECTED) / START_ALIGNMENT * START_ALIGNMENT;
         let selected = options.event.map(after);

@@ -6,7 +6,7 @@ use std::error::Error;
 
 use faultlab::oracles::{self, Severity};
 use faultlab::protocols::Entry;
-use faultlab::protocols::generals::{self, Generals, GeneralsSpec};
+use faultlab::protocols::byzantine_generals::{self, Generals, GeneralsSpec};
 use faultlab::protocols::gossip::{self, Gossip, GossipSpec};
 use faultlab::protocols::hotstuff::{self, HotStuff, HotStuffSpec};
 use faultlab::protocols::paxos::multi::{self, MultiPaxos, MultiPaxosSpec};
@@ -179,7 +179,7 @@ impl Scriptable for MultiPaxos {
 
 impl Scriptable for Generals {
     type Spec = GeneralsSpec;
-    const ENTRY: &'static Entry = &generals::ENTRY;
+    const ENTRY: &'static Entry = &byzantine_generals::ENTRY;
     const EPOCH: &'static str = "order";
     const LOG: bool = true;
 

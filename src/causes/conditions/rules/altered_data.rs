@@ -1,0 +1,88 @@
+//! Detects messages and state that a Byzantine node or a bit flip has altered.
+
+use std::collections::BTreeMap;
+
+use super::{Rule, field};
+use crate::causes::conditions::Observation;
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::sim::{Address, CorruptionSite, EventKind, FaultPrimitive, Lie, MessageSummary};
+
+/// The message fields that identify which consensus instance a message belongs to.
+const INSTANCE_FIELDS: [&str; 7] = ["view", "seq", "height", "round", "order", "ballot", "slot"];
+/// The message fields that carry the value being proposed or voted for.
+const VALUE_FIELDS: [&str; 4] = ["digest", "block", "attack", "value"];
+
+type Position = Vec<(&'static str, u64)>;
+
+#[derive(Debug, Default)]
+pub(super) struct Tampering {
+    /// For each Byzantine sender, message type and consensus instance, the first value sent and its
+    /// recipient.
+    first_sent: BTreeMap<(Address, &'static str, Position), (u64, Address)>,
+    /// The first equivocation of each node. Later ones are logged as repeats of it.
+    first_equivocation: BTreeMap<Address, Fact>,
+}
+
+impl Tampering {
+    fn equivocation(
+        &mut self,
+        seen: &Observation<'_>,
+        (node, to): (Address, Address),
+        message: &MessageSummary,
+    ) -> Option<Fact> {
+        let content = VALUE_FIELDS.iter().find_map(|name| field(message, name))?;
+        let position =
+            INSTANCE_FIELDS.iter().filter_map(|name| Some((*name, field(message, name)?)));
+        let position = Some(position.collect::<Position>()).filter(|it| !it.is_empty())?;
+        let key = (node, message.kind.name, position.clone());
+        let (before, other) = *self.first_sent.entry(key).or_insert((content, to));
+        let role = seen.cluster.role(node).map(|(role, _)| role).filter(|role| role.leads());
+        (before != content && other != to).then(|| {
+            let kind = ConditionKind::Equivocation { role, position, recipients: [other, to] };
+            let fact = Fact::at_node(node, kind).labelled(message.kind.name);
+            self.first_equivocation.entry(node).or_insert(fact).clone()
+        })
+    }
+}
+
+impl Rule for Tampering {
+    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *seen;
+        let Some(node) = record.who else { return };
+        match &record.what {
+            EventKind::Corrupted { spot } => {
+                log.add_event(Fact::at_node(node, ConditionKind::BitFlip(*spot)), record)
+            }
+            EventKind::Sent { to, detail } => {
+                let causes = record.because.iter().filter_map(|it| cluster.primitive(it.id()));
+                for cause in causes {
+                    let kind = match cause {
+                        FaultPrimitive::Lie { lie: Lie::Tell { says, .. }, .. } => {
+                            ConditionKind::Falsified(Some(*says))
+                        }
+                        FaultPrimitive::Content { .. } => ConditionKind::Falsified(None),
+                        FaultPrimitive::Corrupt { spot, .. }
+                            if [CorruptionSite::Core, CorruptionSite::Transit].contains(spot) =>
+                        {
+                            ConditionKind::BitFlip(*spot)
+                        }
+                        _ => continue,
+                    };
+                    log.add_event(
+                        Fact::between(node, *to, kind).labelled(detail.kind.name),
+                        record,
+                    );
+                }
+                if cluster.impairment(node) == Some(Impairment::Byzantine)
+                    && cluster.impairment(*to) != Some(Impairment::Byzantine)
+                    && let Some(fact) = self.equivocation(seen, (node, *to), detail)
+                {
+                    log.add_event(fact, record);
+                }
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The objectives of an audit: the default ones, and what counts as missing one.
+
+use super::configured_request_rates::time_for;
+use super::round_up;
+use crate::lab::scenario::slo::{Objectives, Slo};
+use crate::lab::scenario::validate::RUN_MAX;
+use crate::lab::service_levels::{
+    GroupServiceLevel, Indicator, ObjectiveResult, REQUESTS_MIN, ServiceLevels, Stats, Status,
+};
+use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::config_value_types::Named;
+use crate::sim::{Rate, Span};
+
+const DEFAULT_SUCCESS: Rate = Rate::ppm(990_000);
+const DEFAULT_P99_MIN: Span = Span::secs(1);
+/// The default p99 objective is this multiple of the fault-free p99, but at least
+/// `DEFAULT_P99_MIN`.
+const DEFAULT_P99_FACTOR: u64 = 3;
+pub(super) const DEFAULT_RECOVERY: Span = Span::secs(30);
+
+/// Returns the default SLO for a scenario that declares none. It covers all requests, and each
+/// request type and traffic source with enough requests during a fault.
+pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Span) -> Slo {
+    let is_frequent = |level: &&GroupServiceLevel| {
+        time_for(layout, level.group, REQUESTS_MIN).is_some_and(|time| time <= duration)
+    };
+    // Skip names shared by a request type and a traffic source, which would be ambiguous in an SLO.
+    let is_unique = |level: &&GroupServiceLevel| {
+        healthy.levels.iter().filter(|it| it.name == level.name).count() == 1
+    };
+    let levels = std::iter::once(healthy.overall()).chain(healthy.breakdown().filter(is_frequent));
+    let entry = |level: &GroupServiceLevel| {
+        let p99 = Span(level.whole_run.p99.unwrap_or_default().0 * DEFAULT_P99_FACTOR);
+        let objectives = Objectives {
+            success: Some(DEFAULT_SUCCESS),
+            p99: Some(round_up(p99).clamp(DEFAULT_P99_MIN, RUN_MAX)),
+            recovery: Some(DEFAULT_RECOVERY),
+            ..Objectives::default()
+        };
+        (level.name.clone(), objectives)
+    };
+    Named(levels.filter(is_unique).map(entry).collect())
+}
+
+/// Lists the objectives that a run missed. An objective with too few responses to judge also counts
+/// as missed if enough requests were sent, since those requests went unanswered.
+pub(super) fn missed_objectives(levels: &ServiceLevels, slo: &Slo) -> Vec<ObjectiveResult> {
+    let is_missed = |it: &ObjectiveResult| match it.status {
+        Status::Met => false,
+        Status::TooFewRequests => {
+            it.requests >= REQUESTS_MIN && it.indicator != Indicator::Recovery
+        }
+        Status::Missed => true,
+    };
+    levels.check_objectives(slo).into_iter().filter(is_missed).collect()
+}
+
+/// Returns whether an unfinished run already has more bad requests than the SLO allows (its error
+/// budget). The budget assumes as many requests as the complete fault-free run `healthy`, which is
+/// an upper bound.
+pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, slo: &Slo) -> bool {
+    so_far.levels.iter().zip(&healthy.levels).any(|(level, whole)| {
+        let Some(objectives) = slo.get(&level.name) else { return false };
+        let Stats { succeeded, partial, overdue, p50, .. } = level.during;
+        let exceeds = |bad: u64, target: Option<Rate>| {
+            let allowed = target.map(|it| u64::from(Rate::ALWAYS.as_ppm() - it.as_ppm()));
+            allowed.is_some_and(|ppm| bad * 1_000_000 > ppm * whole.whole_run.started())
+        };
+        // `failed()` includes overdue requests. Subtract them, since they may still get a response.
+        let failed = level.during.failed() - overdue;
+        let is_median_slow = objectives.p99.is_some_and(|target| p50 > Some(target));
+        exceeds(failed, objectives.success)
+            || exceeds(failed + partial, objectives.complete)
+            || is_median_slow && exceeds(succeeded / 2, Some(Rate::ppm(990_000)))
+    })
+}

@@ -1,0 +1,143 @@
+//! Advances two runs in lockstep and finds where they diverge.
+//!
+//! Some nodes or clients can be hidden from the comparison, so that only the events seen by the
+//! others are compared. Until those events differ, the others cannot tell the two runs apart.
+
+use super::{Seek, Session};
+#[doc(hidden)]
+pub use crate::compat::types::lab_session_comparison_run::*;
+use crate::sim::{Address, EventId, EventKind, Instant, Record};
+
+/// A second run that advances in lockstep with a primary run, so that their events can be compared.
+#[derive(Clone, Debug)]
+pub struct ComparisonRun {
+    /// The comparison run's own session.
+    pub session: Session,
+    /// How far the two runs are identical, and where they first diverge.
+    pub shared: Shared,
+    /// A replay of the primary run from its start. It is needed only if that run's oldest trace
+    /// records have been evicted from memory.
+    primary_replay: Option<Box<Session>>,
+}
+
+/// The result of comparing two runs so far: how many events were identical, and where they first
+/// differ.
+#[derive(Clone, Debug)]
+pub struct Shared {
+    ignored_addresses: Vec<Address>,
+    since: Instant,
+    /// For each of the two runs, the id of the next trace record to compare.
+    next: [EventId; 2],
+    /// Number of events that were identical in both runs, counted from the time `since`.
+    pub events: u32,
+    /// The first divergence, once it is found.
+    pub parting: Option<Divergence>,
+}
+
+/// The point at which two runs first differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Divergence {
+    /// The simulated time at which the two runs first differ.
+    pub at: Instant,
+    /// For each of the two runs, the id of the first trace record that differs, or `None` if that
+    /// run has no event at that time.
+    pub records: [Option<EventId>; 2],
+}
+
+/// Returns whether a trace record counts when two runs are compared. Only message deliveries,
+/// timers, protocol events and client reports count, and not at the addresses in `hidden`.
+pub fn is_lived(record: &Record, hidden: &[Address]) -> bool {
+    let is_observable = matches!(
+        record.what,
+        EventKind::Delivered { .. }
+            | EventKind::Fired { .. }
+            | EventKind::Noted(_)
+            | EventKind::Client(_)
+    );
+    is_observable && record.who.is_some_and(|who| !hidden.contains(&who))
+}
+
+impl ComparisonRun {
+    /// Creates a comparison run from `session`. Events at the addresses in `ignored_addresses` are
+    /// ignored, and identical events are counted from the time `since`.
+    pub fn new(session: Session, ignored_addresses: Vec<Address>, since: Instant) -> ComparisonRun {
+        let next = [EventId(0); 2];
+        let shared = Shared { ignored_addresses, since, next, events: 0, parting: None };
+        ComparisonRun { session, shared, primary_replay: None }
+    }
+
+    /// Prepares to compare this run with `run`, the primary run. If the oldest trace records of
+    /// `run` have been evicted from memory, starts a replay of `run` to regenerate them.
+    #[must_use]
+    pub fn beside(self, run: &Session) -> ComparisonRun {
+        let forgets = run.memory_begins() > EventId(0);
+        let primary_replay = forgets.then(|| Box::new(run.replanned(run.journal().to_vec())));
+        ComparisonRun { primary_replay, ..self }
+    }
+
+    /// Moves this run to the simulated time of the primary run `run`, in at most `moves_max` steps,
+    /// and compares the new events. Returns whether it reached that time.
+    pub fn follow(&mut self, run: &Session, moves_max: u64) -> bool {
+        let clock = run.clock();
+        if clock < self.session.clock() {
+            self.session.seek(Seek::Time(clock));
+        }
+        let mut arrived = self.session.advance_to(clock, moves_max);
+        let Some(again) = &mut self.primary_replay else {
+            self.shared.compare_new_records([run, &self.session]);
+            return arrived;
+        };
+        arrived &= again.advance_to(self.session.clock(), moves_max);
+        self.shared.compare_new_records([again, &self.session]);
+        if arrived || self.shared.parting.is_some() {
+            self.primary_replay = None;
+        }
+        arrived
+    }
+}
+
+impl Shared {
+    /// Compares the trace records that both runs have produced since the last call. Records at the
+    /// current instant are left for later, since more of them may follow.
+    fn compare_new_records(&mut self, runs: [&Session; 2]) {
+        let until = runs[0].clock().min(runs[1].clock());
+        while self.parting.is_none() {
+            let found = [0, 1].map(|k| self.next_observed(k, runs[k], until));
+            let [one, other] = found;
+            match (one, other) {
+                (None, None) => return,
+                (Some(one), Some(other)) if is_same(one, other) => {
+                    self.events += u32::from(one.at >= self.since);
+                    self.next = [one.id, other.id].map(|id| EventId(id.0 + 1));
+                }
+                _ => {
+                    let at = found.iter().flatten().map(|record| record.at).min();
+                    let at = at.unwrap_or(until);
+                    let records = found.map(|record| record.filter(|r| r.at == at).map(|r| r.id));
+                    self.parting = Some(Divergence { at, records });
+                }
+            }
+        }
+    }
+
+    /// Returns the next trace record of a run that takes part in the comparison, if there is one
+    /// before `until`.
+    fn next_observed<'a>(
+        &mut self,
+        run: usize,
+        session: &'a Session,
+        until: Instant,
+    ) -> Option<&'a Record> {
+        loop {
+            let record = session.record(self.next[run]).filter(|record| record.at < until)?;
+            if is_lived(record, &self.ignored_addresses) {
+                return Some(record);
+            }
+            self.next[run].0 += 1;
+        }
+    }
+}
+
+fn is_same(one: &Record, other: &Record) -> bool {
+    (one.at, one.who, &one.what) == (other.at, other.who, &other.what)
+}

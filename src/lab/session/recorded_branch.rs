@@ -1,0 +1,336 @@
+//! One branch of a run: its inputs, records, findings and snapshots, up to the furthest position
+//! simulated so far (the frontier).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use imbl::{OrdMap, Vector};
+
+use super::command::FaultStatus;
+use super::milestone::{Milestone, MilestoneDedup};
+use super::request_log::RequestLog;
+use super::service_samples::Meter;
+use super::trace_buffer::TraceBuffer;
+use crate::lab::scenario::Scenario;
+use crate::lab::service_levels::Recorder;
+use crate::lab::simulation_driver::{Driver, Position};
+use crate::oracles::{OracleSet, Signal, Subject};
+use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLevel, TraceSink};
+
+/// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
+/// larger.
+const SNAPSHOT_INTERVAL: u64 = 8_192;
+/// Scales the snapshot interval with the cluster size. The interval is `SNAPSHOT_INTERVAL` steps
+/// times `nodes / STRIDE_NODES`, with that factor rounded up to a power of two.
+const INTERVAL_SCALE_NODES: usize = 128;
+/// Number of recent snapshots that are always kept, since most rewinds are short.
+const RECENT_SNAPSHOTS: u64 = 4;
+/// Maximum number of older snapshots, beyond the few most recent. When it is exceeded, every second
+/// older snapshot is dropped.
+const SNAPSHOTS_MAX: usize = 64;
+/// Limits the memory used by older snapshots: `snapshot count × nodes²` should not exceed this
+/// value. A snapshot's size is quadratic in the number of nodes, because each node may keep state
+/// about every peer.
+const NODE_PAIRS_MAX: usize = 1 << 16;
+/// The limit on older snapshots shrinks as the cluster grows, but never below this number.
+const SNAPSHOTS_MIN: usize = 8;
+
+/// Maximum total number of scheduled events (such as in-flight messages and timers) across all
+/// snapshots. It bounds their memory use under heavy load.
+const PENDING_MAX: usize = 50_000;
+
+/// The simulated world and its oracles at one position in a run.
+#[derive(Clone, Debug)]
+pub(crate) struct Snapshot {
+    pub driver: Driver,
+    pub oracles: OracleSet,
+    pub activations: OrdMap<FaultId, EventId>,
+    pub primitive_faults: OrdMap<EventId, FaultId>,
+    pub milestone_dedup: MilestoneDedup,
+    /// Samples the state and traffic of a service graph. `None` for any other kind of scenario.
+    pub meter: Option<Meter>,
+}
+
+/// The history of one branch of a run, up to the furthest point simulated.
+#[derive(Clone, Debug)]
+pub(crate) struct Timeline {
+    pub name: String,
+    /// The position at which this branch forked from its parent, or `None` for the main branch.
+    pub forked_at: Option<Position>,
+    pub trace: TraceBuffer,
+    pub signals: Vector<Signal>,
+    pub milestones: Vector<Milestone>,
+    pub requests: RequestLog,
+    /// Records requests for computing success rates and latencies. `None` unless the scenario is a
+    /// service graph.
+    pub service_levels: Option<Recorder>,
+    /// Each fault injection and heal: its trace record, the fault, and the fault's new status.
+    pub status_changes: Vector<(EventId, FaultId, FaultStatus)>,
+    /// For each fault, the record at which it first took effect and the nodes that it affected.
+    pub fault_targets: BTreeMap<FaultId, (EventId, Vec<Address>)>,
+    pub snapshots: BTreeMap<u64, Arc<Snapshot>>,
+    /// The state at the furthest position simulated so far.
+    pub frontier: Arc<Snapshot>,
+    /// Number of simulation steps between the most recent snapshots.
+    recent_interval: u64,
+    /// Number of simulation steps between older snapshots, which are thinned out as the run grows.
+    older_interval: u64,
+    /// Maximum number of older snapshots.
+    older_snapshots_max: usize,
+}
+
+impl Snapshot {
+    fn size(&self) -> usize {
+        self.driver.world().pending_peak()
+    }
+
+    pub fn position(&self) -> Position {
+        self.driver.position()
+    }
+
+    /// Feeds a trace record to the oracles and the other observers. Returns a milestone if the
+    /// event is notable, such as an election.
+    fn observe(&mut self, record: &Record, signals: &mut Vec<Signal>) -> Option<Milestone> {
+        self.track_activation(record);
+        if let Some(meter) = &mut self.meter {
+            meter.observe(record);
+        }
+        self.oracles.observe(record, signals);
+        let moves = self.position().moves;
+        Milestone::of_record(record, moves, self.oracles.truth(), &mut self.milestone_dedup)
+    }
+
+    /// Takes the next step if it is due by `until`, and passes its records to the oracles so that
+    /// their state matches the position. Returns whether a step was taken.
+    pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+        debug_assert_eq!(sink.keep, TraceLevel::Everything);
+        let stepped = self.driver.step(until, sink);
+        for record in sink.records.drain(..) {
+            self.observe(&record, &mut Vec::new());
+        }
+        stepped
+    }
+
+    /// Advances until `moves` steps have been taken since the start of the run.
+    pub fn advance_to_step(&mut self, moves: u64) {
+        let mut sink = TraceSink::new(TraceLevel::Everything);
+        while self.position().moves < moves && self.step(Instant(u64::MAX), &mut sink) {}
+    }
+
+    /// Marks a latent fault as activated if `record` is the first trace record caused by one of the
+    /// fault's primitives (its low-level effects, such as a link cut).
+    fn track_activation(&mut self, record: &Record) {
+        match &record.what {
+            EventKind::Pulled { fault, .. } => {
+                self.primitive_faults.insert(record.id, *fault);
+            }
+            EventKind::Injected(_) | EventKind::Healed(_) => {}
+            _ if self.primitive_faults.is_empty() => {}
+            _ => {
+                for cause in &record.because {
+                    if let Some(fault) = self.primitive_faults.get(&cause.id())
+                        && !self.activations.contains_key(fault)
+                    {
+                        self.activations.insert(*fault, record.id);
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Timeline {
+    /// Starts the history of a new run. `sink` must hold the trace records that building the world
+    /// produced at time zero.
+    pub fn begin(
+        name: String,
+        driver: Driver,
+        oracles: OracleSet,
+        scenario: &Scenario,
+        sink: &mut TraceSink,
+    ) -> Timeline {
+        let nodes = usize::from(oracles.truth().nodes()).max(1);
+        let recent_interval =
+            SNAPSHOT_INTERVAL * nodes.div_ceil(INTERVAL_SCALE_NODES).next_power_of_two() as u64;
+        let start = Snapshot {
+            driver: driver,
+            oracles,
+            activations: OrdMap::new(),
+            primitive_faults: OrdMap::new(),
+            milestone_dedup: MilestoneDedup::default(),
+            meter: Meter::new(scenario),
+        };
+        let mut timeline = Timeline {
+            name,
+            forked_at: None,
+            trace: TraceBuffer::default(),
+            signals: Vector::new(),
+            milestones: Vector::new(),
+            requests: RequestLog::new(scenario.slo()),
+            service_levels: Recorder::new(scenario),
+            status_changes: Vector::new(),
+            fault_targets: BTreeMap::new(),
+            snapshots: BTreeMap::new(),
+            frontier: Arc::new(start),
+            recent_interval,
+            older_interval: recent_interval,
+            older_snapshots_max: (NODE_PAIRS_MAX / (nodes * nodes))
+                .clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
+        };
+        timeline.record_step(sink, |_, _| true);
+        timeline.snapshots.insert(0, timeline.frontier.clone());
+        timeline
+    }
+
+    /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
+    pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+        debug_assert_eq!(sink.keep, TraceLevel::Everything);
+        let stepped = self.record_step(sink, |driver, sink| driver.step(until, sink));
+        let moves = self.frontier.position().moves;
+        if stepped
+            && moves.is_multiple_of(self.recent_interval)
+            && self.frontier.size() <= PENDING_MAX / 4
+        {
+            self.snapshots.insert(moves, Arc::new((*self.frontier).clone()));
+            self.thin_snapshots(moves);
+        }
+        stepped
+    }
+
+    fn thin_snapshots(&mut self, moves: u64) {
+        if self.snapshots.len() > self.older_snapshots_max + RECENT_SNAPSHOTS as usize {
+            self.older_interval *= 2;
+        }
+        let (spacing, newest) =
+            (self.older_interval, moves.saturating_sub(RECENT_SNAPSHOTS * self.recent_interval));
+        self.snapshots.retain(|moves, _| *moves > newest || moves.is_multiple_of(spacing));
+        while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
+            // The snapshots use too much memory. Drop the one whose removal leaves the smallest gap
+            // between the remaining snapshots.
+            let kept: Vec<u64> = self.snapshots.keys().copied().collect();
+            let Some(closest) = kept.windows(3).min_by_key(|three| three[2] - three[0]) else {
+                break;
+            };
+            self.snapshots.remove(&closest[1]);
+        }
+    }
+
+    /// Extends this branch of the run by one simulation step, which the `play` callback performs.
+    /// Then updates the oracles, milestones and fault statuses from the new trace records. Returns
+    /// whether a step was taken.
+    fn record_step(
+        &mut self,
+        sink: &mut TraceSink,
+        play: impl FnOnce(&mut Driver, &mut TraceSink) -> bool,
+    ) -> bool {
+        let here = Arc::make_mut(&mut self.frontier);
+        if !play(&mut here.driver, sink) {
+            return false;
+        }
+        let moves = here.position().moves;
+        let mut signals = Vec::new();
+        for record in sink.records.drain(..) {
+            let milestone = here.observe(&record, &mut signals);
+            self.milestones.extend(milestone);
+            let truth = here.oracles.truth();
+            self.milestones.extend(Milestone::of_gray_failures(&record, moves, truth));
+            if let Some(request) =
+                truth.history().just_completed().filter(|r| r.ended == Some(record.id))
+            {
+                self.requests.push(request, &record);
+            }
+            self.service_levels.iter_mut().for_each(|recorder| recorder.observe(&record));
+            match &record.what {
+                EventKind::Injected(fault) => {
+                    self.status_changes.push_back((record.id, *fault, FaultStatus::Dormant));
+                }
+                EventKind::Healed(fault) => {
+                    self.status_changes.push_back((record.id, *fault, FaultStatus::Healed));
+                }
+                EventKind::Pulled { fault, lever: primitive }
+                    if !self.fault_targets.contains_key(fault) =>
+                {
+                    let held = primitive.held().map(|held| (record.id, held.to_vec()));
+                    self.fault_targets.extend(held.map(|held| (*fault, held)));
+                }
+                _ => {}
+            }
+            self.trace.push(record);
+            for signal in signals.drain(..) {
+                // Keep a finding's evidence records in memory, unless the finding is about a single
+                // request. Such findings are numerous, and their subject is enough to describe
+                // them.
+                let kept = signal.raised().filter(|f| !matches!(f.subject, Subject::Call(..)));
+                for id in kept.into_iter().flat_map(|finding| &finding.evidence) {
+                    self.trace.keep_as_evidence(*id);
+                }
+                self.milestones.extend(Milestone::of_signal(
+                    &signal,
+                    moves,
+                    &mut here.milestone_dedup,
+                ));
+                self.signals.push_back(signal);
+            }
+        }
+        true
+    }
+
+    /// Creates a branch that shares this timeline's history up to `here`.
+    pub fn branch(&self, name: String, here: Snapshot) -> Timeline {
+        let position = here.position();
+        let next = here.driver.world().next_record();
+        let mut branch = self.clone();
+        branch.name = name;
+        branch.forked_at = Some(position);
+        branch.trace.truncate(next);
+        branch.requests.truncate(next);
+        branch.service_levels.iter_mut().for_each(|recorder| recorder.truncate(next));
+        let signals = self.signals.iter().take_while(|signal| signal.event() < next).count();
+        branch.signals.truncate(signals);
+        let milestones = self.milestones.iter().take_while(|m| m.record < next).count();
+        branch.milestones.truncate(milestones);
+        let fates = self.status_changes.iter().take_while(|(record, ..)| *record < next).count();
+        branch.status_changes.truncate(fates);
+        branch.fault_targets.retain(|_, (record, _)| *record < next);
+        branch.snapshots.retain(|moves, _| *moves <= position.moves);
+        branch.frontier = Arc::new(here);
+        branch
+    }
+
+    /// Returns a copy of the newest snapshot that satisfies `fits`. The copy has this branch's
+    /// later inputs scheduled, so advancing it repeats the branch.
+    pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
+        let newest_first = self.snapshots.values().rev();
+        let found = std::iter::once(&self.frontier).chain(newest_first).find(|s| fits(s));
+        let mut here = (**found.unwrap_or(&self.snapshots[&0])).clone();
+        let applied = here.driver.applied();
+        let pending = self.frontier.driver.scheduled_inputs()[applied..].to_vec();
+        here.driver.plan(pending);
+        here
+    }
+
+    /// Returns a copy of the newest snapshot at or before the position `moves`.
+    pub fn snapshot_before(&self, moves: u64) -> Snapshot {
+        self.restore_snapshot(|snapshot| snapshot.position().moves <= moves)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn snapshots_of_a_world_with_many_open_calls_are_bounded_by_size() {
+        let text = r#"Scenario(title: "t", until: "4s", protocol: Mesh({
+            "users": (calls: "10000/s", needs: {"web": (timeout: "30s")}),
+            "web": (workers: 100000, takes: "20s"),
+        }))"#;
+        let scenario = crate::lab::read_scenario("t", text).expect("it is valid");
+        let mut session = crate::lab::Session::new(scenario, 1);
+        session.advance_to(Instant(4_000_000), u64::MAX);
+        let Timeline { snapshots, frontier, .. } = &session.current;
+        assert!(frontier.size() > PENDING_MAX / 4, "{}", frontier.size());
+        assert!(snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() <= PENDING_MAX);
+        assert!(session.seek(crate::lab::Seek::Time(Instant(3_000_000))));
+    }
+}

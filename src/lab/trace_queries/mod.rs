@@ -1,0 +1,6 @@
+//! Read-only queries over a session's trace.
+
+pub(crate) mod in_flight_calls;
+pub mod pair_sends_and_deliveries;
+pub mod received_messages;
+pub mod service_traffic;

@@ -1,0 +1,188 @@
+//! A `HotStuff` replica's event dispatch, persistence and block execution.
+
+use std::sync::Arc;
+
+use super::message::{Branch, Certificate, Message};
+use super::state::{DecidedBlock, Delta, State};
+use super::{HotStuff, Timer};
+use crate::protocols::common::blocks_and_mempool::{Block, bears, is_genuine, quorum};
+use crate::protocols::common::kv_store::Applied;
+use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Role};
+
+/// Maximum number of undecided blocks that a replica stores. Each view can add one block.
+const UNDECIDED_BLOCKS_MAX: usize = 256;
+/// Maximum number of undecided ancestor blocks attached to a message. The receiver must fetch older
+/// ones.
+const BRANCH_MAX: usize = 64;
+
+/// A replica's configuration, state and outbox, borrowed while it handles one event.
+pub(super) struct Step<'a> {
+    pub hotstuff: &'a HotStuff,
+    pub state: &'a mut State,
+    pub out: &'a mut Outbox<HotStuff>,
+}
+
+impl Step<'_> {
+    /// Dispatches one event to its handler, then proposes a block if possible and updates the view
+    /// timer.
+    pub fn handle(mut self, event: Event<HotStuff>) {
+        match event {
+            Event::Deliver { from, msg } => {
+                let Some(node) = from.node().filter(|node| *node <= self.hotstuff.nodes) else {
+                    return;
+                };
+                self.deliver(node, msg);
+            }
+            Event::Timeout(Timer::View) => self.on_view_timeout(),
+            Event::Timeout(Timer::Retry) => self.retransmit(),
+            Event::Request { call, .. } => self.on_client_request(call),
+            Event::Saved(_) => return,
+        }
+        self.propose();
+        self.update_view_timer();
+    }
+
+    /// Returns the quorum size: `n - f`, more than two thirds.
+    pub fn quorum(&self) -> u16 {
+        quorum(self.hotstuff.nodes)
+    }
+
+    /// Returns `f + 1`, the smallest number of replicas that must include an honest one.
+    pub fn weak_quorum(&self) -> u16 {
+        bears(self.hotstuff.nodes) + 1
+    }
+
+    /// Adds a client request to the pool, or resends the response if it was already executed.
+    fn on_client_request(&mut self, call: CallId) {
+        match self.state.store.known(call) {
+            Some(Applied::Fresh(outcome) | Applied::Duplicate(outcome)) => {
+                self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+                return self.out.answer(call, outcome);
+            }
+            Some(Applied::Forgotten) => return,
+            None => {}
+        }
+        if let Some(request) = self.out.signed_request().filter(is_genuine) {
+            self.state.pool.insert(request);
+        }
+    }
+
+    fn deliver(&mut self, from: u16, msg: Message) {
+        match msg {
+            Message::NewView { view, .. } if view < self.state.view => self.send_view_proof(from),
+            Message::NewView { view, high, branch } => self.on_new_view(from, view, high, &branch),
+            Message::Prepare { view, .. } if view > self.state.view => {
+                self.on_future_proposal(from, msg)
+            }
+            Message::Prepare { view, block, high, branch, .. } => {
+                self.on_prepare(from, view, &block, high.as_ref(), &branch);
+            }
+            Message::Vote(signed) if signed.value().view < self.state.view => {
+                self.on_late_vote(from, signed.value().view);
+            }
+            Message::Vote(signed) => self.on_vote(signed),
+            Message::Certified(certificate) => self.on_certificate(from, &certificate),
+            Message::Timeout { wish, height } => self.on_timeout_vote(from, wish, height),
+            Message::Fetch { height } => self.send_catch_up(from, height),
+            Message::Decided { blocks, proof, entry } => {
+                self.on_catch_up(from, &blocks, proof.as_ref(), entry.as_ref());
+            }
+            Message::Garbled => {
+                let from = Address::Node(from);
+                self.out.note(ProtocolEvent::Contained { by: "signature", from });
+            }
+        }
+    }
+
+    pub fn send(&mut self, to: u16, msg: Message) {
+        self.out.send(Address::Node(to), msg);
+    }
+
+    /// Sends `msg` to every other replica.
+    pub fn broadcast(&mut self, msg: &Message) {
+        for node in (1..=self.hotstuff.nodes).filter(|node| *node != self.state.me) {
+            self.out.send(Address::Node(node), msg.clone());
+        }
+    }
+
+    /// Persists the voting state. Later messages are held until the write is durable.
+    pub fn save(&mut self) {
+        let branch = self.undecided_ancestors(self.state.promise.prepared.as_ref());
+        self.out.save(Delta::Promise(self.state.promise.clone(), branch));
+    }
+
+    /// Records in the trace whether this replica is the leader of its current view.
+    pub fn report_role(&mut self) {
+        let leads = self.hotstuff.leader(self.state.view) == self.state.me;
+        let role = if leads { Role::Proposer } else { Role::Validator };
+        self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
+    }
+
+    /// Stores an undecided block. If `UNDECIDED_BLOCKS_MAX` blocks are already stored, first evicts
+    /// the one with the lowest height, but never the highest prepared block.
+    pub fn store_block(&mut self, block: &Arc<Block>) {
+        if block.height() <= self.state.height() {
+            return;
+        }
+        if self.state.tree.len() >= UNDECIDED_BLOCKS_MAX
+            && !self.state.tree.contains_key(&block.id())
+        {
+            let bound = self.state.promise.prepared.as_ref().map(|high| high.block.id());
+            let loose = self.state.tree.values().filter(|old| Some(old.id()) != bound);
+            let lowest = loose.min_by_key(|old| (old.height(), old.id())).map(|old| old.id());
+            lowest.and_then(|old| self.state.tree.remove(&old));
+        }
+        self.state.tree.insert(block.id(), Arc::clone(block));
+    }
+
+    /// Returns the ancestors of `high`'s block that are not yet decided, at most `BRANCH_MAX` of
+    /// them.
+    pub fn undecided_ancestors(&self, high: Option<&Arc<Certificate>>) -> Branch {
+        let path = high.and_then(|high| self.state.path(&high.block)).unwrap_or_default();
+        let before = path.len().saturating_sub(1);
+        path[before.saturating_sub(BRANCH_MAX)..before].iter().cloned().collect()
+    }
+
+    /// Decides a block and all its ancestors, or fetches them if any is missing.
+    pub fn decide(&mut self, from: u16, certificate: &Arc<Certificate>) {
+        if certificate.block.height() <= self.state.height() {
+            return;
+        }
+        self.store_block(&certificate.block);
+        let Some(path) = self.state.path(&certificate.block) else {
+            self.state.waiting = Some(Arc::clone(certificate));
+            let height = self.state.height() + 1;
+            return self.send(from, Message::Fetch { height });
+        };
+        for block in path {
+            let proof = (block.id() == certificate.block.id()).then(|| Arc::clone(certificate));
+            self.execute(DecidedBlock { block, proof });
+        }
+        self.state.failures = 0;
+        self.prune_decided();
+    }
+
+    /// Discards the stored blocks, and any postponed decision, for heights that have since been
+    /// decided.
+    pub fn prune_decided(&mut self) {
+        let height = self.state.height();
+        self.state.tree.retain(|_, block| block.height() > height);
+        self.state.waiting = self.state.waiting.take().filter(|last| last.block.height() > height);
+    }
+
+    /// Executes a block and responds to its clients, which wait for `f + 1` matching responses.
+    pub fn execute(&mut self, decided: DecidedBlock) {
+        self.out.save(Delta::Decided(decided.clone()));
+        let (out, slots) = (&mut *self.out, &mut self.state.slots);
+        let block = &decided.block;
+        block.execute(&mut self.state.store, |call, applied| {
+            *slots += 1;
+            out.note(ProtocolEvent::Decided { slot: *slots, entry: block.slot(call) });
+            if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
+                out.answer(call, outcome);
+            }
+        });
+        self.state.pool.settle(&decided.block, &self.state.store);
+        self.state.chain.push_back(decided);
+    }
+}

@@ -1,0 +1,248 @@
+//! The kernel's state for one node: its clock, process state, queues and active faults.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+
+use super::clock::Clock;
+use super::work_queue::Worker;
+#[doc(hidden)]
+pub use crate::compat::types::sim_model_node::*;
+use crate::sim::address::Address;
+use crate::sim::injection::fault_primitive::{FaultId, FaultPrimitive};
+use crate::sim::injection::trigger::Vote;
+use crate::sim::kernel::faults::active_on_node::ActiveFaults;
+use crate::sim::kernel::faults::misconfiguration::TrafficCounters;
+use crate::sim::kernel::host::MessageHandle;
+use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};
+use crate::sim::kernel::service_nodes::Degradations;
+use crate::sim::protocol::WriteId;
+use crate::sim::rng::Identity;
+use crate::sim::time::Instant;
+use crate::sim::trace::{CausalParent, EventId};
+
+/// The state of a node's process.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ProcessState {
+    /// The process is running.
+    #[default]
+    Up,
+    /// The process is paused with its memory intact. Events accumulate in its inbox.
+    Paused,
+    /// The process has crashed and lost its volatile state.
+    Down,
+}
+
+impl ProcessState {
+    /// Returns the state's display name.
+    pub const fn word(self) -> &'static str {
+        match self {
+            ProcessState::Up => "up",
+            ProcessState::Paused => "paused",
+            ProcessState::Down => "down",
+        }
+    }
+}
+
+/// Which writes survive a crash.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub enum CrashDurability {
+    /// All writes survive, synced or not, as when the process crashes but the machine stays up.
+    #[default]
+    Durable,
+    /// Only synced writes survive, as in a power failure.
+    UnsyncedLost,
+    /// No writes survive: the node restarts with an empty disk.
+    Wiped,
+}
+
+impl CrashDurability {
+    /// Returns the mode's display name.
+    pub const fn word(self) -> &'static str {
+        match self {
+            CrashDurability::Durable => "durable",
+            CrashDurability::UnsyncedLost => "unsynced lost",
+            CrashDurability::Wiped => "wiped by a crash",
+        }
+    }
+}
+
+/// Capacity of a paused node's inbox. Further events are dropped.
+pub const INBOX_MAX: usize = 10_000;
+/// Number of recent message losses that a node keeps as possible causes of timeouts.
+pub(crate) const LOSSES_MAX: usize = 256;
+
+/// An armed timer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ArmedTimer {
+    /// When the timer expires, in simulator time rather than on the node's local clock.
+    pub due: Instant,
+    /// The hash that identifies this timer. Random values for the timer are derived from it.
+    pub identity: Identity,
+    /// When the timer was armed.
+    pub armed_at: Instant,
+    /// The trace event that armed the timer.
+    pub armed_by: CausalParent,
+    /// For a node's timer, the sender of the message that the node was handling when it armed the
+    /// timer, if any. For a client's timer, the node that the client contacted.
+    pub triggering_sender: Option<Address>,
+    /// The trace event, such as a pause or a slowdown, that made the timer fire late, if any.
+    pub delayed_by: Option<EventId>,
+    /// The time for which the timer is scheduled in the simulator's event queue. It can be earlier
+    /// than the expiry: a postponed timer keeps its old queue entry, and is scheduled again when
+    /// that entry is reached.
+    pub scheduled_for: Instant,
+}
+
+impl ArmedTimer {
+    /// A sentinel for the `scheduled_for` field. It means that the timer has expired, but its node
+    /// is paused or busy and has not handled it yet.
+    pub const PARKED: Instant = Instant(u64::MAX);
+
+    /// Reschedules the timer. Returns whether its existing queue entry is early enough to be
+    /// reused.
+    pub fn reschedule(&mut self, armed: &ArmedTimer) -> bool {
+        let keeps = self.scheduled_for <= armed.due && self.scheduled_for > armed.armed_at;
+        *self = ArmedTimer {
+            scheduled_for: if keeps { self.scheduled_for } else { armed.due },
+            ..*armed
+        };
+        keeps
+    }
+}
+
+/// An outgoing message that is waiting for a disk write.
+#[derive(Clone, Debug)]
+pub(crate) struct HeldMessage {
+    /// The disk write that must be durable before the message is sent.
+    pub awaited_write: WriteId,
+    /// Two causes of the message: the event that made the node send it, and the fault event that
+    /// altered or delayed it, if any.
+    pub causes: (EventId, Option<EventId>),
+    pub envelope: Envelope,
+}
+
+/// A lost or delayed message that may explain a timeout at this node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MissedMessage {
+    /// Time of the loss.
+    pub at: Instant,
+    /// The event that caused the loss.
+    pub id: EventId,
+    /// The other endpoint: the sender of a lost incoming message, or the receiver of a lost
+    /// outgoing one.
+    pub peer: Address,
+}
+
+/// The protocol-independent state of a node.
+#[derive(Clone, Debug)]
+pub(crate) struct Node {
+    pub clock: Clock,
+    pub process_state: ProcessState,
+    /// Increases with each crash and restart, so that events for an earlier incarnation can be
+    /// ignored.
+    pub incarnation: u32,
+    /// Which disk writes would survive a crash now, given the active faults.
+    pub durability: CrashDurability,
+    /// Sequence number of the node's latest disk write, whether or not the disk has acknowledged
+    /// it.
+    pub last_write: WriteId,
+    pub last_synced: WriteId,
+    pub held_messages: VecDeque<HeldMessage>,
+    /// When the latest write will be durable.
+    pub sync_due: Instant,
+    /// Write completions held back by a hung disk, in order.
+    pub stalled_writes: Vec<PendingEvent>,
+    /// Events that arrived while the node was paused, in order.
+    pub inbox: VecDeque<PendingEvent>,
+    /// The node's two work queues, used when processing takes time: one for all events, and one for
+    /// client requests alone if the bulkhead is enabled.
+    pub workers: [Worker; 2],
+    /// Whether the trace already records that the bulkhead protected peer traffic during the
+    /// current overload. Prevents repeated reports.
+    pub bulkhead_reported: bool,
+    pub missed_messages: VecDeque<MissedMessage>,
+    /// The faults active on this node.
+    pub faults: ActiveFaults,
+    /// Traffic counters from which a staged rollout judges whether a change has harmed this node.
+    pub counters: TrafficCounters,
+    /// When the node stopped or became slow, and the event responsible. The trace cites that event
+    /// as a cause when a peer times out waiting for this node.
+    pub impaired_since: Option<(Instant, EventId)>,
+    /// Ongoing degradations, such as a full queue, that the node has reported if it is a service.
+    pub degradations: Degradations,
+    /// The trace event that recorded the loss of disk writes in the last crash. Cleared on restart.
+    pub lost_writes: Option<EventId>,
+    /// The node's most recent vote.
+    pub last_vote: Option<Vote>,
+    /// Recently sent messages, kept while a replay fault is active.
+    pub replay_history: VecDeque<(Address, MessageHandle)>,
+    /// The fault that corrupted the disk, and the corruption event.
+    pub corrupted_by: Option<(FaultId, EventId)>,
+    /// The event that corrupted the node's state. It is a cause of everything that the node sends
+    /// afterwards.
+    pub state_corrupted_by: Option<EventId>,
+    /// Whether this instance is no longer in use. An equivocating node runs as two instances, and
+    /// the second is retired when the equivocation stops.
+    pub is_retired: bool,
+}
+
+impl Node {
+    /// Creates a node that is up but has not booted.
+    pub fn new(durability: CrashDurability) -> Self {
+        Node {
+            clock: Clock::default(),
+            process_state: ProcessState::Up,
+            incarnation: 0,
+            durability: durability,
+            last_write: WriteId(0),
+            last_synced: WriteId(0),
+            held_messages: VecDeque::new(),
+            sync_due: Instant::ZERO,
+            stalled_writes: Vec::new(),
+            inbox: VecDeque::new(),
+            workers: Default::default(),
+            bulkhead_reported: false,
+            missed_messages: VecDeque::new(),
+            faults: ActiveFaults::default(),
+            counters: TrafficCounters::default(),
+            impaired_since: None,
+            degradations: Degradations::default(),
+            lost_writes: None,
+            last_vote: None,
+            replay_history: VecDeque::new(),
+            corrupted_by: None,
+            state_corrupted_by: None,
+            is_retired: false,
+        }
+    }
+
+    /// Activates a fault primitive that affects only this node.
+    pub fn activate(&mut self, hold: (FaultId, EventId), primitive: &FaultPrimitive, now: Instant) {
+        self.faults.add(hold, primitive);
+        match primitive {
+            FaultPrimitive::Disk { mood, .. } => {
+                self.durability =
+                    self.faults.worst_durability().map_or(*mood, |hold| hold.durability.max(*mood));
+            }
+            FaultPrimitive::Clock { step_us, .. } => {
+                self.clock.step(*step_us);
+                self.update_drift(now);
+            }
+            FaultPrimitive::Service { .. } | FaultPrimitive::Write { .. } => {
+                self.impaired_since.get_or_insert((now, hold.1));
+            }
+            _ => {}
+        }
+    }
+
+    /// Sets the clock's drift to the total of the active faults.
+    pub fn update_drift(&mut self, now: Instant) {
+        let ppm = self.faults.drift_ppm();
+        if ppm != self.clock.drift_ppm() {
+            self.clock.drift(now, ppm);
+        }
+    }
+}

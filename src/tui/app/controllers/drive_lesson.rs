@@ -1,0 +1,164 @@
+//! Opens lessons, passes input to them and saves progress.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::lessons;
+use crate::lessons::format::{End, LessonStep};
+use crate::lessons::{Input, LessonProgress, Tutor};
+use crate::tui::app::controllers;
+use crate::tui::app::state::{Overlay, State};
+use crate::tui::input::{Code, Key};
+use crate::tui::lab::Lab;
+use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lesson::GlossaryOverlay;
+use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::screen::builtin_content;
+use crate::tui::{home, lesson};
+
+/// Number of rows that Page Up and Page Down scroll.
+const SCROLL_PAGE: isize = 10;
+
+/// Opens a lesson at its saved position, or shows why it cannot be opened.
+pub fn open(state: &mut State, name: &str) {
+    let (own, wrong) = match controllers::load_user_lessons::find(state, name) {
+        Some(own) => (own.lesson.clone(), own.wrong.clone()),
+        None => (None, None),
+    };
+    let lesson = match (own, lessons::find(name)) {
+        (Some(lesson), _) | (None, Some(Ok(lesson))) => lesson,
+        (None, Some(Err(report))) => return state.say(report.to_string()),
+        (None, None) => {
+            return state.say(wrong.unwrap_or_else(|| format!("there is no lesson `{name}`")));
+        }
+    };
+    let kept = (state.options.kept)(name).unwrap_or_else(|damaged| {
+        state.say(damaged);
+        LessonProgress::default()
+    });
+    let (tutor, session) = Tutor::resume(lesson, kept);
+    let mut controller = LessonController::new(name.to_owned(), tutor);
+    controller.file_error = wrong;
+    let mut lab = Lab::new(session, home::file_stem(name).to_owned());
+    lab.guide = Some(Box::new(controller));
+    lab.reset_view();
+    state.open_run(lab);
+    ask_for_a_reason(state);
+}
+
+/// Handles a key press that has a meaning on the open lesson's current page. Returns whether the
+/// key was consumed.
+pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
+    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    let code = key.into().code;
+    if let LessonStep::End(End { incident: Some(name), .. }) = lesson.tutor().current_step()
+        && code == Code::Char('i')
+        && lesson.leads()
+    {
+        let start = builtin_content::open_incident(name);
+        state.open_or_report(start);
+        return true;
+    }
+    match (lesson.input_for_key(code), code) {
+        (Some(input), _) => step(state, input),
+        (None, _) if !lesson.leads() => return false,
+        (None, Code::Char(lesson::glossary::KEY)) => {
+            state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
+        }
+        (None, Code::Up) => return scroll(state, -1),
+        (None, Code::Down) => return scroll(state, 1),
+        (None, Code::PageUp) => return scroll(state, -SCROLL_PAGE),
+        (None, Code::PageDown) => return scroll(state, SCROLL_PAGE),
+        _ => return false,
+    }
+    true
+}
+
+/// Scrolls the lesson page by `rows`. Returns `false` if no lesson is open or its page fits on the
+/// screen.
+pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
+    let hidden = hidden_rows(state);
+    let lesson = state.shown_lab().and_then(|lab| lab.guide.as_mut()).filter(|_| hidden > 0);
+    lesson
+        .map(|lesson| lesson.scroll = lesson.scroll.saturating_add_signed(rows).min(hidden))
+        .is_some()
+}
+
+/// Returns how many rows of the lesson's page do not fit on the screen.
+pub(crate) fn hidden_rows(state: &State) -> usize {
+    let Some(lab) = state.lab.as_deref() else { return 0 };
+    let Some(lesson) = lab.guide.as_deref().filter(|lesson| lesson.leads()) else { return 0 };
+    let mut buf = Buffer::empty(Rect::new(0, 0, state.size.0, state.size.1));
+    lesson::screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Vec::new())
+        .hidden_rows
+}
+
+/// Passes a learner's input to the open lesson and saves their progress.
+pub fn step(state: &mut State, input: Input) {
+    let Some(lab) = state.shown_lab() else { return };
+    let Some(lesson) = &lab.guide else { return };
+    if input == Input::Next && lesson.tutor().is_reviewed() && lesson.review.is_some() {
+        return controllers::run_spaced_review::finish_question(state);
+    }
+    if let Some(next) = lesson.next_lesson().filter(|_| input == Input::Next) {
+        let next = next.to_owned();
+        return open(state, &next);
+    }
+    let refused = lab.step_lesson(input);
+    let is_over = lab.guide.as_ref().is_some_and(|lesson| lesson.tutor().is_over());
+    save_progress(state);
+    if is_over {
+        // Clear the home screen's cached list, so that it is rebuilt with this lesson marked as
+        // done.
+        state.home.listed = None;
+    }
+    if let Some(refused) = refused {
+        state.say(refused);
+    }
+    ask_for_a_reason(state);
+}
+
+/// Saves the learner's progress.
+fn save_progress(state: &mut State) {
+    let Some(lab) = state.lab.as_deref_mut() else { return };
+    let lesson = lab.guide.as_ref().filter(|controller| controller.review.is_none());
+    let progress = lesson.map(|controller| controller.tutor().progress(lab.session()));
+    let Some((controller, progress)) = lab.guide.as_mut().zip(progress) else { return };
+    let before = controller.save_error.take();
+    controller.save_error = (state.options.keep)(&controller.name, &progress).err();
+    if let Some(why) = controller.save_error.clone().filter(|_| controller.save_error != before) {
+        state.say(why);
+    }
+}
+
+/// Reloads the open lesson after its file has changed, if it is one of the user's own lessons.
+pub(crate) fn reload(state: &mut State) {
+    let Some(lab) = &mut state.lab else { return };
+    let Some(controller) = &mut lab.guide else { return };
+    let Some(own) = state.own.iter().find(|own| own.name() == controller.name) else { return };
+    controller.file_error.clone_from(&own.wrong);
+    let changed = own.lesson.as_ref().filter(|lesson| *lesson != controller.tutor().lesson());
+    match changed.cloned() {
+        Some(lesson) => {
+            lab.reload_lesson(lesson);
+            save_progress(state);
+        }
+        None => lab.refresh(),
+    }
+}
+
+fn ask_for_a_reason(state: &mut State) {
+    let lesson = state.shown_lab().and_then(|lab| lab.guide.as_ref());
+    if lesson.is_some_and(|lesson| lesson.wants_a_reason()) {
+        state.over = Some(Overlay::Prompt(Prompt::text(Ask::Reason)));
+    }
+}
+
+/// Handles a key while the glossary is open.
+pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
+    if let Some(Overlay::Glossary(lookup)) = &mut state.over
+        && !lookup.handle_key(key)
+    {
+        state.over = None;
+    }
+}

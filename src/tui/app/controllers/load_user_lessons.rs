@@ -1,0 +1,29 @@
+//! Loads the user's own lessons, and reloads them when their files change.
+
+use crate::tui::app::controllers;
+use crate::tui::app::state::State;
+use crate::tui::home::user_lessons;
+use crate::tui::home::user_lessons::UserLesson;
+use crate::tui::screen::startup_options::HomeEntry;
+
+/// Returns the home screen entries for the user's lessons.
+pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
+    state.own.iter().map(UserLesson::home_entry)
+}
+
+/// Finds a user's lesson by name.
+pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
+    state.own.iter().find(|own| own.name() == name)
+}
+
+/// Reloads the user's lessons. Returns whether any changed.
+pub fn read(state: &mut State) -> bool {
+    let files = (state.options.read_own)(&state.options.own);
+    if !user_lessons::update(&mut state.own, files) {
+        return false;
+    }
+    // Make the home screen and the palette rebuild their lists.
+    state.home.listed = None;
+    controllers::drive_lesson::reload(state);
+    true
+}

@@ -1,0 +1,17 @@
+//! Connects the screens to the application state.
+//!
+//! A screen reads a `Context` and changes only its own state. The functions here pass input to it
+//! and carry out what it asks for, such as opening a run or showing a message.
+
+pub mod drive_lesson;
+pub(crate) mod forward_incident_actions;
+pub mod help_text;
+pub mod load_user_lessons;
+pub mod navigate_talk;
+pub(crate) mod open_explanation;
+pub(crate) mod open_full_screen_pages;
+pub mod open_home_selection;
+pub mod palette_keys;
+pub(crate) mod prompt_keys;
+pub(crate) mod run_spaced_review;
+mod talk_keys;

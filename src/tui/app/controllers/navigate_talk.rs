@@ -1,0 +1,245 @@
+//! Moves through a talk and puts its runs on the screen.
+
+pub use super::talk_keys::key;
+pub(crate) use super::talk_keys::paste;
+use crate::lab::Session;
+use crate::talks::{Phase, SavedTalk, TalkPosition, Votes};
+use crate::tui::app::state::{Overlay, State};
+use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::lab::PlaybackBounds;
+use crate::tui::lab::incident_player::Page;
+use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::screen::OpenScreen;
+
+/// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
+/// any action only unblanks it.
+pub(crate) fn perform(state: &mut State, action: TalkAction) {
+    if unblank(state) {
+        return;
+    }
+    let keeps_prompt = matches!(action, TalkAction::Blank | TalkAction::Resume | TalkAction::Vote);
+    if !keeps_prompt && !submit_counts(state) {
+        return;
+    }
+    let is_asking = is_at_question(state);
+    let Some(show) = &mut state.show else { return };
+    match action {
+        TalkAction::Next => advance(state),
+        TalkAction::Previous => back(state),
+        TalkAction::Blank => show.is_blank = true,
+        TalkAction::Replay => replay_step(state),
+        TalkAction::Resume => resume(state),
+        TalkAction::Vote if is_asking => {
+            state.over.get_or_insert(Overlay::Prompt(Prompt::text(Ask::Hands)));
+        }
+        TalkAction::Vote => {}
+        TalkAction::Results => show.shows_votes = !show.shows_votes && show.votes().is_some(),
+        TalkAction::Experiment => {
+            show.is_experimenting = true;
+            if let Some(cue) = state.lab.as_mut().and_then(|lab| lab.cue.as_mut()) {
+                cue.until = None;
+            }
+        }
+    }
+}
+
+/// Shows the talk again if the speaker has blanked the screen. Returns whether it was blank.
+pub(super) fn unblank(state: &mut State) -> bool {
+    state.show.as_mut().is_some_and(|show| std::mem::take(&mut show.is_blank))
+}
+
+/// Returns whether the screen shows the talk's scripted run, unchanged by the speaker.
+pub(super) fn is_on_script(state: &State) -> bool {
+    let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
+    state.place == OpenScreen::Lab && show.has_put(lab)
+}
+
+/// Returns whether the screen shows the talk's current step, with nothing opened over it.
+pub(super) fn is_in_front(state: &State) -> bool {
+    let is_covered = state.lab.as_ref().is_some_and(|lab| {
+        let has_page = lab.incident.as_ref().is_some_and(|player| player.page != Page::Cascade);
+        has_page || lab.details || lab.other.is_some() || lab.watcher.is_some()
+    });
+    is_on_script(state) && state.over.is_none() && !is_covered
+}
+
+/// Returns whether the talk is paused at a question.
+pub(super) fn is_at_question(state: &State) -> bool {
+    is_on_script(state) && state.show.as_ref().is_some_and(|show| show.stop.phase == Phase::Begins)
+}
+
+/// Returns whether the prompt for entering the audience's vote counts is open.
+pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
+    matches!(state.over, Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
+}
+
+/// Records the audience vote counts typed into the open prompt, and closes the prompt. If the
+/// counts are invalid, shows why and returns `false`. Calling this again then discards them, so a
+/// speaker who has only a presentation remote can still move on.
+fn submit_counts(state: &mut State) -> bool {
+    let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = &state.over else {
+        return true;
+    };
+    let text = input.value().trim().to_owned();
+    if !text.is_empty()
+        && wrong.is_none()
+        && let Err(why) = record_votes(state, &text)
+    {
+        if let Some(Overlay::Prompt(Prompt::Text { wrong, .. })) = &mut state.over {
+            *wrong = Some(format!("{why}. Press the key again to continue without this vote."));
+        }
+        return false;
+    }
+    state.over = None;
+    true
+}
+
+/// Returns to the talk's current step, unless it is already shown.
+pub(crate) fn resume(state: &mut State) {
+    let Some(stop) = state.show.as_ref().map(|show| show.stop) else { return };
+    if !is_in_front(state) && !is_vote_prompt_open(state) {
+        stand(state, stop);
+    }
+}
+
+/// Returns whether the run is still playing towards the point at which the talk pauses next.
+pub(crate) fn is_playing_to_stop(state: &State) -> bool {
+    let cue = state.lab.as_ref().and_then(|lab| lab.cue);
+    cue.is_some_and(|cue| cue.until.is_some())
+}
+
+/// Advances the talk to its next pause. If the run is still playing, skips to the end of that
+/// playback instead.
+fn advance(state: &mut State) {
+    let is_playing_to_stop = is_playing_to_stop(state);
+    let Some(show) = &state.show else { return };
+    let (here, next) = (show.stop, show.talk.after(show.stop));
+    match next {
+        _ if is_playing_to_stop => stand(state, here),
+        Some(next) => play(state, next),
+        None => {
+            stand(state, here);
+            let quit = state.keymap.key(Action::Quit);
+            state.say(format!("End of the talk. Press {quit} to quit."));
+        }
+    }
+}
+
+/// Goes back to the previous position at which the talk pauses.
+fn back(state: &mut State) {
+    let Some(show) = &state.show else { return };
+    let before = show.talk.before(show.stop).unwrap_or(show.stop);
+    stand(state, before);
+}
+
+/// Replays the talk's current step. If the speaker has changed or left the scripted run, restores
+/// it at the current position instead.
+fn replay_step(state: &mut State) {
+    let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return };
+    let (stop, is_there) = (show.stop, state.place == OpenScreen::Lab && show.has_put(lab));
+    if is_there { play(state, stop) } else { stand(state, stop) }
+}
+
+/// Shows the run as it is at a position in the talk, without playing the events that lead there.
+pub fn stand(state: &mut State, stop: TalkPosition) {
+    let Some(show) = &mut state.show else { return };
+    let session = show.run_at(stop);
+    let from = session.clock();
+    show_run(state, stop, session, PlaybackBounds { from, until: None });
+}
+
+/// Applies a talk step's commands and plays its run up to the given position.
+fn play(state: &mut State, stop: TalkPosition) {
+    let Some(show) = &mut state.show else { return };
+    let (until, begins) = (show.talk.at(stop), TalkPosition::begins(stop.beat));
+    if stop.phase != Phase::Stands || until == show.talk.at(begins) {
+        return stand(state, stop);
+    }
+    let mut session = show.run_at(begins);
+    let applied = session.commands().len();
+    for (at, command) in show.talk.done(stop).into_iter().skip(applied) {
+        if at > session.clock().0 + 1 {
+            // A talk step can be animated only if all its commands are due at its start. This
+            // command is due later, so show the step's end state without animation.
+            return stand(state, stop);
+        }
+        session.apply(command);
+    }
+    let from = session.clock();
+    show_run(state, stop, session, PlaybackBounds { from, until: Some(until) });
+}
+
+fn show_run(state: &mut State, stop: TalkPosition, session: Session, cue: PlaybackBounds) {
+    let Some(show) = &mut state.show else { return };
+    let lab = show.go_to(stop, session, cue);
+    let kept = show.kept();
+    state.open_run(lab);
+    state.toast = None;
+    save_progress(state, &kept);
+}
+
+/// Saves the talk's progress, for the speaker notes window and for resuming after the process is
+/// killed.
+fn save_progress(state: &mut State, kept: &SavedTalk) {
+    if let Err(why) = (state.options.keep_talk)(kept) {
+        state.say(why);
+    }
+}
+
+/// Pauses the run once playback has reached the talk's current position.
+pub(crate) fn pause_if_reached(state: &mut State) {
+    let (Some(show), Some(lab)) = (&mut state.show, &mut state.lab) else { return };
+    let Some(PlaybackBounds { until: Some(until), .. }) = lab.cue else { return };
+    if lab.session().clock() < until || lab.session().in_past() {
+        return;
+    }
+    let stop = show.stop;
+    if lab.session().clock() == until {
+        // Playback stopped exactly at the talk's pause, with all events up to it processed. Cache
+        // this state, so that `stand` does not have to simulate it again.
+        show.cache_session(lab.session());
+    }
+    stand(state, stop);
+}
+
+/// Records the audience's vote counts for the talk's current question, parsed from `text`.
+///
+/// # Errors
+/// Returns a message for the user if `text` is invalid.
+pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> {
+    let Some(show) = &mut state.show else { return Ok(()) };
+    show.count_votes(text)?;
+    let (kept, is_first) = (show.kept(), !show.votes().is_some_and(Votes::are_both_in));
+    state.toast = None;
+    if is_first {
+        state.say(
+            "The first vote is recorded and hidden. Discuss with a neighbour, then vote again.",
+        );
+    }
+    save_progress(state, &kept);
+    Ok(())
+}
+
+/// Executes a pending command from the speaker notes window. Returns whether there was one.
+#[cfg(feature = "terminal")]
+pub(crate) fn run_notes_command(state: &mut State) -> bool {
+    let Some(asked) = (state.options.asked)() else { return false };
+    let Some(show) = &state.show else { return false };
+    match crate::tui::talk::notes_window_commands::parse(&asked) {
+        Some(action) => perform(state, action),
+        None if show.answer_count() > 0 => {
+            if let Err(wrong) = record_votes(state, &asked) {
+                state.say(wrong);
+            }
+        }
+        None => state.say("The notes window sent a command that is not available now."),
+    }
+    true
+}
+
+/// Ends the talk and saves it as finished, so that it starts from the beginning next time.
+pub(crate) fn leave(state: &mut State) {
+    let Some(show) = state.show.take() else { return };
+    let kept = SavedTalk { is_over: true, ..show.kept() };
+    save_progress(state, &kept);
+}

@@ -1,0 +1,196 @@
+//! Handles keys in a prompt and applies the answer.
+
+use crate::lab::Seek;
+use crate::lessons::progress::REASON_CHARS_MAX;
+use crate::sim::{Instant, Span};
+use crate::tui::app;
+use crate::tui::app::controllers;
+use crate::tui::app::state::{Overlay, State};
+use crate::tui::input::action::Action;
+use crate::tui::input::{Code, Key, action, type_into};
+use crate::tui::lab::Lab;
+use crate::tui::lab::comparison_run::ComparisonView;
+use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::screen::startup_options::Start;
+
+/// Maximum length of a prompt's text, in characters. The longest input is a learner's justification
+/// of an answer.
+const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
+
+/// Handles a key press in a list prompt.
+fn handle_list_key(state: &mut State, code: Code) {
+    let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
+    let (count, selected) = match prompt {
+        Prompt::Branch { items, selected } => (items.len(), selected),
+        Prompt::Other { items, selected } => (items.len(), selected),
+        _ => return,
+    };
+    match code {
+        Code::Esc => state.over = None,
+        Code::Up | Code::Char('k') => *selected = selected.saturating_sub(1),
+        Code::Down | Code::Char('j') => *selected = (*selected + 1).min(count.max(1) - 1),
+        Code::Enter => {
+            let place = *selected;
+            choose(state, place);
+        }
+        Code::Char('q') => app::update(state, Action::Quit),
+        _ => {}
+    }
+}
+
+/// Chooses the list item at index `place`.
+pub(crate) fn choose(state: &mut State, place: usize) {
+    match state.over.take() {
+        Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
+        Some(Overlay::Prompt(Prompt::Other { items, .. })) => {
+            let Some(lab) = state.shown_lab() else { return };
+            let other =
+                items.get(place).and_then(|item| ComparisonView::begin(item, lab.session()));
+            match other {
+                Some(other) => lab.other = Some(Box::new(other)),
+                None => state.say("That comparison is no longer available."),
+            }
+        }
+        Some(Overlay::Prompt(Prompt::Variant(digit))) => {
+            if let Some((_, variant)) = action::menu_variants(digit, state.scenario()).nth(place) {
+                app::update(state, Action::Inject(digit, variant.letter));
+            }
+        }
+        over => state.over = over,
+    }
+}
+
+/// Handles a key press in the open prompt.
+pub(crate) fn handle_key(state: &mut State, key: Key) {
+    let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
+    match prompt {
+        Prompt::Variant(digit) => {
+            let digit = *digit;
+            handle_variant_key(state, digit, key.code);
+        }
+        Prompt::Text { ask, input, wrong } => match key.code {
+            Code::Esc if *ask == Ask::Reason => submit(state, Ask::Reason, ""),
+            Code::Esc => state.over = None,
+            Code::Enter => {
+                let (ask, answer) = (*ask, input.value().trim().to_owned());
+                submit(state, ask, &answer);
+            }
+            _ => {
+                let full = input.value().chars().count() >= INPUT_LEN_MAX;
+                if !(full && matches!(key.code, Code::Char(_))) {
+                    type_into(input, key);
+                }
+                *wrong = None;
+            }
+        },
+        Prompt::Branch { .. } | Prompt::Other { .. } => handle_list_key(state, key.code),
+        Prompt::Leave(action) => {
+            let (wanted, asked) = (*action, state.keymap.action(key));
+            state.over = None;
+            if asked == Some(wanted) || matches!(key.code, Code::Enter | Code::Char('y')) {
+                if let Some(lab) = &mut state.lab {
+                    lab.kept = lab.session().commands().len();
+                }
+                if wanted == Action::Quit {
+                    controllers::navigate_talk::leave(state);
+                }
+                app::update(state, wanted);
+            } else if asked == Some(Action::Share) {
+                app::update(state, Action::Share);
+            }
+        }
+    }
+}
+
+fn handle_variant_key(state: &mut State, digit: char, code: Code) {
+    state.over = None;
+    let wanted = match code {
+        Code::Esc => return,
+        Code::Char(same) if same == digit => action::variants(digit).next(),
+        Code::Char(letter) => action::offered_variant(digit, letter, state.scenario()),
+        _ => None,
+    };
+    if let Some(variant) = wanted {
+        app::update(state, Action::Inject(digit, variant.letter));
+    } else {
+        state.say("No variant has that letter. Esc cancels.");
+        state.over = Some(Overlay::Prompt(Prompt::Variant(digit)));
+    }
+}
+
+fn submit(state: &mut State, asked: Ask, answer: &str) {
+    let done = match asked {
+        Ask::Reason => {
+            state.over = None;
+            controllers::drive_lesson::step(
+                state,
+                crate::lessons::Input::Reason(answer.to_owned()),
+            );
+            return;
+        }
+        Ask::Time if state.lab.as_ref().is_some_and(|lab| lab.incident.is_some()) => {
+            state.shown_lab().map_or(Ok(()), |lab| crate::tui::incident::go_to(lab, answer))
+        }
+        Ask::Time => Span::parse(answer).map(|span| {
+            if let Some(lab) = state.shown_lab() {
+                seek_to_time(lab, Instant(span.0));
+            }
+        }),
+        Ask::Hands => controllers::navigate_talk::record_votes(state, answer),
+        Ask::Seed => match answer.parse::<u64>() {
+            Ok(seed) => {
+                restart(state, Some(seed));
+                Ok(())
+            }
+            Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
+        },
+    };
+    match (done, &mut state.over) {
+        (Ok(()), _) => state.over = None,
+        (Err(message), Some(Overlay::Prompt(Prompt::Text { wrong, .. }))) => *wrong = Some(message),
+        (Err(message), _) => state.say(message),
+    }
+}
+
+fn seek_to_time(lab: &mut Lab, at: Instant) {
+    lab.seek(Seek::Time(at));
+    lab.refresh();
+}
+
+/// Asks for confirmation if `action` would discard unsaved user commands or end a talk. Returns
+/// whether a prompt was opened.
+pub(crate) fn confirm_if_unsaved(state: &mut State, action: Action) -> bool {
+    let loses = |lab: &Lab| lab.guide.is_none() && lab.session().commands().len() > lab.kept;
+    let ends_talk = state.show.is_some() && action == Action::Quit;
+    let asks = ends_talk || state.lab.as_deref().is_some_and(loses);
+    if asks {
+        state.over = Some(Overlay::Prompt(Prompt::Leave(action)));
+    }
+    asks
+}
+
+/// Restarts the open run with `seed`, or with its current seed if `None`.
+pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
+    let Some(lab) = &state.lab else { return };
+    let (scenario, name) = (lab.session().scenario().clone(), lab.name.clone());
+    let seed = seed.unwrap_or(lab.session().seed());
+    let run = match lab.session().custom_protocol() {
+        Some(custom) => {
+            let session = crate::lab::Session::with_protocol(scenario, seed, custom.clone());
+            Start::Replay { session: Box::new(session), name }
+        }
+        None => Start::lab(scenario, seed, name),
+    };
+    state.open(match &lab.incident {
+        Some(player) => Start::Incident { incident: player.incident, run: Box::new(run) },
+        None => run,
+    });
+    state.say(format!("Restarted with seed {seed}."));
+}
+
+/// Switches the open run to its timeline branch at index `place`.
+fn choose_branch(state: &mut State, place: usize) {
+    let Some(lab) = state.shown_lab() else { return };
+    let branch = lab.go_over(place).to_owned();
+    state.say(format!("Switched to {branch}."));
+}

@@ -1,0 +1,236 @@
+//! The table of remedies: the effect of each mechanism on each failure class, for one protocol.
+//!
+//! Seeds are run one after another while the table is visible, so the results become more reliable
+//! over time.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::scrolling_table::Grid;
+use super::tolerance_table::display_name;
+use crate::experiments::Trials;
+use crate::experiments::mechanism_effects::{
+    Difference, Effect, MechanismRow, Played, Playing, Runs, Trend,
+};
+use crate::faults::{CATALOGUE_CAPTION, FAULTS};
+use crate::mechanisms;
+use crate::sim::Span;
+use crate::sim::display_names::format_thousands;
+use crate::tui::input::action::Arrow;
+use crate::tui::screen::startup_options::Start;
+use crate::tui::widgets::paragraphs::{Prose, split_top};
+use crate::tui::widgets::styled_row::count;
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+/// The seeds that are simulated for each failure class. The `faultlab remedies` command uses more.
+const SEEDS: Trials = Trials { count: 8, seed: 1, threads: 1 };
+/// How much virtual time to simulate before checking whether the next frame must be drawn.
+const SIMULATION_SLICE: Span = Span::millis(100);
+/// Minimum number of rows below the table, for the legend and the details of the selected cell.
+const DETAIL_ROWS: u16 = 11;
+const LEGEND: &str = "? inconclusive · = no difference · – no failures · n/a not tested";
+
+/// The table of each mechanism's effect on each failure class for one protocol, with the results
+/// computed so far.
+#[derive(Debug)]
+pub struct Remedies {
+    protocol: &'static str,
+    runs: Result<Runs, String>,
+    finished_runs: Vec<Played>,
+    /// The run in progress, with its index.
+    current_run: Option<(usize, Playing)>,
+    mechanism_rows: Vec<MechanismRow>,
+    /// The selected row and column.
+    selected: (usize, usize),
+}
+
+impl Remedies {
+    /// Creates the table for a protocol without starting any runs.
+    pub fn new(protocol: &'static str) -> Remedies {
+        let runs = Runs::named(protocol, SEEDS);
+        let mechanism_rows = runs.as_ref().map_or(Vec::new(), |runs| runs.lines(&[]));
+        let count = runs.as_ref().map_or(0, Runs::count);
+        let (finished_runs, current_run) = (vec![Played::NotYet; count], None);
+        Remedies { protocol, runs, finished_runs, current_run, mechanism_rows, selected: (0, 0) }
+    }
+
+    /// Returns whether this table is for `protocol`.
+    pub fn is_of(&self, protocol: &str) -> bool {
+        self.protocol == protocol
+    }
+
+    /// Returns whether any runs are unfinished.
+    pub fn is_busy(&self) -> bool {
+        self.finished_runs.iter().any(|run| !run.is_over())
+    }
+
+    /// Advances the simulation that is in progress by a short stretch, first starting the next one
+    /// if necessary.
+    pub(super) fn simulate_slice(&mut self) {
+        let Ok(runs) = &self.runs else { return };
+        let (number, mut playing) = if let Some(playing) = self.current_run.take() {
+            playing
+        } else {
+            let Some(number) = runs.next(&self.finished_runs, self.selected.1) else { return };
+            let Some(playing) = runs.begin(number) else {
+                return self.finished_runs[number] = Played::Never;
+            };
+            (number, playing)
+        };
+        match playing.work(SIMULATION_SLICE) {
+            None => self.current_run = Some((number, playing)),
+            Some(run) => {
+                self.finished_runs[number] = Played::Done(run);
+                self.mechanism_rows = runs.lines(&self.finished_runs);
+            }
+        }
+    }
+
+    pub(super) fn move_selection(&mut self, direction: Arrow) {
+        let (row, column) = &mut self.selected;
+        match direction {
+            Arrow::Up => *row = row.saturating_sub(1),
+            Arrow::Down => *row = (*row + 1).min(self.mechanism_rows.len().saturating_sub(1)),
+            Arrow::Left => *column = column.saturating_sub(1),
+            Arrow::Right => *column = (*column + 1).min(FAULTS.len() - 1),
+        }
+    }
+
+    /// Returns a run to open for the selected table cell. It is the run in which the mechanism made
+    /// the most difference, but with the mechanism turned off.
+    pub(super) fn selected_run(&self) -> Option<Start> {
+        let (scenario, seed) =
+            self.runs.as_ref().ok()?.without(self.selected, &self.finished_runs)?;
+        let line = self.mechanism_rows.get(self.selected.0)?;
+        let name = format!("{} without {}", self.protocol, line.mechanism);
+        Some(Start::lab(scenario, seed, name))
+    }
+
+    /// Draws the table and the details of the selected cell.
+    pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let done = self.finished_runs.iter().filter(|run| run.is_over()).count();
+        let progress = self.runs.as_ref().map(|runs| {
+            format!(
+                "{} of {} runs done",
+                format_thousands(done as u64),
+                format_thousands(runs.count() as u64)
+            )
+        });
+        let title = format!("Effect of each mechanism: {}", display_name(self.protocol));
+        let area = super::draw_title(theme, &title, &progress.unwrap_or_default(), area, buf);
+        let mut prose = Prose::new(theme, area.width);
+        let runs = match &self.runs {
+            Ok(runs) => runs,
+            Err(wrong) => {
+                prose.add_paragraph(0, StyleRole::Error, wrong);
+                return prose.draw(area, buf);
+            }
+        };
+        let row = |(row, line): (usize, &MechanismRow)| {
+            let cells = (0..FAULTS.len()).map(|class| self.verdict(runs, row, class));
+            (
+                mechanisms::setting_title(line.switch),
+                cells.map(|(style, mark, _)| (style, mark.to_owned())).collect(),
+            )
+        };
+        let grid = Grid {
+            headings: FAULTS.iter().map(|class| class.title()).collect(),
+            rows: self.mechanism_rows.iter().enumerate().map(row).collect(),
+            selected_row: Some(self.selected.0),
+            selected_column: self.selected.1,
+        };
+        let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
+        let (top, below) = split_top(area, rows);
+        grid.draw(theme, top, buf);
+        prose.add_paragraph(1, StyleRole::Muted, LEGEND);
+        prose.add_paragraph(2, StyleRole::Muted, CATALOGUE_CAPTION);
+        prose.add_blank_row(5);
+        self.describe(runs, &mut prose);
+        prose.draw(below, buf);
+    }
+
+    /// Returns a cell's style, its text in the table and its meaning.
+    fn verdict(
+        &self,
+        runs: &Runs,
+        row: usize,
+        class: usize,
+    ) -> (StyleRole, &'static str, &'static str) {
+        let comparison = runs.compare(&self.finished_runs, row, class);
+        let mut trends = comparison.differences.iter().map(|difference| difference.trend);
+        match self.mechanism_rows[row].cells[class].effect {
+            _ if runs.seeds(&self.finished_runs, class) == 0 => {
+                (StyleRole::Muted, "…", "not run yet")
+            }
+            _ if comparison.pairs == 0 => (StyleRole::Muted, "n/a", "not tested"),
+            Effect::Contains => (StyleRole::Contained, "protects", "prevents most failures"),
+            Effect::Helps => (StyleRole::Healthy, "helps", "helps"),
+            Effect::Worsens => (StyleRole::Failure, "worse", "makes it worse"),
+            Effect::Harmless => (StyleRole::Muted, "–", "no failures with or without it"),
+            Effect::None if trends.any(|trend| trend == Trend::Inconclusive) => {
+                (StyleRole::Muted, "?", "inconclusive")
+            }
+            Effect::None => (StyleRole::Muted, "=", "no difference"),
+        }
+    }
+
+    /// Describes the selected cell: the faults that were injected, the measurements and the cost.
+    fn describe(&self, runs: &Runs, prose: &mut Prose<'_>) {
+        let (row, class) = self.selected;
+        let Some(line) = self.mechanism_rows.get(row) else { return };
+        let (_, _, meaning) = self.verdict(runs, row, class);
+        let name = mechanisms::setting_title(line.switch);
+        let head = format!("{name} against {}: {meaning}", FAULTS[class].title());
+        prose.add_paragraph(0, StyleRole::Title, &head);
+        let seeds = runs.seeds(&self.finished_runs, class);
+        if (1..SEEDS.count as usize).contains(&seeds) {
+            prose.add_paragraph(
+                0,
+                StyleRole::Muted,
+                &format!("Provisional: {seeds} of {} seeds done.", SEEDS.count),
+            );
+        }
+        let comparison = runs.compare(&self.finished_runs, row, class);
+        for difference in comparison.differences.iter().filter(|one| one.with + one.without > 0) {
+            let style =
+                if difference.is_significant() { StyleRole::Accent } else { StyleRole::Text };
+            prose.add_paragraph(0, style, &describe_metric_change(difference, comparison.pairs));
+        }
+        if comparison.pairs > 0 {
+            let variants = runs.variants(&self.finished_runs, class);
+            let titles: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
+            prose.add_paragraph(
+                1,
+                StyleRole::Text,
+                &format!("Faults injected: {}", titles.join(", ")),
+            );
+        }
+        if let Some(known) = mechanisms::of_switch(line.switch) {
+            prose.add_paragraph(
+                2,
+                StyleRole::Muted,
+                &format!("Protects against: {}", known.contains),
+            );
+        }
+        if runs.is_overhead_known(&self.finished_runs, row) {
+            let (events, time) = (line.events_percent, line.time_percent);
+            let cost = format!("Cost without faults: {events:+}% events, {time:+}% latency.");
+            prose.add_paragraph(3, StyleRole::Muted, &cost);
+        }
+    }
+}
+
+/// Describes how a mechanism changed one metric: `failed requests: 12 without it, 3 with it (better
+/// in 5 of 8 runs)`.
+fn describe_metric_change(difference: &Difference, pairs: usize) -> String {
+    let Difference { metric, without, with, better, worse, .. } = *difference;
+    let runs = count(pairs, "run");
+    let trend = match (better, worse) {
+        (0, 0) => String::new(),
+        (_, 0) => format!(" (better in {better} of {runs})"),
+        (0, _) => format!(" (worse in {worse} of {runs})"),
+        _ => format!(" (better in {better}, worse in {worse} of {runs})"),
+    };
+    let (without, with) = (format_thousands(without), format_thousands(with));
+    format!("{}: {without} without it, {with} with it{trend}", metric.title())
+}

@@ -1,0 +1,338 @@
+//! Gathers what the incident view shows, and divides the screen among its parts.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Margin, Rect};
+
+use super::{banner, chart, failure_cascade, system_diagram, text_pages};
+use crate::lab::incidents::{Incident, IncidentRun, Tone};
+use crate::lessons::tutor::incident_steps::Visibility;
+use crate::tui::input::action::Action;
+use crate::tui::lab::Lab;
+use crate::tui::lab::incident_player::{Page, Player};
+use crate::tui::overview::Controls;
+use crate::tui::overview::slide::Page as TalkPage;
+use crate::tui::overview::slide::caption::ROWS_MAX as CARD_ROWS;
+use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
+use crate::tui::widgets::styled_row;
+use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+/// Minimum height of the incident view, in rows.
+pub(in crate::tui) const ROWS_MIN: u16 = 8;
+/// Maximum height of the chart when it shares the page with the list of the incident's events.
+const CHART_ROWS_MAX: u16 = 18;
+
+/// The data needed to draw one frame of the incident view.
+pub(super) struct View<'a> {
+    pub incident: &'static Incident,
+    pub player: &'a Player,
+    pub lab: &'a Lab,
+    /// The measurements of the run on screen, up to the playback position.
+    pub measurements: IncidentRun,
+    /// Set if the run on screen differs from the real incident. Holds a description of the
+    /// difference, and the real incident's measurements up to the same time.
+    pub real_baseline: Option<(String, IncidentRun)>,
+}
+
+impl<'a> View<'a> {
+    pub fn of(player: &'a Player, lab: &'a Lab) -> View<'a> {
+        let (incident, session) = (player.incident, lab.session());
+        let own = IncidentRun::from_session(incident, session);
+        let now = own.current_sample();
+        let real_day = |own: IncidentRun| {
+            if incident.is_actual_run(session) { own } else { incident.actual_run().until(now) }
+        };
+        let (measurements, real_baseline) = if let Some(what_if) =
+            player.completed_reruns.get(&player.compared_what_ifs)
+        {
+            let change = incident.what_if_titles(&player.compared_what_ifs);
+            (what_if.clone().until(now), Some((change, real_day(own))))
+        } else {
+            let change = match &player.applied.1 {
+                _ if !session.commands().is_empty() => Some("your faults".to_owned()),
+                None => Some("other settings".to_owned()),
+                Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
+                Some(_) => None,
+            };
+            let real_baseline = change.map(|change| (change, incident.actual_run().until(now)));
+            (own, real_baseline)
+        };
+        View { incident, player, lab, measurements, real_baseline }
+    }
+
+    /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
+    /// about an event hides it or its labels, so as not to give the answer away.
+    pub fn visibility(&self, step: usize) -> Visibility {
+        let id = &self.incident.step(step).id;
+        self.lab.guide.as_ref().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
+    }
+
+    /// Lists the incident's visible events in chronological order, as pairs of event index and
+    /// time. The time is an index into the run's samples.
+    pub fn visible_events(&self) -> Vec<(usize, usize)> {
+        let mut steps = self.measurements.timeline();
+        steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);
+        steps
+    }
+
+    /// Returns the index of the incident event to highlight: the one that a lesson is asking about,
+    /// or else the one that the user selected, or else the latest.
+    pub fn selected(&self) -> Option<usize> {
+        let mut steps = self.visible_events().into_iter().map(|(step, _)| step);
+        let asked = steps.clone().find(|step| self.visibility(*step) == Visibility::Unlabelled);
+        let chosen = steps.clone().find(|step| Some(*step) == self.player.selected);
+        asked.or(chosen).or(steps.next_back())
+    }
+}
+
+pub(super) const fn tone_style(tone: Tone) -> StyleRole {
+    match tone {
+        Tone::Quiet => StyleRole::Muted,
+        Tone::Normal => StyleRole::Text,
+        Tone::Good => StyleRole::Contained,
+        Tone::Fault => StyleRole::Active,
+        Tone::Error => StyleRole::Error,
+        Tone::Failure => StyleRole::Failure,
+    }
+}
+
+/// Returns whether a run is shown in the incident view. It is not while a lesson step shows runs
+/// side by side.
+pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
+    let compares = lab.guide.as_ref().is_some_and(|lesson| lesson.beside().is_some());
+    let fits = |player: &Player| player.incident.can_measure(lab.session().scenario());
+    !compares && lab.incident.as_deref().is_some_and(fits)
+}
+
+/// Returns the incident's current status headline, or `None` if the run is not shown in the
+/// incident view.
+pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
+    let day = IncidentRun::from_session(
+        lab.incident.as_ref().filter(|_| is_shown(lab))?.incident,
+        lab.session(),
+    );
+    Some(day.fill_template(&day.case(&day.incident.headlines)?.says))
+}
+
+/// Draws a run in the incident view as a still picture, without key hints.
+#[cfg(feature = "terminal")]
+pub(crate) fn draw_still(
+    incident: &'static Incident,
+    session: crate::lab::Session,
+    theme: &Theme,
+    buf: &mut Buffer,
+) {
+    let mut lab = Lab::new(session, String::new());
+    lab.show_as_incident(incident);
+    let keymap = crate::tui::input::keymap::Keymap::default();
+    let controls =
+        Controls { keys: Vec::new(), ..crate::tui::lab::build_control_hints::of_picture(&keymap) };
+    buf.set_style(buf.area, theme.ink(StyleRole::Text));
+    draw(&lab, &controls, theme, buf.area, buf);
+}
+
+/// Draws only the incident's system diagram, at the top of the buffer.
+#[cfg(feature = "terminal")]
+pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
+    let Some(player) = lab.incident.as_deref() else { return };
+    let view = View::of(player, lab);
+    let map = system_diagram::SystemDiagram::new(&view, theme, buf.area.width);
+    map.draw(split_top(buf.area, map.height()).0, buf);
+}
+
+/// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
+/// shows one of its own slides instead.
+pub(in crate::tui) fn draw(
+    lab: &Lab,
+    controls: &Controls<'_>,
+    theme: &Theme,
+    area: Rect,
+    buf: &mut Buffer,
+) -> bool {
+    let talk_page = controls.card.as_ref().and_then(|card| card.page.as_ref());
+    let has_own_page = talk_page.is_some_and(|page| *page != TalkPage::Asks);
+    let Some(player) = lab.incident.as_deref().filter(|_| !has_own_page) else { return false };
+    let (view, area) = (View::of(player, lab), area.inner(Margin::new(1, 0)));
+    let (header, rest) = split_top(area, 1);
+    banner::draw_header(&view, &controls.time, theme, header, buf);
+    let mut footer = footer(&view, controls, theme, area.width);
+    let text = text_pages::rows(&view, theme, area.width);
+    let card = controls.card.iter().flat_map(|card| card.rows(usize::from(area.width)));
+    let card = card.filter(|_| text.is_empty()).map(|pieces| {
+        pieces.into_iter().fold(Row::new(theme), |row, (style, text)| row.say(style, text))
+    });
+    let keys = footer.len() as u16;
+    footer.splice(0..0, card);
+    let (body, bottom) = split_top(rest, rest.height.saturating_sub(footer.len() as u16));
+    draw_rows(&footer, bottom, buf);
+    if text.is_empty() {
+        // Reserve a fixed number of rows at the bottom, so that the banner does not change size
+        // with the length of a talk's caption or of a notice.
+        let reserved = if lab.cue.is_some() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
+        Layout { view: &view, controls: controls, theme }.draw(
+            rest.height.saturating_sub(reserved),
+            body,
+            buf,
+        );
+    } else {
+        let wanted = if player.page == Page::WhatIfs {
+            text_pages::menu_scroll(player, body)
+        } else {
+            player.scroll
+        };
+        draw_scrolled(&text, wanted, theme, body, buf);
+    }
+    true
+}
+
+pub(super) fn draw_rows(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) {
+    rows.iter().zip(styled_row::rows(area)).for_each(|(row, place)| row.draw(place, buf));
+}
+
+fn draw_scrolled(rows: &[Row<'_>], scroll: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    if rows.len() <= usize::from(area.height) {
+        return draw_rows(rows, area, buf);
+    }
+    let (area, last) = split_top(area, area.height.saturating_sub(1));
+    let hidden = rows.len() - usize::from(area.height);
+    let first = scroll.min(hidden);
+    draw_rows(&rows[first..], area, buf);
+    Row::new(theme).say(StyleRole::Muted, scroll_hint(first, hidden - first)).draw(last, buf);
+}
+
+/// Lays out the footer: the status message, if there is one, and as many key hints as fit.
+fn footer<'a>(
+    view: &View<'_>,
+    controls: &Controls<'_>,
+    theme: &'a Theme,
+    width: u16,
+) -> Vec<Row<'a>> {
+    let waiting = view.player.is_waiting().then_some("Simulating…");
+    let message = controls.said.as_deref().filter(|message| !message.is_empty()).or(waiting);
+    let message = message.into_iter().flat_map(|message| wrapped(message, usize::from(width)));
+    let mut rows: Vec<Row<'a>> =
+        message.map(|line| Row::new(theme).say(StyleRole::Accent, line)).collect();
+    let mut keys = Row::new(theme);
+    for (key, word) in &controls.keys {
+        let gap = if keys.is_empty() { "" } else { "  " };
+        let hint = Row::new(theme)
+            .say(StyleRole::Title, format!("{gap}{key} "))
+            .say(StyleRole::Muted, word.clone());
+        if keys.width() + hint.width() > usize::from(width) {
+            break;
+        }
+        keys.join(hint);
+    }
+    rows.extend((!keys.is_empty()).then_some(keys));
+    rows
+}
+
+/// Builds a section heading: the title, a horizontal line and, at the right, the first of `notes`
+/// that fits.
+pub(super) fn section_heading<'a>(
+    title: &str,
+    notes: &[&str],
+    theme: &'a Theme,
+    width: u16,
+) -> Row<'a> {
+    let row = Row::new(theme).say(StyleRole::Title, format!("{title} "));
+    let room = usize::from(width).saturating_sub(row.width());
+    let notes = notes.iter().map(|note| Row::new(theme).say(StyleRole::Muted, format!(" {note}")));
+    let note = notes.into_iter().find(|note| note.width() + 2 <= room);
+    let mut row =
+        row.say(StyleRole::Border, "─".repeat(room - note.as_ref().map_or(0, Row::width)));
+    note.into_iter().for_each(|note| row.join(note));
+    row
+}
+
+/// Lays out the pages of the incident view that have the system diagram at the top.
+struct Layout<'a> {
+    view: &'a View<'a>,
+    controls: &'a Controls<'a>,
+    theme: &'a Theme,
+}
+
+impl<'a> Layout<'a> {
+    /// Draws the page. `steady` is the available height ignoring temporary messages, so that the
+    /// banner keeps its size when one appears.
+    fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
+        let (view, theme, width) = (self.view, self.theme, area.width);
+        let map = system_diagram::SystemDiagram::new(view, theme, width);
+        let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
+        let captions = if view.lab.cue.is_some() { 0 } else { 5 };
+        let spare = steady.saturating_sub(map.height() + steps as u16 + 2 + captions);
+        let (banner, gap) = (banner::Banner::new(view, theme, width, spare), u16::from(spare >= 9));
+        let (top, rest) = split_top(area, banner.height());
+        banner.draw(top, buf);
+        // Leave out the system diagram unless at least three rows remain below it, because the list
+        // of the incident's events matters more.
+        let has_map = rest.height >= map.height() + 3;
+        let (top, rest) = split_top(split_top(rest, gap).1, if has_map { map.height() } else { 0 });
+        map.draw(top, buf);
+        let (above, below) = self.texts(rest.height, gap, width);
+        let (top, rest) = split_top(rest, above.len() as u16);
+        draw_rows(&above, top, buf);
+        let room = rest.height.saturating_sub(below.len() as u16 + gap);
+        let most = if view.player.page == Page::Chart { room } else { CHART_ROWS_MAX };
+        let rest = split_top(rest, gap).1;
+        let used = chart::draw(view, theme, split_top(rest, room.min(most)).0, buf);
+        draw_rows(&below, split_top(rest, used).1, buf);
+    }
+
+    /// Returns the text rows to draw above and below the chart. Sections are added in order of
+    /// importance while they fit in `height`.
+    fn texts(&self, height: u16, gap: u16, width: u16) -> (Vec<Row<'a>>, Vec<Row<'a>>) {
+        let (view, theme, page) = (self.view, self.theme, self.view.player.page);
+        let (mut left, gap) = (usize::from(height), usize::from(gap));
+        let mut take = |rows: Vec<Row<'a>>, gap: usize| {
+            if rows.is_empty() || rows.len() + gap > left {
+                return Vec::new();
+            }
+            left -= rows.len() + gap;
+            std::iter::repeat_with(|| Row::new(theme)).take(gap).chain(rows).collect()
+        };
+        let chart = || vec![Row::new(theme); usize::from(chart::min_height(view))];
+        let room = usize::from(height).saturating_sub(gap);
+        if page == Page::Chart {
+            return (Vec::new(), Vec::new());
+        }
+        if page == Page::Summary {
+            let figures = take(text_pages::metrics_table(view, theme, width), gap);
+            return (
+                [figures, take(text_pages::modelling_note(view, theme, width), gap)].concat(),
+                Vec::new(),
+            );
+        }
+        if view.real_baseline.is_some() && view.player.selected.is_none() {
+            take(chart(), gap);
+            let figures = take(text_pages::metrics_table(view, theme, width), gap);
+            let steps = take(failure_cascade::rows(view, theme, width, usize::MAX), gap);
+            return (figures, steps);
+        }
+        let steps = take(failure_cascade::rows(view, theme, width, room), gap);
+        let is_free = view.lab.user_controls_time();
+        let caption =
+            if is_free { take(failure_cascade::caption(view, theme, width), gap) } else { vec![] };
+        take(chart(), gap);
+        let suggestion = take(self.suggestion().into_iter().collect(), gap);
+        ([steps, caption].concat(), suggestion)
+    }
+
+    /// Suggests trying an alternative scenario (a what-if) once the replay of the real incident has
+    /// reached a failure.
+    fn suggestion(&self) -> Option<Row<'a>> {
+        let view = self.view;
+        let has_failed = view.visible_events().iter().any(|(step, _)| {
+            view.incident.step(*step).role == Some(crate::lab::incidents::Role::Failure)
+        });
+        let what_if = view.incident.what_ifs.iter().find(|what_if| what_if.suggested)?;
+        (has_failed && view.real_baseline.is_none() && view.lab.user_controls_time()).then(|| {
+            let key = format!(" {} ", self.controls.keymap.key(Action::Compare));
+            let row = Row::new(self.theme).say(StyleRole::Selection, key);
+            row.say(
+                StyleRole::Title,
+                format!(" What if {}? Would it have helped?", what_if.title()),
+            )
+        })
+    }
+}

@@ -1,0 +1,230 @@
+//! User commands on a run: injecting and healing faults, toggling switches and seeking.
+//!
+//! These commands also notify the current lesson, talk or comparison. Code outside `tui::lab`
+//! changes the run only through methods of `Lab`. `Lab::session` is a released public field, so
+//! Clippy's `disallowed_fields` enforces this instead of visibility.
+
+use super::Lab;
+use crate::faults::Target;
+use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
+use crate::sim::{Address, EventId, FaultId, Instant};
+use crate::tui::views::view_inputs::Selection;
+use crate::tui::widgets::event_glyphs;
+
+/// Maximum number of steps simulated when searching for the next election, fault, error or failure:
+/// a few milliseconds of work.
+const SEARCH_STEPS_MAX: u64 = 5_000;
+/// Replaces `SEARCH_STEPS_MAX` as the step limit when the scenario has a scheduled fault, because
+/// that fault may be far in the future. Simulating this many steps takes less than a second.
+const SCHEDULED_STEPS_MAX: u64 = 200_000;
+
+/// The time by which the default cluster has a leader and serves clients.
+const CLUSTER_READY_AT: Instant = Instant(1_000_000);
+
+impl Lab {
+    /// Runs the cluster until it has started up.
+    pub(in crate::tui) fn skip_start_up(&mut self) {
+        self.session.advance_to(CLUSTER_READY_AT, u64::MAX);
+        self.refresh();
+    }
+
+    /// Applies a user command to the run. Returns the name of the new branch, if the command
+    /// created one.
+    pub(in crate::tui) fn apply(&mut self, command: RunCommand) -> Option<String> {
+        self.take_over_from_talk(&command);
+        let from = self.session.next_record();
+        let in_past = self.session.in_past();
+        if let Some(other) = &mut self.other {
+            other.apply(&self.session, command.clone());
+        }
+        match &mut self.guide {
+            Some(lesson) => self.running = lesson.apply(&mut self.session, command),
+            None => {
+                self.session.apply(command);
+            }
+        }
+        if in_past {
+            // A command issued after rewinding starts a new branch of the run. Resume logging from
+            // this point, and discard the explanations of later events, which belong to the old
+            // branch.
+            self.first_unlogged = from;
+            self.inquiry = None;
+            self.chains.retain(|chain| chain.finding.event < from);
+        }
+        (in_past && self.cue.is_none() && self.incident.is_none())
+            .then(|| self.session.branch().to_owned())
+    }
+
+    /// Heals the faults of the selected node or link, or the latest fault if nothing is selected.
+    /// Returns a message for the user, if any.
+    pub fn heal(&mut self) -> Option<String> {
+        let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
+        let active: Vec<&Fault> = active.map(|(fault, _)| fault).collect();
+        let ids: Vec<FaultId> = match self.aim {
+            Selection::Member(node_address) => {
+                let holds = |fault: &&&Fault| self.is_fault_on(fault, node_address);
+                active.iter().filter(holds).map(|fault| fault.id).collect()
+            }
+            Selection::Link(from, to) => {
+                let links = self.scene.links.iter();
+                let mine = links.filter(|link| (link.from, link.to) == (from, to));
+                let own: Vec<FaultId> = mine.map(|link| link.fault).collect();
+                // If the selected link has no faults of its own, heal those of its sending node.
+                // Most faults injected while a link is selected go to that node.
+                let senders = active.iter().filter(|fault| self.is_fault_on(fault, from));
+                if own.is_empty() { senders.map(|fault| fault.id).collect() } else { own }
+            }
+            _ => active.last().map(|fault| fault.id).into_iter().collect(),
+        };
+        if ids.is_empty() {
+            return Some("the selection has no fault; press 0 again to heal all faults".to_owned());
+        }
+        self.heal_faults(&ids)
+    }
+
+    fn is_fault_on(&self, fault: &Fault, node_address: Address) -> bool {
+        let scene = &self.scene;
+        let node = scene.nodes.iter().find(|node| node.address == node_address);
+        let touches = |link: &crate::sim::snapshot::LinkSnapshot| {
+            link.from == node_address || link.to == node_address
+        };
+        node.is_some_and(|node| node.faults.contains(&fault.id))
+            || scene.links.iter().any(|link| link.fault == fault.id && touches(link))
+            || fault.spec.target() == Some(&Target::Node(node_address))
+    }
+
+    /// Heals every fault. Returns a message for the user.
+    pub fn heal_all(&mut self) -> Option<String> {
+        self.mark = None;
+        let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
+        let ids: Vec<FaultId> = active.map(|(fault, _)| fault.id).collect();
+        self.heal_faults(&ids).or_else(|| Some("all faults are healed".to_owned()))
+    }
+
+    fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {
+        let mut branched = None;
+        for id in ids {
+            branched = branched.or(self.apply(RunCommand::Heal(*id)));
+        }
+        branched.map(|branch| new_branch_message(&branch))
+    }
+
+    /// Pauses playback and steps forward by one event. Returns `false` if there are no more events.
+    pub fn forwards(&mut self) -> bool {
+        self.running = false;
+        let went_on = self.session.step();
+        if let Some(lesson) = &mut self.guide {
+            lesson.judge(&self.session);
+        }
+        self.select_newest();
+        went_on
+    }
+
+    /// Pauses playback and steps back by one event. Returns `false` at the start of the run.
+    pub fn backwards(&mut self) -> bool {
+        self.running = false;
+        let went_back = self.session.back();
+        self.select_newest();
+        went_back
+    }
+
+    /// Seeks to a position in the run and pauses there.
+    pub fn seek(&mut self, to: Seek) -> bool {
+        self.running = false;
+        let moved = self.session.seek(to);
+        self.select_newest();
+        moved
+    }
+
+    /// Advances to the next milestone (an election, fault, error or failure), simulating further if
+    /// none is known yet. Returns whether one was found.
+    pub fn next_milestone(&mut self) -> bool {
+        let (from, last) = (self.session.position().moves, self.session.frontier().moves);
+        let ahead = |session: &Session| {
+            let mut ahead = session.milestones().rev().take_while(|m| m.moves > from);
+            ahead.any(|m| m.kind() != Kind::Commit)
+        };
+        if ahead(&self.session) {
+            return self.seek(Seek::Next(None));
+        }
+        if from < last {
+            self.seek(Seek::End);
+        }
+        self.running = false;
+        let mut found = false;
+        let planned = event_glyphs::planned(&self.session).is_some();
+        for _ in 0..if planned { SCHEDULED_STEPS_MAX } else { SEARCH_STEPS_MAX } {
+            let before = self.session.next_record();
+            if found || !self.session.step() {
+                break;
+            }
+            let mut new = self.session.milestones().rev().take_while(|m| m.record >= before);
+            found = new.any(|m| m.kind() != Kind::Commit);
+        }
+        self.select_newest();
+        found
+    }
+
+    /// Selects the last record before the current position, so that all panes highlight what just
+    /// happened.
+    fn select_newest(&mut self) {
+        self.event = self.session.next_record().0.checked_sub(1).map(EventId);
+        self.scroll = 0;
+    }
+
+    /// Switches to the branch of the run's history at index `place`, positioned at its latest
+    /// simulated event. Returns the branch's name.
+    pub fn go_over(&mut self, place: usize) -> &str {
+        self.running = false;
+        self.session.switch_branch(place);
+        self.event = None;
+        self.chains.clear();
+        (self.inquiry, self.helps) = (None, None);
+        self.mark_all_logged();
+        self.refresh();
+        self.session.branch()
+    }
+}
+
+/// Returns a message that announces a new branch and explains how to return to the previous one.
+pub(in crate::tui) fn new_branch_message(branch: &str) -> String {
+    format!("new branch: {branch}; search for `switch branch` to return to the previous one")
+}
+
+/// The playback bounds that a talk sets for the run on screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PlaybackBounds {
+    /// The start of the talk's current step. A fault that the speaker injects is never backdated to
+    /// before this time.
+    pub from: Instant,
+    /// The time at which the talk pauses playback, or `None` if no pause is pending.
+    pub until: Option<Instant>,
+}
+
+impl Lab {
+    /// Cancels the talk's next scripted pause when the user issues a command during a talk.
+    ///
+    /// If the command injects a fault, also rewinds to the last election or command, so that the
+    /// result does not depend on the speaker's reaction time. The rewind stops at the start of the
+    /// talk's current step. It is skipped if the speaker has chosen the time by selecting an event.
+    fn take_over_from_talk(&mut self, command: &RunCommand) {
+        let Some(cue) = &mut self.cue else { return };
+        cue.until = None;
+        let from = cue.from;
+        if self.event.is_some() || !matches!(command, RunCommand::Inject { .. }) {
+            return;
+        }
+        let at = last_election_or_input(&self.session).max(from);
+        if at < self.session.clock() {
+            self.session.seek(Seek::Time(at));
+        }
+    }
+}
+
+/// Returns the time of the most recent election or external input, such as an injected fault.
+fn last_election_or_input(session: &Session) -> Instant {
+    let next = session.next_record();
+    let so_far = session.milestones().rev().skip_while(|milestone| milestone.record >= next);
+    let mut turns = so_far.filter(|m| matches!(m.kind(), Kind::Election | Kind::Input));
+    turns.next().map_or(Instant::ZERO, |turn| turn.at)
+}
