@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use faultlab::tui::app::draw;
 use faultlab::tui::input::Code;
-use faultlab::tui::screen::builtin_content;
-use faultlab::tui::screen::startup_options::Options;
+use faultlab::tui::screen_context::builtin_content;
+use faultlab::tui::screen_context::startup_options::Options;
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

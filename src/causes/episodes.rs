@@ -100,8 +100,8 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     episodes
 }
 
-/// Lists an episode for each fault that is not in `named` and whose effects a mechanism contained.
-/// No oracle reports such faults, because their effects did not propagate.
+/// Lists an episode for each fault that a mechanism stopped from spreading, which no oracle
+/// reports. Skips the faults in `named`, which an explanation already blames.
 pub fn contained(session: &Session, named: &BTreeSet<FaultId>) -> Vec<Episode> {
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     let unblamed = index.effects.keys().filter(|fault| !named.contains(fault));

@@ -59,7 +59,7 @@ pub fn waiting(session: &Session) -> Option<Chain> {
         causes: None,
         focus: &focus,
         is_ancestor: &|event| slice.holds(event),
-        is_same_failure: &|_| false,
+        is_itself: &|_| false,
     };
     let narrator = Narrator::new(session.scenario(), session.custom_protocol().is_some());
     let steps =

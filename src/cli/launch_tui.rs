@@ -12,8 +12,8 @@ use crate::lab::replay::Replay;
 use crate::lessons::LessonProgress;
 use crate::tui;
 use crate::tui::app::talk_rehearsal;
-use crate::tui::screen::builtin_content;
-use crate::tui::screen::startup_options::{EntryKind, HomeEntry, Options, Shared, Start};
+use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, Options, Shared, Start};
 use crate::tui::widgets::theme::THEMES;
 
 /// The subdirectory of the data directory that holds saved replays.

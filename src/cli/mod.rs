@@ -10,6 +10,7 @@
 //! `Command` and `dispatch`.
 
 pub mod commands;
+mod configured_web_url;
 mod explain_run;
 pub mod files;
 mod help_epilogue;
@@ -21,7 +22,6 @@ mod report;
 mod resolve_run_argument;
 mod run_seeds;
 mod run_within_event_limit;
-mod web_build_url;
 
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
@@ -40,7 +40,7 @@ pub use crate::compat::modules::cli::*;
 pub use crate::compat::types::cli::*;
 use crate::lab::Report;
 use crate::lab::replay::ReplayError;
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 
 /// Exit code for a run that did not meet its expectations.
 pub const NOT_AS_EXPECTED: u8 = 1;

@@ -96,6 +96,10 @@ impl Tutor {
 
 #[doc(hidden)]
 impl LessonController {
+    pub fn wants_pictures(&self, _rows: u16) -> bool {
+        self.asks_question()
+    }
+
     pub fn make(&mut self, session: &mut Session, command: RunCommand) -> bool {
         self.apply(session, command)
     }

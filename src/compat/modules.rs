@@ -13,7 +13,7 @@ pub mod sim {
     };
     pub use crate::sim::protocol::{outbox, signatures as signed, trace_events as note};
     pub use crate::sim::typed_world as world;
-    pub use crate::sim::{dyn_world as seam, rng as chance, snapshot as scene, trace as record};
+    pub use crate::sim::{dyn_world as seam, rng as chance, state_views as scene, trace as record};
 }
 
 pub mod protocols {
@@ -146,6 +146,7 @@ pub mod experiments {
         parameter, parse_sweep_values as values, statistics, table,
     };
     pub use crate::experiments::mechanism_effects as remedies;
+    pub use crate::experiments::parameter_sweep as sweep;
     pub use crate::experiments::published_figures as published;
     pub use crate::experiments::studies::{
         commit_blocking, common_cause, flp, incident_what_ifs as outage, message_cost as messages,
@@ -166,7 +167,7 @@ pub mod experiments_studies_raft_random_faults {
 
 pub mod lessons {
     pub mod lesson {
-        pub use crate::lessons::format::{LessonStep as Beat, *};
+        pub use crate::lessons::format::{LessonStep as Beat, ScenarioRef as World, *};
         pub use crate::lessons::read_lesson;
     }
     pub mod predicate {
@@ -210,7 +211,7 @@ pub mod tui {
         mouse_and_arrows as mouse, state, talk_rehearsal as rehearsal, touch_buttons as buttons,
     };
     pub use crate::tui::export::{html as markup, svg as picture};
-    pub use crate::tui::screen::{builtin_content as listing, startup_options as start};
+    pub use crate::tui::screen_context::{builtin_content as listing, startup_options as start};
     pub mod frame {
         pub use crate::tui::app::draw::{draw, footer};
         pub use crate::tui::widgets::paragraphs::wrapped;
@@ -262,11 +263,11 @@ pub mod tui_home {
 
 pub mod tui_overview {
     pub use crate::tui::overview::footer::next_step_hint as next;
-    pub use crate::tui::overview::slide::caption as card;
     pub use crate::tui::overview::summary::quorum_counts as count;
+    pub use crate::tui::overview::talk_slides::caption as card;
     pub use crate::tui::overview::{
-        headline as verdict, observer_view as seen, side_by_side as lanes, slide as page,
-        summary as account,
+        headline as verdict, observer_view as seen, side_by_side as lanes, summary as account,
+        talk_slides as page,
     };
     pub use crate::tui::widgets::big_text as letters;
 }
@@ -296,5 +297,5 @@ pub mod tui_app {
 }
 
 pub mod tui_screen {
-    pub use crate::tui::screen::startup_options as options;
+    pub use crate::tui::screen_context::startup_options as options;
 }

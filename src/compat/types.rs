@@ -79,6 +79,7 @@ pub mod mechanisms_load_balancer {
 }
 
 pub mod oracles {
+    pub use crate::oracles::ACTIVE_FINDINGS_MAX as STANDING_MAX;
     pub use crate::oracles::{
         GroundTruth as Truth, OracleSet as Panel, Severity as Grade, Subscriptions as Hears,
     };
@@ -160,7 +161,7 @@ pub mod sim_rng {
 }
 
 pub mod sim_snapshot {
-    pub use crate::sim::snapshot::{
+    pub use crate::sim::state_views::{
         LinkSnapshot as LinkScene, NodeSnapshot as NodeScene, Utilisation as Pressure,
         WorldSnapshot as Scene,
     };
@@ -183,8 +184,8 @@ pub mod tui_app_action {
 }
 
 pub mod tui_app_options {
-    pub use crate::tui::screen::startup_options::EntryKind as Room;
-    pub use crate::tui::screen::startup_options::HomeEntry as Listed;
+    pub use crate::tui::screen_context::startup_options::EntryKind as Room;
+    pub use crate::tui::screen_context::startup_options::HomeEntry as Listed;
 }
 
 pub mod tui_app_state {
@@ -258,7 +259,7 @@ pub mod experiments_studies_raft_random_faults_membership_changes {
 }
 
 pub mod experiments_sweep {
-    pub use crate::experiments::sweep::SweepResults as Swept;
+    pub use crate::experiments::parameter_sweep::SweepResults as Swept;
 }
 
 pub mod faults_validate {
@@ -328,6 +329,7 @@ pub mod protocols_hotstuff {
 }
 
 pub mod protocols_mesh {
+    pub use crate::protocols::mesh::ServiceGraph as Layout;
     pub use crate::protocols::mesh::{
         InvalidGraph as Misfit, PathSegment as Place, ResolvedService as Part,
     };
@@ -335,6 +337,7 @@ pub mod protocols_mesh {
 
 pub mod protocols_mesh_service_graph {
     pub use crate::protocols::mesh::resolved_graph::ResolvedService as Part;
+    pub use crate::protocols::mesh::resolved_graph::ServiceGraph as Layout;
 }
 
 pub mod protocols_mesh_validate {
@@ -442,7 +445,7 @@ pub mod tui_overview_observer_view {
 }
 
 pub mod tui_overview_slide_caption {
-    pub use crate::tui::overview::slide::caption::AnswerOption as Line;
+    pub use crate::tui::overview::talk_slides::caption::AnswerOption as Line;
 }
 
 pub mod workloads_endpoint_selection {
@@ -455,4 +458,8 @@ pub mod workloads {
 
 pub mod workloads_service_users {
     pub use crate::workloads::service_users::CalledService as Asked;
+}
+
+pub mod talks_audience_votes {
+    pub use crate::talks::audience_votes::VOTES_MAX as HANDS_MAX;
 }

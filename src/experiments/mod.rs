@@ -18,9 +18,9 @@ pub mod failure_lattice;
 pub mod harness;
 pub mod matrix;
 pub mod mechanism_effects;
+pub mod parameter_sweep;
 pub mod published_figures;
 pub mod studies;
-pub mod sweep;
 
 pub use harness::parameter::{Parameter, Settings};
 pub use harness::table::{Cell, Row};

@@ -5,8 +5,8 @@ use std::fmt;
 
 use super::FAULTS;
 use super::classes::{
-    byzantine, configuration, correlated, crash_recovery, crash_stop, fail_fast, gray, omission,
-    overload, partition, silent_corruption, software_bug, timing,
+    byzantine, configuration, correlated, crash_recovery, crash_stop, gray, omission, overload,
+    partition, service_variants, silent_corruption, software_bug, timing,
 };
 use super::spec::{Cut, FaultSpec, Target};
 use super::taxonomy_types::{Class, Variant};
@@ -17,7 +17,7 @@ pub fn class(spec: &FaultSpec) -> &'static Class {
     let name = variant(spec).name;
     let mut classes = FAULTS.into_iter().chain([&software_bug::SOFTWARE_BUG]);
     let owner = classes.find(|class| class.variants.iter().any(|variant| variant.name == name));
-    let for_services = || fail_fast::FOR_SERVICES.iter().find(|it| it.1.name == name);
+    let for_services = || service_variants::FOR_SERVICES.iter().find(|it| it.1.name == name);
     let owner = owner.or_else(|| for_services().map(|it| it.0));
     owner.expect("every variant is listed by its class, as a test demands")
 }
@@ -33,9 +33,9 @@ pub fn variant(spec: &FaultSpec) -> &'static Variant {
             &crash_recovery::UNSYNCED_LOST
         }
         FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. } => &crash_recovery::WIPED,
-        FaultSpec::Kill { down: None, .. } => &fail_fast::KILLED,
-        FaultSpec::Kill { .. } => &fail_fast::RESTARTED,
-        FaultSpec::Errors { .. } => &fail_fast::ERRORS,
+        FaultSpec::Kill { down: None, .. } => &service_variants::KILLED,
+        FaultSpec::Kill { .. } => &service_variants::RESTARTED,
+        FaultSpec::Errors { .. } => &service_variants::ERRORS,
         FaultSpec::ForgetfulDisk { .. } => &crash_recovery::FORGETFUL,
         FaultSpec::SendOmission { .. } => &omission::SEND,
         FaultSpec::ReceiveOmission { .. } => &omission::RECEIVE,

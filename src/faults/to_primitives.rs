@@ -2,8 +2,8 @@
 //! serves scenario files and interactive injection.
 
 use super::classes::{
-    byzantine, configuration, correlated, crash_recovery, crash_stop, fail_fast, gray, omission,
-    overload, partition, silent_corruption, timing,
+    byzantine, configuration, correlated, crash_recovery, crash_stop, gray, omission, overload,
+    partition, service_variants, silent_corruption, timing,
 };
 use super::spec::{FaultSpec, Target};
 use crate::sim::{
@@ -19,8 +19,8 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
     match spec {
         FaultSpec::CrashStop { node } => crash_stop::plan(node),
         FaultSpec::CrashRecovery { node, disk, down } => crash_recovery::plan(node, *disk, *down),
-        FaultSpec::Kill { node, down } => fail_fast::kill(node, *down),
-        FaultSpec::Errors { node, rate } => fail_fast::errors(node, *rate),
+        FaultSpec::Kill { node, down } => service_variants::kill(node, *down),
+        FaultSpec::Errors { node, rate } => service_variants::errors(node, *rate),
         FaultSpec::ForgetfulDisk { node, disk } => crash_recovery::plan_lost_writes(node, *disk),
         FaultSpec::SendOmission { node, rate } => omission::plan(node, Direction::Send, *rate),
         FaultSpec::ReceiveOmission { node, rate } => {

@@ -67,7 +67,8 @@ pub(crate) struct Property {
 /// When the UI shows a headline, the short status text (such as "STALE READ") for a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HeadlineGroup {
-    /// The headline is shown after a safety violation.
+    /// For safety violations: the status text, such as `STALE READ`, is shown once one has
+    /// occurred.
     Safety,
     /// The headline is shown while a liveness violation or an internal error lasts.
     Ongoing,

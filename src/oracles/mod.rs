@@ -27,7 +27,7 @@ mod test_support;
 use std::fmt::Debug;
 
 pub use finding::{Finding, Severity, Signal, State, Subject, Verdict};
-pub use oracle_set::{OracleSet, STANDING_MAX};
+pub use oracle_set::{ACTIVE_FINDINGS_MAX, OracleSet};
 pub use state::client_history::{History, Operation};
 pub use state::ground_truth::GroundTruth;
 

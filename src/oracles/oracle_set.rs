@@ -10,9 +10,9 @@ use super::finding::{Finding, Severity, Signal, State, Subject, Verdict};
 use super::{Bounds, GroundTruth, Kind, ORACLES, Oracle, Subscriptions};
 use crate::sim::{Address, EventKind, FaultPrimitive, Instant, NodeSelector, Record};
 
-/// Maximum number of active findings kept per property; older ones are only counted. The limit is
-/// needed because failed requests are never cleared, and no screen shows more than this.
-pub const STANDING_MAX: usize = 256;
+/// Maximum number of active findings kept per property; older ones are only counted. The finding
+/// for a failed request never clears, so the list would otherwise grow without bound.
+pub const ACTIVE_FINDINGS_MAX: usize = 256;
 
 /// One oracle and its findings.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl OracleState {
                 let finding = Arc::new(finding.clone());
                 self.count += 1;
                 self.first.get_or_insert_with(|| Arc::clone(&finding));
-                if self.active.len() == STANDING_MAX {
+                if self.active.len() == ACTIVE_FINDINGS_MAX {
                     self.active.pop_front();
                 }
                 self.active.push_back(finding);
@@ -208,7 +208,7 @@ impl OracleSet {
     }
 
     /// Iterates over the active findings, in catalogue order and then by time. Yields at most
-    /// `STANDING_MAX` per property.
+    /// `ACTIVE_FINDINGS_MAX` per property.
     pub fn active_findings(&self) -> impl Iterator<Item = &Finding> {
         self.states.iter().flat_map(|state| state.active.iter().map(Arc::as_ref))
     }

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use super::address::Address;
 use super::injection::fault_primitive::Input;
-use super::snapshot::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
+use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::Instant;
 use super::trace::{EventId, TraceSink};
 

@@ -18,7 +18,7 @@ pub(crate) mod kernel;
 pub mod model;
 pub mod protocol;
 pub mod rng;
-pub mod snapshot;
+pub mod state_views;
 pub mod time;
 pub mod trace;
 pub mod typed_world;
@@ -49,7 +49,7 @@ pub use protocol::{
     Asks, Calls, Effect, Enumerable, Event, Flip, LogRow, MessageClass, MessageKind,
     MessageSummary, NodeStatus, Protocol, Report, Terminology, TimerKind, WriteId,
 };
-pub use snapshot::{
+pub use state_views::{
     Flight, Inspection, NodeSnapshot, Pool, RunningTimer, Utilisation, WorldSnapshot,
 };
 pub use time::{Instant, Rate, Span, SpanRange};

@@ -16,7 +16,7 @@ use super::model::network::Network;
 use super::model::work_queue::Service;
 use super::protocol::Protocol;
 use super::rng::KeyedRng;
-use super::snapshot::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
+use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::Instant;
 use super::trace::{EventId, TraceSink};
 

@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::types::talks_audience_votes::*;
 use crate::oracles::finding::format_count;
 
 /// Maximum number of votes for an answer: more than any hall has seats.
-pub const HANDS_MAX: u32 = 100_000;
+pub const VOTES_MAX: u32 = 100_000;
 
 /// The number of votes for each answer to a question.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,10 +32,10 @@ impl Votes {
         // result early.
         let parts = text.split(|c: char| c == ',' || c.is_whitespace()).filter(|s| !s.is_empty());
         let hands: Option<Vec<u32>> =
-            parts.map(|part| part.parse().ok().filter(|n| *n <= HANDS_MAX)).collect();
+            parts.map(|part| part.parse().ok().filter(|n| *n <= VOTES_MAX)).collect();
         let expected = format!("expected {answers} numbers, such as {}", example_input(answers));
         let Some(hands) = hands else {
-            return Err(format!("A count is not a number from 0 to {HANDS_MAX}; {expected}"));
+            return Err(format!("A count is not a number from 0 to {VOTES_MAX}; {expected}"));
         };
         if hands.len() != answers {
             return Err(format!("Found {}; {expected}", format_count(hands.len(), "number")));

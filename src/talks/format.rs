@@ -8,7 +8,7 @@ pub use crate::compat::types::talks_format::*;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::overrides;
 use crate::lab::{Problem, Report, RunCommand, Scenario, read_ron};
-use crate::lessons::format::World;
+use crate::lessons::format::ScenarioRef;
 use crate::lessons::progress::checkpoint::Done;
 use crate::sim::Span;
 
@@ -46,7 +46,7 @@ pub struct Run {
     /// The name by which the talk's steps refer to this run.
     pub name: String,
     /// The scenario to run.
-    pub scenario: World,
+    pub scenario: ScenarioRef,
     /// Setting overrides in `--set` syntax: `api.db.pool = 40`. They are applied to `scenario` when
     /// the talk file is read.
     #[serde(default)]
@@ -224,7 +224,7 @@ impl Run {
             let problem = Problem::at(&[Field("with")], message, wrong.wording.expected);
             Problem { help: wrong.wording.help, ..problem }
         })?;
-        self.scenario = World::Inline(Box::new(changed));
+        self.scenario = ScenarioRef::Inline(Box::new(changed));
         Ok(())
     }
 

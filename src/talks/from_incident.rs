@@ -3,7 +3,7 @@
 
 use super::format::{Answer, Question, Talk, TalkStep};
 use super::from_replay_or_lesson::{caption_step, empty_talk, single_run};
-use crate::lab::incidents::scenario_reference::World;
+use crate::lab::incidents::scenario_reference::ScenarioRef;
 use crate::lab::incidents::{Class, Incident, IncidentRun};
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Span;
@@ -46,7 +46,7 @@ pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     });
     let words = incident.terms.0.clone();
     Talk {
-        runs: vec![single_run(World::Incident(incident), incident.seed)],
+        runs: vec![single_run(ScenarioRef::Incident(incident), incident.seed)],
         discussion: discussion.collect(),
         beats: steps,
         words,

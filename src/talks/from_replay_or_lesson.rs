@@ -4,7 +4,7 @@
 use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::{RunCommand, Scenario, Session};
-use crate::lessons::format::World;
+use crate::lessons::format::ScenarioRef;
 use crate::lessons::format::text_placeholders::Filling;
 use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
 use crate::sim::{Instant, Span};
@@ -70,7 +70,7 @@ fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk:
     let name = format!("run-{}", talk.runs.len() + 1);
     let commands =
         end_session.commands().iter().map(|(at, command)| (at.0, command.clone())).collect();
-    let scenario = World::Inline(Box::new(end_session.scenario().clone()));
+    let scenario = ScenarioRef::Inline(Box::new(end_session.scenario().clone()));
     talk.runs.push(Run {
         name: name.clone(),
         acts: commands,
@@ -134,7 +134,7 @@ fn talk_from_commands(
         let next = caption_step(&format!("act-{}", k + 1), before(*at), &text);
         steps.push(TalkStep { does, until: Some(until.max(Span(at.0))), ..next });
     }
-    let scenario = World::Inline(Box::new(scenario));
+    let scenario = ScenarioRef::Inline(Box::new(scenario));
     Talk {
         runs: vec![single_run(scenario, seed)],
         beats: steps,
@@ -142,8 +142,8 @@ fn talk_from_commands(
     }
 }
 
-/// Creates the `Run` for a generated talk, which shows only one simulation run.
-pub(super) fn single_run(scenario: World, seed: u64) -> Run {
+/// Creates the only entry of `Talk::runs` for a talk that is generated from a replay or a lesson.
+pub(super) fn single_run(scenario: ScenarioRef, seed: u64) -> Run {
     Run {
         name: RUN_NAME.to_owned(),
         scenario,

@@ -22,7 +22,7 @@ pub mod lab;
 pub mod lesson;
 pub mod overlays;
 pub mod overview;
-pub mod screen;
+pub mod screen_context;
 pub mod talk;
 #[cfg(feature = "terminal")]
 pub mod terminal;
@@ -30,7 +30,9 @@ pub mod views;
 pub mod widgets;
 
 pub use app::state::State;
-pub use screen::startup_options::{EntryKind, HomeEntry, Options, OwnLesson, Shared, Start};
+pub use screen_context::startup_options::{
+    EntryKind, HomeEntry, Options, OwnLesson, Shared, Start,
+};
 #[cfg(feature = "terminal")]
 pub use terminal::run;
 pub use views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};

@@ -6,8 +6,8 @@ use std::cell::RefCell;
 use faultlab::lab::Session;
 use faultlab::lab::replay::Replay;
 use faultlab::lessons::{LessonProgress, Progress};
-use faultlab::tui::screen::builtin_content;
-use faultlab::tui::screen::startup_options::{
+use faultlab::tui::screen_context::builtin_content;
+use faultlab::tui::screen_context::startup_options::{
     EntryKind, Listed, Options, OwnLesson, Shared, Start,
 };
 

@@ -148,7 +148,7 @@ impl CauseAnalysis {
                 .then_some((&faults, &targets)),
             focus: &self.focus,
             is_ancestor: &|event| original.slice.holds(event),
-            is_same_failure: &is_itself,
+            is_itself: &is_itself,
         };
         let baseline =
             self.results.get(&RerunPurpose::Baseline).and_then(|(_, it)| it.detector.as_ref());

@@ -49,7 +49,7 @@ pub(crate) struct Failure<'a> {
     pub is_ancestor: &'a dyn Fn(EventId) -> bool,
     /// Returns whether a logged condition is the failure itself, and so must not be listed as its
     /// cause.
-    pub is_same_failure: &'a dyn Fn(&Condition) -> bool,
+    pub is_itself: &'a dyn Fn(&Condition) -> bool,
 }
 
 /// One step in the explanation of a failure: abnormal conditions of the same kind, at one or more
@@ -217,7 +217,7 @@ impl Failure<'_> {
             && !is_one_of_many
             && !is_empty
             && condition.extent(self.lead_up) > 0
-            && !(self.is_same_failure)(condition)
+            && !(self.is_itself)(condition)
     }
 
     fn is_related(&self, condition: &Condition) -> bool {

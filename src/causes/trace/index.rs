@@ -177,7 +177,7 @@ impl Index {
                 push(&mut self.boots, who, record.id);
             }
             EventKind::Life(process_state) => {
-                self.index_process_state(memory, record, *process_state)
+                self.index_process_state(memory, record, *process_state);
             }
             EventKind::Delivered { .. } if record.because.len() > 1 => {
                 push(&mut self.late, who, record.id);

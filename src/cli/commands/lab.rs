@@ -2,7 +2,7 @@
 
 use crate::cli::{CliError, Result, launch_tui};
 use crate::lab::scenario::builtin;
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 
 /// The arguments of `lab`.
 #[derive(Debug, clap::Args)]

@@ -11,7 +11,7 @@ use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::run_source::is_lesson;
 use crate::lessons::{COURSE, LESSONS, read_lesson};
 use crate::tui::home::user_lessons::in_a_line;
-use crate::tui::screen::startup_options::{OwnLesson, Start};
+use crate::tui::screen_context::startup_options::{OwnLesson, Start};
 
 /// File extension of lessons.
 const EXTENSION: &str = ".ron";

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, Result, print, resolve_run_argument, run_within_event_limit, web_build_url,
+    CliError, Result, configured_web_url, print, resolve_run_argument, run_within_event_limit,
 };
 use crate::lab::run_source::is_lesson;
 use crate::lab::{Replay, Session};
@@ -30,7 +30,7 @@ pub struct Args {
 
 /// Prints one URL per argument.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let page = web_build_url::resolve_url(args.page.as_deref())?;
+    let page = configured_web_url::resolve_url(args.page.as_deref())?;
     for what in &args.what {
         print(format_args!("{page}#{}\n", url_fragment(what, args)?))?;
     }

@@ -17,7 +17,7 @@ use crate::lessons::{LESSONS, read_lesson};
 use crate::sim::Span;
 use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
 use crate::tui::app::talk_rehearsal;
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
 use crate::{lessons, talks};
 

@@ -1,7 +1,7 @@
 //! `faultlab replay`: opens a saved run or a historical incident.
 
 use crate::cli::{CliError, Result, launch_tui};
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 
 /// The arguments of `replay`.
 #[derive(Debug, clap::Args)]

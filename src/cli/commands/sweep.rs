@@ -11,7 +11,7 @@ use crate::cli::output::text_layout::{join_with_and, paragraph, wrap_hanging};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{CliError, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::sweep::{Point, Sweep, SweepResults};
+use crate::experiments::parameter_sweep::{Point, Sweep, SweepResults};
 use crate::oracles::display_names;
 use crate::oracles::finding::format_exact;
 use crate::sim::Span;

@@ -5,11 +5,11 @@
 use super::markdown::{escape, table};
 use super::text_layout::{capitalised, count};
 use crate::lab::incidents::Incident;
-use crate::lab::incidents::scenario_reference::World;
+use crate::lab::incidents::scenario_reference::ScenarioRef;
 use crate::lessons::glossary;
 use crate::talks::{Phase, Question, Talk, TalkStep};
 use crate::tui::app::talk_rehearsal::RehearsedScreen;
-use crate::tui::overview::slide::Page;
+use crate::tui::overview::talk_slides::Page;
 
 /// Total number of blank answer lines, divided among the questions. They fill about half a page.
 const ANSWER_LINES_TOTAL: usize = 14;
@@ -128,7 +128,7 @@ impl Handout<'_> {
     /// Returns whether the talk was generated from an incident file. If so, its questions and
     /// captions are omitted, because they repeat the incident's timeline table.
     fn is_generated(&self) -> bool {
-        self.talk.runs.iter().any(|run| matches!(run.scenario, World::Incident(_)))
+        self.talk.runs.iter().any(|run| matches!(run.scenario, ScenarioRef::Incident(_)))
     }
 
     /// Lists the steps of the talk that ask the audience a question, each with its index.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Note;
 use super::count_impact::count_unsuccessful;
 use super::describe_faults::Injected;
-use super::group_violations::Incident;
+use super::group_violations::ViolationGroup;
 use super::incident_section::{ReportContext, limiting_mechanisms};
 use crate::causes::{Chain, pinned, spared};
 use crate::cli::output::text_layout::{count, join_with_and};
@@ -23,8 +23,8 @@ pub const NAMED_MAX: usize = 3;
 impl ReportContext<'_> {
     /// Returns the report's closing notes: faults that caused no incident, toggled switches, gray
     /// failures, internal errors and passed checks.
-    pub fn notes(&self, incidents: &[Incident], chains: &[&Chain]) -> Vec<Note> {
-        let blamed: BTreeSet<FaultId> = incidents.iter().flat_map(Incident::faults).collect();
+    pub fn notes(&self, incidents: &[ViolationGroup], chains: &[&Chain]) -> Vec<Note> {
+        let blamed: BTreeSet<FaultId> = incidents.iter().flat_map(ViolationGroup::faults).collect();
         let is_explained = incidents.iter().all(|incident| !incident.chains.is_empty());
         let others = self.faults.iter().filter(|fault| !blamed.contains(&fault.id()));
         let mut notes: Vec<Note> =

@@ -12,7 +12,7 @@ use crate::sim::{FaultId, Instant};
 /// A group of violations caused by the same faults. They are either all safety or all liveness
 /// violations.
 #[derive(Debug)]
-pub struct Incident<'a> {
+pub struct ViolationGroup<'a> {
     /// The causal chains, starting with the one for the worst impact. Empty if the cause was not
     /// analysed.
     pub chains: Vec<&'a Chain>,
@@ -55,7 +55,7 @@ fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
 }
 
 /// Groups the violations of a run into incidents, worst first.
-pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<Incident<'a>> {
+pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<ViolationGroup<'a>> {
     let mut groups: Vec<Group> = Vec::new();
     let mut chains = chains.to_vec();
     chains.retain(|chain| chain.finding.grade != Severity::Deviation);
@@ -75,7 +75,7 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<Incident<'a
     }
     assign(run, &mut groups);
     let starts: Vec<Instant> = groups.iter().filter_map(Group::first_safety_failure).collect();
-    let mut incidents: Vec<Incident> = Vec::new();
+    let mut incidents: Vec<ViolationGroup> = Vec::new();
     for group in groups {
         let start = group.first_safety_failure().unwrap_or(run.end);
         let next = starts.iter().filter(|other| **other > start).min();
@@ -86,7 +86,7 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<Incident<'a
         let Some(worst) = impacts.first() else { continue };
         let mut chains = group.chains;
         chains.sort_by_key(|chain| !findings(chain).any(|found| found.same(worst.first)));
-        incidents.push(Incident { chains, impacts });
+        incidents.push(ViolationGroup { chains, impacts });
     }
     incidents.sort_by_key(|incident| {
         let worst = incident.worst();
@@ -139,7 +139,7 @@ impl Group<'_> {
     }
 }
 
-impl<'a> Incident<'a> {
+impl<'a> ViolationGroup<'a> {
     pub fn worst(&self) -> &Impact<'a> {
         &self.impacts[0]
     }

@@ -6,7 +6,7 @@ use std::fmt::Write;
 use super::collect_run_data::{Measured, Request};
 use super::count_impact::{Impact, ImpactUnit};
 use super::describe_faults::Injected;
-use super::group_violations::Incident;
+use super::group_violations::ViolationGroup;
 use super::service_summary::Services;
 use super::{IncidentSection, Note, Stage, TimelineEntry};
 use crate::causes;
@@ -39,7 +39,7 @@ impl ReportContext<'_> {
     /// detailed in an earlier section, so they are only named.
     pub fn incident_section(
         &self,
-        incident: &Incident,
+        incident: &ViolationGroup,
         described: &mut BTreeSet<FaultId>,
     ) -> IncidentSection {
         let blamed_faults = incident.faults();
@@ -107,7 +107,7 @@ impl ReportContext<'_> {
 
     /// Lists the errors that led to an incident's worst violation, then other kinds of error from
     /// its lesser violations, up to `ERRORS_MAX` in total.
-    fn errors(incident: &Incident) -> Vec<TimelineEntry> {
+    fn errors(incident: &ViolationGroup) -> Vec<TimelineEntry> {
         let is_listed = |name| incident.impacts.iter().any(|it| it.names().violation == name);
         let mut errors: Vec<causes::Step> = Vec::new();
         for (index, chain) in incident.chains.iter().enumerate() {
@@ -204,7 +204,7 @@ impl ReportContext<'_> {
     }
 
     /// Reports whether reruns without the faults confirmed the cause.
-    fn confirmation(&self, incident: &Incident) -> Note {
+    fn confirmation(&self, incident: &ViolationGroup) -> Note {
         let Some(chain) = incident.chains.first() else {
             return Note::new("cause", "not analysed");
         };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::group_violations::Incident;
+use super::group_violations::ViolationGroup;
 use super::{Fix, Note};
 use crate::causes::counterfactual::confirm_remedy::Grade;
 use crate::causes::{Chain, Remedies};
@@ -28,7 +28,7 @@ impl<'a> FixSelector<'a> {
     }
 
     /// Returns the latent condition that let an incident happen, if any, and the fixes, best first.
-    pub fn fixes(&mut self, incident: &Incident) -> (Option<Note>, Vec<Fix>) {
+    pub fn fixes(&mut self, incident: &ViolationGroup) -> (Option<Note>, Vec<Fix>) {
         let (remedies, scenario) = (self.remedies, self.remedies.scenario());
         let worst = incident.chains.first().filter(|_| incident.is_safety());
         let latent = worst.and_then(|chain| remedies.dormant(chain, &remedies.of(chain)).pop());

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use unicode_width::UnicodeWidthStr;
 
 use super::count_impact::{Impact, ImpactUnit, count_unsuccessful, impacts};
-use super::group_violations::Incident;
+use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use crate::cli::output::text_layout::{WIDTH, count, format_thousands, percent};
 use crate::experiments::harness::request_counts::RequestOutcome;
@@ -42,7 +42,7 @@ impl Status {
 
 impl ReportContext<'_> {
     /// Summarises the run in the most detailed sentence that fits on one line.
-    pub fn summary(&self, incidents: &[Incident], unmet: usize) -> (Status, String) {
+    pub fn summary(&self, incidents: &[ViolationGroup], unmet: usize) -> (Status, String) {
         let violations: Vec<&Finding> = self.run.violations.iter().collect();
         let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
         let (mut status, mut effects, causes) = match impacts.first() {
@@ -80,7 +80,7 @@ impl ReportContext<'_> {
 
     /// Returns a second summary line, about failed requests or a stall. It is needed only if the
     /// main summary line reports a safety violation, and so does not mention the outage.
-    pub fn outage_line(&self, incidents: &[Incident]) -> Option<String> {
+    pub fn outage_line(&self, incidents: &[ViolationGroup]) -> Option<String> {
         let violations: Vec<&Finding> = self.run.violations.iter().collect();
         let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
         impacts.first().filter(|worst| worst.unit.is_safety())?;
@@ -146,13 +146,13 @@ impl ReportContext<'_> {
     }
 
     /// Returns alternative sentences that name the cause of the worst impact, longest first.
-    fn cause_sentences(&self, incidents: &[Incident], worst: &Impact) -> Vec<String> {
+    fn cause_sentences(&self, incidents: &[ViolationGroup], worst: &Impact) -> Vec<String> {
         // `worst` counts violations over the whole run, so name the faults of every incident that
         // violated the same property.
-        let adds = |incident: &&Incident| {
+        let adds = |incident: &&ViolationGroup| {
             incident.impacts.iter().any(|impact| impact.first.property == worst.first.property)
         };
-        let incidents: Vec<&Incident> = incidents.iter().filter(adds).collect();
+        let incidents: Vec<&ViolationGroup> = incidents.iter().filter(adds).collect();
         let blamed: BTreeSet<_> = incidents.iter().flat_map(|one| one.main_faults()).collect();
         let faults: Vec<_> = self.faults.iter().filter(|f| blamed.contains(&f.id())).collect();
         if faults.is_empty() {

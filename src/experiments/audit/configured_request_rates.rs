@@ -1,7 +1,7 @@
 //! The request rates that a service graph is configured with.
 
 use crate::lab::service_levels::RequestGroup;
-use crate::protocols::mesh::{Kind, Layout};
+use crate::protocols::mesh::{Kind, ServiceGraph};
 use crate::sim::{Rate, Span};
 
 /// The requests of one type from one traffic source, and their configured rate.
@@ -13,7 +13,7 @@ pub(super) struct Stream {
 }
 
 /// Iterates over the pairs of traffic source and request type that have a non-zero rate.
-pub(super) fn streams(layout: &Layout) -> impl Iterator<Item = Stream> {
+pub(super) fn streams(layout: &ServiceGraph) -> impl Iterator<Item = Stream> {
     let sources = layout.parts.iter().enumerate();
     let sources = sources.filter_map(|(index, it)| Some((index, &it.spec.asks, it.spec.calls?)));
     sources.flat_map(|(source, mix, rate)| {
@@ -29,7 +29,7 @@ pub(super) fn streams(layout: &Layout) -> impl Iterator<Item = Stream> {
 
 /// Returns the mean time that a request type or traffic source takes to make `requests` requests,
 /// or `None` if it makes none.
-pub(super) fn time_for(layout: &Layout, group: RequestGroup, requests: u64) -> Option<Span> {
+pub(super) fn time_for(layout: &ServiceGraph, group: RequestGroup, requests: u64) -> Option<Span> {
     let own = streams(layout).filter(|it| group.contains(it.source, it.kind));
     let per_second: f64 = own.map(|it| it.per_second).sum();
     (per_second > 0.0).then(|| Span((requests as f64 * 1e6 / per_second) as u64))

@@ -7,7 +7,7 @@ use crate::lab::scenario::validate::RUN_MAX;
 use crate::lab::service_levels::{
     GroupServiceLevel, Indicator, ObjectiveResult, REQUESTS_MIN, ServiceLevels, Stats, Status,
 };
-use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::ServiceGraph;
 use crate::protocols::mesh::config_value_types::Named;
 use crate::sim::{Rate, Span};
 
@@ -20,7 +20,7 @@ pub(super) const DEFAULT_RECOVERY: Span = Span::secs(30);
 
 /// Returns the default SLO for a scenario that declares none. It covers all requests, and each
 /// request type and traffic source with enough requests during a fault.
-pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Span) -> Slo {
+pub(super) fn default_slo(layout: &ServiceGraph, healthy: &ServiceLevels, duration: Span) -> Slo {
     let is_frequent = |level: &&GroupServiceLevel| {
         time_for(layout, level.group, REQUESTS_MIN).is_some_and(|time| time <= duration)
     };

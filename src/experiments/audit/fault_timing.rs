@@ -6,7 +6,7 @@ use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation;
 use crate::lab::scenario::validate::RUN_MAX;
 use crate::lab::service_levels::RequestGroup;
-use crate::protocols::mesh::{Layout, PartSpec};
+use crate::protocols::mesh::{PartSpec, ServiceGraph};
 use crate::sim::Span;
 
 /// Target number of requests for the rarest request type or traffic source during a fault.
@@ -38,7 +38,7 @@ impl Schedule {
     /// simulated second. `chosen` is the user's `--duration`, if any.
     pub(super) fn new(
         scenario: &Scenario,
-        layout: &Layout,
+        layout: &ServiceGraph,
         chosen: Option<Span>,
         events_per_second: u64,
     ) -> Schedule {

@@ -1,7 +1,7 @@
 //! The faults that an audit injects.
 
 use crate::faults::{FaultSpec, Target};
-use crate::protocols::mesh::{Kind, Layout, ResolvedService};
+use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
 use crate::sim::{Rate, Span};
 
 /// Lower bound of the default delay that a slowdown adds to each request.
@@ -58,7 +58,7 @@ pub(crate) struct Fault {
 impl Fault {
     /// Lists the faults to inject into each service, in file order. Skips traffic sources and the
     /// nodes that model human operators.
-    pub fn all(layout: &Layout, severity: Severity) -> Vec<Fault> {
+    pub fn all(layout: &ServiceGraph, severity: Severity) -> Vec<Fault> {
         let mut faults = Vec::new();
         for (service, part) in layout.parts.iter().enumerate() {
             if part.is_outside() || part.spec.repairs.is_some() {
@@ -81,7 +81,7 @@ impl Fault {
 
     /// Converts the fault to a scenario's `FaultSpec`. The target is given by name, so that it
     /// stays valid if a fix adds instances to other services.
-    pub fn spec(self, layout: &Layout) -> FaultSpec {
+    pub fn spec(self, layout: &ServiceGraph) -> FaultSpec {
         let part = &layout.parts[self.service];
         let is_one_of_several = self.kind == FaultKind::ReplicaLoss && part.spec.copies > 1;
         let name = if is_one_of_several { format!("{}.1", part.name) } else { part.name.clone() };

@@ -3,12 +3,16 @@
 use super::configured_request_rates::streams;
 use super::fix_settings::Edge;
 use crate::lab::service_levels::RequestGroup;
-use crate::protocols::mesh::{Kind, Layout, ResolvedService};
+use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
 
 /// Lists the optional dependencies through which a request type or traffic source (`group`) reaches
 /// `service`. Returns an empty list if any of its requests also reach `service` by a path with no
 /// optional dependency.
-pub(super) fn optional_edges_to(layout: &Layout, group: RequestGroup, service: usize) -> Vec<Edge> {
+pub(super) fn optional_edges_to(
+    layout: &ServiceGraph,
+    group: RequestGroup,
+    service: usize,
+) -> Vec<Edge> {
     let mut barriers = Vec::new();
     for stream in streams(layout).filter(|it| group.contains(it.source, it.kind)) {
         let reached =
@@ -36,7 +40,7 @@ fn called_dependencies(part: &ResolvedService, kind: Kind) -> impl Iterator<Item
 
 /// Returns, for each service, whether a request of `kind` to `from` reaches it.
 fn reachable_services(
-    layout: &Layout,
+    layout: &ServiceGraph,
     from: usize,
     kind: Kind,
     follow_optional: bool,

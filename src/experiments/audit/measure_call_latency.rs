@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::ServiceGraph;
 use crate::sim::{Address, ClientReport, EventKind, Instant, MessageClass, Record, Span};
 
 /// The latency of the calls from one service to another.
@@ -24,7 +24,7 @@ pub(super) struct CallTimer {
 }
 
 impl CallTimer {
-    pub fn observe(&mut self, layout: &Layout, record: &Record) {
+    pub fn observe(&mut self, layout: &ServiceGraph, record: &Record) {
         let Some(caller) = record.who else { return };
         let (callee, latency) = match &record.what {
             EventKind::Client(ClientReport::Saw(sample)) if sample.answered => {

@@ -36,7 +36,7 @@ use crate::lab::scenario::PlannedFault;
 use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, REQUESTS_MIN, RequestGroup, ServiceLevels,
 };
-use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::ServiceGraph;
 use crate::sim::{Span, TraceLevel};
 
 /// Maximum simulated duration of the pilot run, a short run that measures the number of events per
@@ -70,7 +70,7 @@ pub(crate) struct Audit {
     /// The audited scenario, with its own faults removed and its SLO and end time set for the
     /// audit.
     pub scenario: Scenario,
-    pub layout: Layout,
+    pub layout: ServiceGraph,
     pub seed: u64,
     pub schedule: Schedule,
     pub has_default_slo: bool,
@@ -162,8 +162,8 @@ impl Audit {
         groups.filter(|(group, _)| is_rare(*group)).map(|(_, name)| name).collect()
     }
 
-    /// Returns a copy of `graph`, which is the audited scenario or a modified one, with `fault`
-    /// scheduled.
+    /// Returns a copy of the scenario `graph` whose only fault is `fault`, active during the
+    /// audit's fault window.
     pub fn with_fault(&self, graph: &Scenario, fault: Fault) -> Scenario {
         let layout = graph.service_graph().expect("only service graphs are audited");
         let (id, service) = (fault.kind.id(), &layout.parts[fault.service].name);

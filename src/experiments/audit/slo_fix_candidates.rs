@@ -7,7 +7,7 @@ use super::faults_to_inject::{Fault, FaultKind};
 use super::fix_settings::{CallValue, Edge, ServiceValue, Setting};
 use super::measure_call_latency::{Latencies, Latency};
 use super::round_up;
-use crate::protocols::mesh::{Kind, Layout, NeedSpec, ResolvedService};
+use crate::protocols::mesh::{Kind, NeedSpec, ResolvedService, ServiceGraph};
 use crate::sim::{Rate, Span};
 
 /// A candidate fix: the settings that are changed together.
@@ -75,7 +75,7 @@ impl Remedy {
 
 /// Generates the candidate fixes for one fault.
 pub(super) struct Candidates<'a> {
-    pub layout: &'a Layout,
+    pub layout: &'a ServiceGraph,
     pub latencies: &'a Latencies,
     pub fault: Fault,
 }

@@ -392,6 +392,9 @@ impl Playing {
 }
 
 /// Computes the table of each mechanism's effect on each failure class, for one protocol.
+///
+/// # Errors
+/// Fails if the protocol's scenario is invalid.
 pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, Report> {
     let runs = Runs::new(protocol, *trials)?;
     Ok(runs.lines(&runs.run_all()))

@@ -195,10 +195,10 @@ impl LockObserver {
             entry.1 += usize::from(held_at(hold, restarted_at));
             match hold.until {
                 Some(until) if until <= crashed_at => {
-                    tally.normal_hold_times.push(until.since(hold.from))
+                    tally.normal_hold_times.push(until.since(hold.from));
                 }
                 Some(until) if held_at(hold, restarted_at) => {
-                    tally.release_delays.push(until.since(restarted_at))
+                    tally.release_delays.push(until.since(restarted_at));
                 }
                 _ => {}
             }

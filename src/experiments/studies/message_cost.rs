@@ -226,7 +226,7 @@ impl RequestTracer {
                 self.background_timers.insert((record.who, timer));
             }
             EventKind::Client(ClientReport::Called { .. }) if self.requests_to_skip > 0 => {
-                self.requests_to_skip -= 1
+                self.requests_to_skip -= 1;
             }
             EventKind::Client(ClientReport::Called { .. }) => self.began = Some(record.at),
             _ => {}

@@ -193,7 +193,7 @@ fn run_trial(scenario: &Scenario, seed: u64) -> Detection {
                 }
             }
             (EventKind::Noted(ProtocolEvent::Trusts(MONITORED)), Some(MONITOR)) => {
-                suspected = false
+                suspected = false;
             }
             (EventKind::Life(ProcessState::Down), Some(MONITORED)) => crashed = Some(record.at),
             _ => {}

@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
-use super::scenario_reference::World;
+use super::scenario_reference::ScenarioRef;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::Scenario;
 use crate::lab::session::service_samples::{Samples, State};
@@ -17,7 +17,7 @@ use crate::protocols::mesh::config_value_types::Named;
 pub struct Incident {
     pub title: String,
     pub summary: String,
-    pub(super) scenario: World,
+    pub(super) scenario: ScenarioRef,
     /// The seed whose run is closest to the documented timeline.
     pub seed: u64,
     pub clock: Clock,

@@ -11,14 +11,15 @@ use crate::protocols::ProtocolSpec;
 
 /// The scenario of a lesson, talk or incident, either written inline or referred to by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum World {
+#[serde(rename = "World")]
+pub enum ScenarioRef {
     /// A scenario that is written in the file itself.
     Inline(Box<Scenario>),
-    /// The name of a built-in scenario. It is replaced with [`World::Inline`] when the file is
-    /// read.
+    /// The name of a built-in scenario. It is replaced with [`ScenarioRef::Inline`] when the file
+    /// is read.
     Named(String),
     /// The name of a built-in incident, and the names of the what-ifs (hypothetical changes) to
-    /// apply to its scenario. It is replaced with [`World::Inline`] when the file is read.
+    /// apply to its scenario. It is replaced with [`ScenarioRef::Inline`] when the file is read.
     WhatIf(String, Vec<String>),
     /// The scenario of the given incident. Used only by talks that are generated from an incident
     /// file.
@@ -27,21 +28,21 @@ pub enum World {
     Incident(&'static Incident),
 }
 
-impl World {
+impl ScenarioRef {
     /// Looks up a scenario that is given by name, and replaces the name with the scenario itself.
     ///
     /// # Errors
     /// Returns an error at `path` if nothing has that name.
     pub fn put_in_place(&mut self, path: &[Step]) -> Result<(), Problem> {
         let scenario = match self {
-            World::Named(name) => {
+            ScenarioRef::Named(name) => {
                 let valid_names = builtin::SCENARIOS.iter().map(|(valid_names, _)| *valid_names);
                 let text = builtin::find(name).ok_or_else(|| {
                     unknown_name_error(path, name, "a built-in scenario", valid_names)
                 })?;
                 read_scenario(name, text).expect("built-in scenarios are valid")
             }
-            World::WhatIf(name, what_ifs) => {
+            ScenarioRef::WhatIf(name, what_ifs) => {
                 let incident = incidents::find(name).ok_or_else(|| {
                     unknown_name_error(path, name, "a built-in incident", incidents::names())
                 })?;
@@ -50,7 +51,7 @@ impl World {
                     Problem::at(path, wrong.wording.message, wrong.wording.expected)
                 })?
             }
-            World::Inline(scenario) => {
+            ScenarioRef::Inline(scenario) => {
                 // A service graph may omit its number of nodes, so derive the number from its
                 // services.
                 if let (0, ProtocolSpec::Mesh(spec)) = (scenario.nodes, &scenario.protocol) {
@@ -58,28 +59,30 @@ impl World {
                 }
                 return Ok(());
             }
-            World::Incident(_) => return Ok(()),
+            ScenarioRef::Incident(_) => return Ok(()),
         };
-        *self = World::Inline(Box::new(scenario));
+        *self = ScenarioRef::Inline(Box::new(scenario));
         Ok(())
     }
 
     /// Returns the scenario.
     ///
     /// # Panics
-    /// Panics on a name that [`World::put_in_place`] has not resolved.
+    /// Panics on a name that [`ScenarioRef::put_in_place`] has not resolved.
     pub fn scenario(&self) -> &Scenario {
         match self {
-            World::Inline(scenario) => scenario,
-            World::Incident(incident) => incident.scenario(),
-            World::Named(name) | World::WhatIf(name, _) => panic!("`{name}` was not resolved"),
+            ScenarioRef::Inline(scenario) => scenario,
+            ScenarioRef::Incident(incident) => incident.scenario(),
+            ScenarioRef::Named(name) | ScenarioRef::WhatIf(name, _) => {
+                panic!("`{name}` was not resolved")
+            }
         }
     }
 
     /// Returns the incident that the scenario models, if any.
     pub(crate) fn incident(&self) -> Option<&'static Incident> {
         match self {
-            World::Incident(incident) => Some(incident),
+            ScenarioRef::Incident(incident) => Some(incident),
             _ => incidents::of(self.scenario()),
         }
     }

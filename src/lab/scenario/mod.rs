@@ -29,7 +29,7 @@ use crate::protocols::common::fault_bounds::Bound;
 pub(crate) use crate::protocols::common::quorum_and_timeout_summary::{
     Characteristics, FailureDetection, LeaderRotation, QuorumRule, TimeoutReaction,
 };
-pub(crate) use crate::protocols::mesh::Layout;
+pub(crate) use crate::protocols::mesh::ServiceGraph;
 use crate::sim::{Address, CrashDurability, Rate, Span, SpanRange};
 use crate::workloads::{MonitorSpec, WorkloadSpec};
 
@@ -463,9 +463,9 @@ impl Scenario {
     }
 
     /// Returns the layout of the services, if the scenario is a service graph.
-    pub(crate) fn service_graph(&self) -> Option<Layout> {
+    pub(crate) fn service_graph(&self) -> Option<ServiceGraph> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return None };
-        Some(Layout::new(spec))
+        Some(ServiceGraph::new(spec))
     }
 
     /// Creates an empty log of the failures that clients suffer in a run of this scenario.

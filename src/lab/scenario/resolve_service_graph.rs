@@ -12,7 +12,8 @@ use crate::lab::parse::{Problem, Report, source_map};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::{
-    InvalidGraph, Kind, Layout, MeshSpec, NeedSpec, PartSpec, PathSegment, ResolvedService, Stale,
+    InvalidGraph, Kind, MeshSpec, NeedSpec, PartSpec, PathSegment, ResolvedService, ServiceGraph,
+    Stale,
 };
 use crate::sim::{Address, Op, Span};
 use crate::workloads::{CalledService, Users};
@@ -30,7 +31,7 @@ impl Names {
     /// Collects the names of a scenario's service instances, clients and request types.
     pub fn of(scenario: &Scenario) -> Names {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return Names::default() };
-        let layout = Layout::new(spec);
+        let layout = ServiceGraph::new(spec);
         Names { members: layout.members().collect(), request_types: layout.kinds.clone() }
     }
 
@@ -118,7 +119,7 @@ impl Scenario {
     /// Lists the first instance of each service of a service graph.
     pub(crate) fn first_instances(&self) -> Vec<Address> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return Vec::new() };
-        let parts = Layout::new(spec).parts.into_iter().filter(|part| !part.is_outside());
+        let parts = ServiceGraph::new(spec).parts.into_iter().filter(|part| !part.is_outside());
         parts.map(|part| Address::Node(part.first)).collect()
     }
 
@@ -296,7 +297,7 @@ fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<Stri
 }
 
 /// Creates one client for each entry of the service graph that represents external users.
-pub(crate) fn users(layout: &Layout) -> Vec<Users> {
+pub(crate) fn users(layout: &ServiceGraph) -> Vec<Users> {
     let outside = layout.parts.iter().filter(|part| part.is_outside());
     let client = |part: &ResolvedService| {
         let gap = part

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::validate::{Checked, RUN_MAX, check_span, require};
-use super::{Layout, Scenario};
+use super::{Scenario, ServiceGraph};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Entry, Field};
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
@@ -45,7 +45,7 @@ pub(crate) enum RequestGroup {
 
 impl RequestGroup {
     /// Lists the request groups of a service graph, each with its key in the scenario's `slo` map.
-    pub(crate) fn list(layout: &Layout) -> Vec<(RequestGroup, &str)> {
+    pub(crate) fn list(layout: &ServiceGraph) -> Vec<(RequestGroup, &str)> {
         let kinds = std::iter::once("default").chain(layout.kinds.iter().map(String::as_str));
         let kinds =
             kinds.enumerate().map(|(kind, name)| (RequestGroup::Kind(Kind(kind as u8)), name));
@@ -108,7 +108,7 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
 pub(super) fn with_entry_for(scenario: &Scenario, setting: &str) -> Scenario {
     let mut scenario = scenario.clone();
     let mut path = setting.split('.').map(str::trim);
-    let is_service = |layout: Layout| layout.parts.iter().any(|part| part.name == "slo");
+    let is_service = |layout: ServiceGraph| layout.parts.iter().any(|part| part.name == "slo");
     if let (Some("slo"), Some(name)) = (path.next(), path.next())
         && scenario.slo.get(name).is_none()
         && !scenario.service_graph().is_some_and(is_service)

@@ -3,7 +3,7 @@
 
 use super::Scenario;
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::{Kind, Layout, ResolvedService};
+use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
 use crate::sim::{Address, Span, SpanRange};
 use crate::workloads::WorkloadSpec;
 
@@ -28,7 +28,7 @@ fn range_overrides(name: &str, range: &SpanRange, percents: &[u64]) -> Vec<Strin
 /// `faulty` nodes. None of them weakens a guarantee.
 pub(crate) fn settings(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
-        return graph_overrides(&Layout::new(spec), faulty);
+        return graph_overrides(&ServiceGraph::new(spec), faulty);
     }
     let mut settings = protocol_overrides(&scenario.protocol);
     if let WorkloadSpec::Register(spec) = &scenario.workload {
@@ -95,7 +95,7 @@ fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
     }
 }
 
-fn graph_overrides(layout: &Layout, faulty: &[Address]) -> Vec<String> {
+fn graph_overrides(layout: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
     // Compute, for each service, the number of dependency hops to the nearest faulty service.
     let is_faulty = |part: &ResolvedService| part.copies().any(|node| faulty.contains(&node));
     let far = layout.parts.len();

@@ -394,8 +394,8 @@ fn check_expectations(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-/// Checks that the expected property has an oracle in this scenario, and that the expectation's
-/// variant suits the property's severity.
+/// Checks that this scenario has an oracle for the expected property, and that the oracle can give
+/// the expected verdict. `Held` is always possible; the others depend on the property's severity.
 fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Checked {
     let judged = super::build_simulation::judged(scenario);
     let (found, what) = (expectation.property(), expectation.word());

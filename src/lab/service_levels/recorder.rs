@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::{FaultPeriod, Phase, Request, RequestGroup, ServiceLevels, State};
-use crate::lab::scenario::Layout;
+use crate::lab::scenario::ServiceGraph;
 use crate::lab::{Scenario, Trial};
 use crate::protocols::mesh::Kind;
 use crate::sim::{ClientReport, EventId, EventKind, FaultId, Instant, Outcome, Record, Span};
@@ -40,7 +40,7 @@ struct FaultEntry {
 /// trace level must be `TraceLevel::Milestones` or above.
 #[derive(Clone, Debug)]
 pub(crate) struct Recorder {
-    layout: Arc<Layout>,
+    layout: Arc<ServiceGraph>,
     groups: Vec<(RequestGroup, String)>,
     requests: Vec<RequestEntry>,
     /// The index in `requests` of each open request.

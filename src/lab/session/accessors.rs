@@ -11,7 +11,7 @@ use super::track_service_calls::CallMeter;
 use crate::lab::service_levels::Recorder;
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::{Finding, OracleSet, Signal, Verdict};
-use crate::sim::snapshot::RunningTimer;
+use crate::sim::state_views::RunningTimer;
 use crate::sim::{Address, EventId, FaultId, Inspection, Record, Utilisation, WorldSnapshot};
 
 impl Session {

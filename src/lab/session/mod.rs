@@ -407,7 +407,7 @@ impl Session {
         let name = format!("branch {}", self.branches_made);
         let branch = self.current.branch(name, here);
         let old = std::mem::replace(&mut self.current, branch);
-        self.inactive_branches.push(InactiveBranch { timeline: old, faults, commands: commands });
+        self.inactive_branches.push(InactiveBranch { timeline: old, faults, commands });
         self.commands = kept;
     }
 

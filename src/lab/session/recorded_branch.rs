@@ -153,7 +153,7 @@ impl Timeline {
         let recent_interval =
             SNAPSHOT_INTERVAL * nodes.div_ceil(INTERVAL_SCALE_NODES).next_power_of_two() as u64;
         let start = Snapshot {
-            driver: driver,
+            driver,
             oracles,
             activations: OrdMap::new(),
             primitive_faults: OrdMap::new(),

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::track_service_calls::CallMeter;
 use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::ServiceGraph;
 use crate::sim::display_names::{
     COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING_UP,
     RESTORING, STOPPED,
@@ -218,7 +218,7 @@ impl InstanceState {
 /// Reads the trace of a service graph and takes one sample per simulated second.
 #[derive(Clone, Debug)]
 pub struct Meter {
-    layout: Arc<Layout>,
+    layout: Arc<ServiceGraph>,
     slo: Span,
     samples: Samples,
     /// The traffic since the last sample.
@@ -234,7 +234,7 @@ impl Meter {
     /// Creates a meter, or returns `None` if the scenario is not a service graph.
     pub fn new(scenario: &Scenario) -> Option<Meter> {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return None };
-        let layout = Arc::new(Layout::new(spec));
+        let layout = Arc::new(ServiceGraph::new(spec));
         let members = layout.members().map(|(who, _)| (who, InstanceState::default())).collect();
         let current = Sample { services: zeroed_counters(&layout), faults: BTreeSet::new() };
         Some(Meter {
@@ -263,13 +263,13 @@ impl Meter {
                     .map(|m| m.is_down = *process_state != ProcessState::Up);
             }
             EventKind::Noted(note) => {
-                _ = member(&mut self.members).map(|member| member.observe_event(note))
+                _ = member(&mut self.members).map(|member| member.observe_event(note));
             }
             EventKind::Call(event) => {
                 _ = member(&mut self.members).map(|it| it.count_message(*event));
             }
             EventKind::Client(note) => {
-                _ = record.who.and_then(|client| self.count_client_report(client, note))
+                _ = record.who.and_then(|client| self.count_client_report(client, note));
             }
             _ => {}
         }
@@ -370,7 +370,7 @@ impl Meter {
 }
 
 /// Returns zeroed counters for every service.
-fn zeroed_counters(layout: &Layout) -> Vec<Service> {
+fn zeroed_counters(layout: &ServiceGraph) -> Vec<Service> {
     let service = |needs: usize| Service {
         dependencies: vec![Dependency::default(); needs],
         ..Service::default()

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::ServiceGraph;
 use crate::protocols::mesh::message::RESPONSE;
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, Instant, MessageClass,
@@ -174,7 +174,7 @@ pub(crate) struct CallMeter {
 }
 
 impl CallMeter {
-    pub(super) fn observe(&mut self, layout: &Layout, record: &Record) -> Option<()> {
+    pub(super) fn observe(&mut self, layout: &ServiceGraph, record: &Record) -> Option<()> {
         let (who, now) = (record.who?, record.at);
         let service = layout.index_of(who)?;
         let edge = |callee: Address| Some((service, layout.index_of(callee)?));

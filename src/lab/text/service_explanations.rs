@@ -5,14 +5,14 @@
 
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::protocols::mesh::config_value_types::ServiceTime;
-use crate::protocols::mesh::{Kind, Layout, ResolvedService};
+use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
 use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
 /// A caller and a callee in a service graph, for describing the calls between them.
 #[derive(Clone, Copy)]
 pub(crate) struct Edge<'a> {
-    layout: &'a Layout,
+    layout: &'a ServiceGraph,
     caller: &'a ResolvedService,
     callee: &'a ResolvedService,
     /// The position of the callee among the caller's dependencies.
@@ -20,7 +20,7 @@ pub(crate) struct Edge<'a> {
 }
 
 impl<'a> Edge<'a> {
-    pub fn new(layout: &'a Layout, caller: Address, callee: Address) -> Option<Edge<'a>> {
+    pub fn new(layout: &'a ServiceGraph, caller: Address, callee: Address) -> Option<Edge<'a>> {
         let (caller, dependency_index) = layout.dependency(caller, callee)?;
         Some(Edge {
             layout,
@@ -158,7 +158,7 @@ fn format_times(count: u64) -> String {
 
 /// Returns the reason for a probe failure, as a clause that completes "its health check …" or "its
 /// liveness probe …".
-pub(crate) fn why_probe_fails(layout: &Layout, why: ProbeFailure) -> String {
+pub(crate) fn why_probe_fails(layout: &ServiceGraph, why: ProbeFailure) -> String {
     let name = |service| layout.of(service).map_or("", |service| &service.name);
     match why {
         ProbeFailure::NoWorker => {
@@ -178,7 +178,7 @@ pub(crate) fn why_probe_fails(layout: &Layout, why: ProbeFailure) -> String {
 /// Describes `count` starts, restarts or autoscaler additions of a service's instances. `replicas`
 /// is the number of instances after the additions.
 pub(crate) fn describe_instance_starts(
-    layout: &Layout,
+    layout: &ServiceGraph,
     service: &ResolvedService,
     event: InstanceEvent,
     (count, replicas): (u64, u64),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mechanisms::load_balancer::Balancer;
-use crate::protocols::mesh::Layout;
+use crate::protocols::mesh::ServiceGraph;
 use crate::sim::{Address, Instant, Span};
 
 /// Maximum number of timed-out calls that are remembered.
@@ -33,7 +33,7 @@ pub(crate) struct Response {
 
 #[derive(Debug)]
 pub(crate) struct OpenCalls {
-    layout: Layout,
+    layout: ServiceGraph,
     open: BTreeMap<CallKey, Call>,
     /// The open calls, ordered by caller, callee and send time, so that the next call to time out
     /// between two instances is easy to find.
@@ -54,7 +54,7 @@ pub(crate) struct OpenCalls {
 }
 
 impl OpenCalls {
-    pub fn new(layout: Layout) -> OpenCalls {
+    pub fn new(layout: ServiceGraph) -> OpenCalls {
         let (open, by_age, timed_out, outbound, inbound, window, shares) = Default::default();
         OpenCalls { layout, open, by_age, timed_out, outbound, inbound, window, shares }
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 pub use crate::compat::types::lab_query_service_traffic::*;
 use crate::lab::session::Session;
 use crate::lab::session::track_service_calls::{CallStats, Instance};
-use crate::protocols::mesh::{Layout, ResolvedService};
+use crate::protocols::mesh::{ResolvedService, ServiceGraph};
 use crate::sim::{Address, CallFailure};
 
 /// Traffic on one edge of the service graph, as rates per second.
@@ -51,7 +51,7 @@ impl Visits {
 #[derive(Clone, Debug)]
 pub struct Flow {
     /// The services and the addresses of their instances.
-    pub layout: Layout,
+    pub layout: ServiceGraph,
     /// Traffic per edge, keyed by the service indices of the caller and the callee.
     pub ways: BTreeMap<(usize, usize), EdgeTraffic>,
     /// Traffic per group of external clients, keyed by service index.

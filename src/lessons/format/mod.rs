@@ -17,7 +17,7 @@ use side_runs::{Compare, Scene};
 
 use super::conditions::predicate::{Predicate, Who};
 use crate::faults::FaultSpec;
-pub use crate::lab::incidents::scenario_reference::World;
+pub use crate::lab::incidents::scenario_reference::ScenarioRef;
 use crate::sim::{FaultId, Span};
 
 /// A lesson. Any text in it may contain placeholders that are filled from the run, such as
@@ -37,7 +37,7 @@ pub struct Lesson {
     /// The sources that the lesson is based on. At least one is required.
     pub sources: Vec<String>,
     /// The scenario to run.
-    pub scenario: World,
+    pub scenario: ScenarioRef,
     pub seed: u64,
     /// Simulated time at which the lesson starts. Defaults to zero.
     #[serde(default, skip_serializing_if = "is_zero")]

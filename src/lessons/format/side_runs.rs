@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::diagrams_and_metrics::{Measure, Picture};
-use super::{Choice, Lesson, Move, World};
+use super::{Choice, Lesson, Move, ScenarioRef};
 use crate::lab::Session;
 use crate::lab::scenario::PlannedFault;
 use crate::lessons::conditions::predicate::{Predicate, Who};
@@ -81,7 +81,7 @@ pub struct Run {
 pub struct Scene {
     /// The scenario that this question's run uses. Defaults to the lesson's scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scenario: Option<World>,
+    pub scenario: Option<ScenarioRef>,
     pub seed: u64,
     /// Faults to inject in addition to the scenario's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -108,7 +108,7 @@ impl Facts {
 pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
     let mut facts = vec![Facts::default(); lesson.beats.len()];
     visit_pages::visit_all_pages(lesson, &mut |tutor, session| {
-        facts[tutor.step_index].observe(tutor, session)
+        facts[tutor.step_index].observe(tutor, session);
     });
     let mut problems = Vec::new();
     for (path, text) in texts(lesson) {

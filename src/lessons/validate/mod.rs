@@ -50,8 +50,7 @@ pub(super) fn validate_lesson(lesson: &Lesson) -> Problems {
     }
     let scope = Scope { node_count: scenario.nodes, ..Scope::default() };
     let (names, unresolved_predictions) = (BTreeSet::new(), Vec::new());
-    let mut reader =
-        Validator { scenario: scenario, scope, names, unresolved_predictions, problems };
+    let mut reader = Validator { scenario, scope, names, unresolved_predictions, problems };
     for (k, step) in lesson.beats.iter().enumerate() {
         let path = [path[0], Item(k)];
         reader.check_from_field(step, &path);

@@ -115,7 +115,7 @@ fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mu
             check_node_selector(at, &inside(Field("at")), scope, problems);
         }
         Predicate::Judged { node, .. } => {
-            check_node_selector(node, &inside(Field("node")), scope, problems)
+            check_node_selector(node, &inside(Field("node")), scope, problems);
         }
         Predicate::Life { who: whose, .. } => {
             check_node_selector(whose, &inside(Field("who")), scope, problems);
@@ -124,7 +124,7 @@ fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mu
         | Predicate::Returned(whose)
         | Predicate::Forgot(whose)
         | Predicate::Appended(whose) => {
-            check_node_selector(whose, &inside(Item(0)), scope, problems)
+            check_node_selector(whose, &inside(Item(0)), scope, problems);
         }
         Predicate::Answered { times, .. } if *times == 0 => {
             let message = "`times: 0` is always true";

@@ -91,7 +91,7 @@ impl Accountability {
         }
         match (&record.what, record.who) {
             (EventKind::Booted, Some(who)) if !self.booted.insert(who) => {
-                self.just_restarted = Some(who)
+                self.just_restarted = Some(who);
             }
             (EventKind::Life(process_state), Some(who)) => match process_state {
                 ProcessState::Up => drop(self.down.remove(&who)),

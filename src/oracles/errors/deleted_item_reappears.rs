@@ -83,7 +83,7 @@ impl Oracle for Resurrection {
         let Some(who) = record.who else { return };
         match &record.what {
             EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.check_stored_version(record, who, held, out)
+                self.check_stored_version(record, who, held, out);
             }
             EventKind::Noted(ProtocolEvent::Found(copies)) => {
                 copies.iter().for_each(|held| self.check_stored_version(record, who, held, out));

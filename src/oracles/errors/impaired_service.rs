@@ -59,7 +59,7 @@ impl Oracle for Impaired {
                 self.impairments.retain(|known| *known != (who, by));
             }
             EventKind::Life(ProcessState::Down) => {
-                self.impairments.retain(|(known, _)| *known != who)
+                self.impairments.retain(|(known, _)| *known != who);
             }
             _ => return,
         }

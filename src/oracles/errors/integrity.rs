@@ -109,7 +109,7 @@ impl Oracle for Integrity {
                 self.has_byzantine_fault |= matches!(**primitive, FaultPrimitive::Lie { .. });
             }
             EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.check_stored_version(record, held, out)
+                self.check_stored_version(record, held, out);
             }
             EventKind::Noted(ProtocolEvent::Found(copies)) => {
                 copies.iter().for_each(|held| self.check_stored_version(record, held, out));

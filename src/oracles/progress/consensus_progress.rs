@@ -123,7 +123,7 @@ impl ConsensusProgress {
                 self.pending_for(op).record_request(record, within);
             }
             EventKind::Client(ClientReport::GaveUp { op, .. }) => {
-                self.pending_for(op).record_timeout(record)
+                self.pending_for(op).record_timeout(record);
             }
             EventKind::Client(ClientReport::Returned { op, .. }) => {
                 let demand = self.pending_for(op);

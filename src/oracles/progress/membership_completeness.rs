@@ -190,10 +190,10 @@ impl Oracle for Completeness {
                 self.retract_declaration(who, *target, now);
             }
             (EventKind::Life(process_state), Some(who)) => {
-                self.on_process_state(record, who, *process_state)
+                self.on_process_state(record, who, *process_state);
             }
             (EventKind::Pulled { lever: primitive, .. }, _) => {
-                self.exclude_byzantine_nodes(primitive, now)
+                self.exclude_byzantine_nodes(primitive, now);
             }
             _ => {}
         }

@@ -210,7 +210,7 @@ impl Metastable {
                 self.since = at;
             }
             ProtocolEvent::Overloaded { .. } if !self.full_queues.contains(&who) => {
-                self.full_queues.push(who)
+                self.full_queues.push(who);
             }
             ProtocolEvent::Relieved => self.full_queues.retain(|full| *full != who),
             ProtocolEvent::Impaired { by } => drop(self.impaired.insert((who, by))),

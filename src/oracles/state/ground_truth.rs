@@ -264,7 +264,7 @@ impl GroundTruth {
         match (&record.what, record.who) {
             (EventKind::Noted(note), Some(who)) => self.observe_protocol_event(record, who, note),
             (EventKind::Life(process_state), Some(who)) => {
-                self.on_process_state(record, who, *process_state)
+                self.on_process_state(record, who, *process_state);
             }
             (EventKind::Booted, Some(who)) => self.booted(who),
             (EventKind::Client(note), _) => self.observe_client_report(record, note),

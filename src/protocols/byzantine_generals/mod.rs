@@ -352,7 +352,7 @@ impl Protocol for Generals {
     }
 
     fn step(&self, state: &mut State, event: Event<Generals>, out: &mut Outbox<Generals>) {
-        Step { generals: self, state: state, out }.handle(event);
+        Step { generals: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -393,7 +393,7 @@ impl Protocol for Generals {
             lines.extend(hearing.describe_values(RECEIVED_ROWS_MAX).map(|text| ("received", text)));
         }
         let skipped = state.recent_orders.len().saturating_sub(rows);
-        let log = state.recent_orders.iter().skip(skipped).map(LogLine::to_log_row).collect();
+        let log = state.recent_orders.iter().skip(skipped).map(LogLine::log_row).collect();
         let store = state.store.iter().map(|(key, value)| (*key, *value)).collect();
         Report { glance: self.glance(state), rows: lines, log, store }
     }
@@ -467,7 +467,7 @@ impl Generals {
 }
 
 impl LogLine {
-    fn to_log_row(&self) -> LogRow {
+    fn log_row(&self) -> LogRow {
         let text = self.order.map_or_else(|| "retreat".to_owned(), |order| order.to_string());
         LogRow { slot: self.slot, epoch: 0, text, decided: true }
     }

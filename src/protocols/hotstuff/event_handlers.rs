@@ -72,7 +72,7 @@ impl Step<'_> {
             Message::NewView { view, .. } if view < self.state.view => self.send_view_proof(from),
             Message::NewView { view, high, branch } => self.on_new_view(from, view, high, &branch),
             Message::Prepare { view, .. } if view > self.state.view => {
-                self.on_future_proposal(from, msg)
+                self.on_future_proposal(from, msg);
             }
             Message::Prepare { view, block, high, branch, .. } => {
                 self.on_prepare(from, view, &block, high.as_ref(), &branch);

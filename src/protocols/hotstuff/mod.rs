@@ -223,7 +223,7 @@ impl Protocol for HotStuff {
     }
 
     fn step(&self, state: &mut State, event: Event<HotStuff>, out: &mut Outbox<HotStuff>) {
-        Step { hotstuff: self, state: state, out }.handle(event);
+        Step { hotstuff: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {

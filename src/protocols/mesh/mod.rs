@@ -50,7 +50,7 @@ pub use instance::state::State;
 use instance::{Step, long_outage, status_report};
 pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 pub use message::{Answer, Message};
-pub use resolved_graph::{Kind, Layout, ResolvedService};
+pub use resolved_graph::{Kind, ResolvedService, ServiceGraph};
 pub use spec::{
     AutoscaleSpec, CheckSpec, CommandSpec, KeepsSpec, KindSpec, LivenessSpec, MeshSpec, NeedSpec,
     PartSpec, QueueSpec, RepairsSpec, Stale,
@@ -151,7 +151,7 @@ pub fn example() -> MeshSpec {
 #[derive(Clone, Debug)]
 pub struct Mesh {
     /// The mapping between services and nodes.
-    pub layout: Arc<Layout>,
+    pub layout: Arc<ServiceGraph>,
 }
 
 /// An instance's timers.
@@ -208,7 +208,7 @@ pub enum Timer {
 impl Mesh {
     /// Creates the protocol from a validated `spec`.
     pub fn new(spec: &MeshSpec) -> Mesh {
-        Mesh { layout: Arc::new(Layout::new(spec)) }
+        Mesh { layout: Arc::new(ServiceGraph::new(spec)) }
     }
 
     fn service_of(&self, me: Address) -> &ResolvedService {
@@ -234,7 +234,7 @@ impl Protocol for Mesh {
 
     fn step(&self, state: &mut State, event: Event<Mesh>, out: &mut Outbox<Mesh>) {
         let service = self.service_of(state.me);
-        Step { mesh: self, service, state: state, out }.handle(event);
+        Step { mesh: self, service, state, out }.handle(event);
     }
 
     fn persist(stable: &mut DiskContents, write: &DiskWrite) {
@@ -243,7 +243,7 @@ impl Protocol for Mesh {
 
     fn exit(&self, state: &mut State, why: Exit, out: &mut Outbox<Mesh>) {
         let service = self.service_of(state.me);
-        Step { mesh: self, service, state: state, out }.exit(why);
+        Step { mesh: self, service, state, out }.exit(why);
     }
 
     fn hang_limit(&self, node: Address) -> Option<Span> {

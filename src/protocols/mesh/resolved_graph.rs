@@ -26,7 +26,7 @@ pub struct ResolvedService {
     /// For each service index, whether this service depends on it, directly or transitively.
     pub reaches: Vec<bool>,
     /// This service's overrides of service time and call counts for each named request type, in the
-    /// order of `Layout::kinds`.
+    /// order of `ServiceGraph::kinds`.
     pub kinds: Vec<Option<KindSpec>>,
     /// Number of instances running at the start. The rest are on standby until the autoscaler adds
     /// them.
@@ -100,7 +100,7 @@ impl ResolvedService {
 
 /// All services of a system and their assignment to nodes.
 #[derive(Clone, Debug)]
-pub struct Layout {
+pub struct ServiceGraph {
     /// The services, in file order.
     pub parts: Vec<ResolvedService>,
     /// Names of the request types (such as `checkout`) that the service graph declares.
@@ -128,9 +128,9 @@ impl Kind {
     }
 }
 
-impl Layout {
+impl ServiceGraph {
     /// Builds the layout from a validated `spec`.
-    pub fn new(spec: &MeshSpec) -> Layout {
+    pub fn new(spec: &MeshSpec) -> ServiceGraph {
         let (mut nodes, mut clients) = (0, 0);
         let mut parts: Vec<ResolvedService> = Vec::new();
         let (mut service_of_node, mut service_of_client) = (Vec::new(), Vec::new());
@@ -176,7 +176,7 @@ impl Layout {
             parts[place].subscribers =
                 parts.iter().filter(subscribes).flat_map(ResolvedService::copies).collect();
         }
-        Layout { parts, kinds, service_of_node, service_of_client }
+        ServiceGraph { parts, kinds, service_of_node, service_of_client }
     }
 
     /// Returns the service that `node` is an instance of.

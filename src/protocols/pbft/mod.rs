@@ -318,7 +318,7 @@ impl Protocol for Pbft {
     }
 
     fn step(&self, state: &mut State, event: Event<Pbft>, out: &mut Outbox<Pbft>) {
-        Step { pbft: self, state: state, out }.handle(event);
+        Step { pbft: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {

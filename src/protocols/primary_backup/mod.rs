@@ -357,7 +357,7 @@ impl Step<'_> {
             Message::Denied { epoch, holder } if from_lock => self.on_denied(epoch, holder),
             Message::Fence { epoch } => self.on_fence(from, epoch),
             Message::Copy { epoch, version, store } => {
-                self.on_replica_state(node, epoch, version, store)
+                self.on_replica_state(node, epoch, version, store);
             }
             Message::Update { version, store } => self.on_update(from, version, store),
             Message::Ack { version } => self.on_ack(node, version),
@@ -420,7 +420,7 @@ impl Protocol for PrimaryBackup {
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
-        let mut step = Step { protocol: self, state: state, out };
+        let mut step = Step { protocol: self, state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
             Event::Timeout(Timer::Ask) => step.request_lease(),

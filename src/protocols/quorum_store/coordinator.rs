@@ -79,7 +79,7 @@ impl Step<'_> {
                 self.out.send(sender, Message::Tell { call, key, copy: versioned, made });
             }
             Message::Tell { call, key, copy: versioned, made } => {
-                self.on_query_reply(from, call, (key, versioned), made)
+                self.on_query_reply(from, call, (key, versioned), made);
             }
             Message::Put { call, key, copy: versioned, repairs } => {
                 let is_newer = self.store_if_newer(key, versioned);

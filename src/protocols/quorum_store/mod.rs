@@ -325,7 +325,7 @@ impl Protocol for QuorumStore {
     }
 
     fn step(&self, state: &mut State, event: Event<QuorumStore>, out: &mut Outbox<QuorumStore>) {
-        let mut step = Step { store: self, state: state, out, masked_faults: Vec::new() };
+        let mut step = Step { store: self, state, out, masked_faults: Vec::new() };
         match event {
             Event::Request { call, op } => step.on_client_request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => step.deliver(from, msg),

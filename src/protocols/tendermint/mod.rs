@@ -237,7 +237,7 @@ impl Protocol for Tendermint {
     }
 
     fn step(&self, state: &mut State, event: Event<Tendermint>, out: &mut Outbox<Tendermint>) {
-        Step { config: self, state: state, out }.handle(event);
+        Step { config: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {

@@ -358,7 +358,7 @@ impl Step<'_> {
         }
         match op {
             Op::Read { key } => {
-                self.state.locks.read(call, key, &self.state.records.store, self.out)
+                self.state.locks.read(call, key, &self.state.records.store, self.out);
             }
             Op::Write { .. } => {
                 self.out.answer(call, Outcome::Redirect(Some(self.config.spec.coordinator)));
@@ -403,7 +403,7 @@ impl Protocol for ThreePhaseCommit {
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
-        let mut step = Step { config: self, state: state, out };
+        let mut step = Step { config: self, state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
             Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),

@@ -52,7 +52,7 @@ impl ClientOutbox {
     pub fn new(now: Instant, rng: KeyedRng, identity: Identity) -> ClientOutbox {
         ClientOutbox {
             now,
-            rng: rng,
+            rng,
             identity,
             random_draws: 0,
             effects: Vec::new(),

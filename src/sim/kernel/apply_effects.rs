@@ -29,7 +29,7 @@ impl Kernel {
             let child = || identity.child(place as u64);
             match *effect {
                 HostEffect::Send { to, handle } => {
-                    self.send_protocol_message(me, to, handle, child(), cause, sink)
+                    self.send_protocol_message(me, to, handle, child(), cause, sink);
                 }
                 HostEffect::Answer { call, outcome } => {
                     self.send_response(me, (call, outcome), child(), cause, sink);

@@ -36,7 +36,7 @@ use super::model::network::{Network, Overlays};
 use super::model::node_runtime_state::Node;
 use super::model::work_queue::Service;
 use super::rng::{Identity, KeyedRng, mix};
-use super::snapshot::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
+use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::{Instant, Span};
 use super::trace::{Causes, EventId, EventKind, TraceSink};
 
@@ -134,7 +134,7 @@ impl Kernel {
         let mut kernel = Kernel {
             program: parts.program,
             is_service_graph: parts.is_service_graph,
-            rng: rng,
+            rng,
             nodes: vec![Node::new(parts.disk.mood); parts.node_count],
             topology: parts.topology,
             network: parts.network,

@@ -113,7 +113,7 @@ impl Kernel {
                 return self.nodes[instance].held_messages.push_back(HeldMessage {
                     awaited_write,
                     causes,
-                    envelope: envelope,
+                    envelope,
                 });
             }
         }

@@ -139,9 +139,8 @@ impl Kernel {
         self.emit(sink, Some(me), because, EventKind::Call(event));
     }
 
-    /// Mixes the outcome of a failed or degraded request into the run's hash. Otherwise two runs
-    /// that differ only in an outcome could have the same hash, because an error and a success take
-    /// equally long to send.
+    /// Mixes the outcome of a request into the run's hash. The rest of the hash reflects timing,
+    /// which can be the same for an error and a success.
     pub(super) fn hash_outcome(&mut self, report: &ClientReport, identity: Identity) {
         let outcome = match *report {
             ClientReport::GaveUp { .. } => 1,

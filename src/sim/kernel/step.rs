@@ -29,14 +29,14 @@ impl Kernel {
                 self.deliver(envelope, sink);
             }
             PendingEvent::ClientTimer { client, timer } => {
-                self.fire_client_timer(client, timer, sink)
+                self.fire_client_timer(client, timer, sink);
             }
             PendingEvent::Timer { node, timer } if !self.is_timer_due(node, timer) => {}
             PendingEvent::WorkDone { node, worker, incarnation } => {
                 self.finish_work(node, worker, incarnation, sink);
             }
             PendingEvent::Timer { node, timer } if self.is_free(node) => {
-                self.fire_timer(node, timer, sink)
+                self.fire_timer(node, timer, sink);
             }
             other => self.dispatch_or_defer(other, sink),
         }

@@ -13,7 +13,7 @@ use crate::sim::model::network::LinkImpairment;
 use crate::sim::model::node_runtime_state::{Node, ProcessState};
 use crate::sim::model::work_queue::{INBOX_FIRST, Worker};
 use crate::sim::protocol::MessageSummary;
-use crate::sim::snapshot::{
+use crate::sim::state_views::{
     Flight, Inspection, LinkSnapshot, NodeSnapshot, RunningTimer, WorldSnapshot,
 };
 use crate::sim::time::{Instant, Span};

@@ -127,9 +127,9 @@ pub(crate) struct HeldMessage {
 /// A lost or delayed message that may explain a timeout at this node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MissedMessage {
-    /// Time of the loss.
+    /// When the message was dropped or delayed.
     pub at: Instant,
-    /// The event that caused the loss.
+    /// The event that dropped or delayed the message.
     pub id: EventId,
     /// The other endpoint: the sender of a lost incoming message, or the receiver of a lost
     /// outgoing one.
@@ -196,7 +196,7 @@ impl Node {
             clock: Clock::default(),
             process_state: ProcessState::Up,
             incarnation: 0,
-            durability: durability,
+            durability,
             last_write: WriteId(0),
             last_synced: WriteId(0),
             held_messages: VecDeque::new(),

@@ -428,7 +428,7 @@ impl Kernel {
             PendingEvent::Deliver(envelope) => self.deliver(envelope, sink),
             PendingEvent::Timer { node, timer } => self.fire_timer(node, timer, sink),
             PendingEvent::ClientTimer { client, timer } => {
-                self.fire_client_timer(client, timer, sink)
+                self.fire_client_timer(client, timer, sink);
             }
             PendingEvent::Synced { node, ticket, incarnation, identity, saved } => {
                 let writer = &mut self.nodes[node.index()];
@@ -464,7 +464,7 @@ impl Kernel {
             }
             PendingEvent::KillHung { node, since } => self.kill_hung(node, since, sink),
             PendingEvent::CheckRollout { fault, injected } => {
-                self.check_rollout(fault, injected, sink)
+                self.check_rollout(fault, injected, sink);
             }
             PendingEvent::WorkDone { .. } => {}
         }

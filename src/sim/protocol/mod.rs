@@ -28,7 +28,7 @@ use trace_events::{ProtocolEvent, Role};
 
 use super::address::Address;
 use super::client::{CallId, HealthMessage, Op, Outcome};
-use super::snapshot::Utilisation;
+use super::state_views::Utilisation;
 use super::time::Span;
 #[doc(hidden)]
 pub use crate::compat::types::sim_protocol::*;

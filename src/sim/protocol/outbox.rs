@@ -61,7 +61,7 @@ impl<P: Protocol> Outbox<P> {
             request: None,
             now,
             monotonic: now,
-            rng: rng,
+            rng,
             identity,
             random_draws: 0,
             next_write_id,

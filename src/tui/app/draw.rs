@@ -13,7 +13,7 @@ use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
-use crate::tui::screen::{OpenScreen, key_hints, with_run_view};
+use crate::tui::screen_context::{OpenScreen, key_hints, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;

@@ -13,7 +13,7 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::screen;
 use crate::tui::lesson::screen::Fit;
-use crate::tui::screen::startup_options::{Options, Start};
+use crate::tui::screen_context::startup_options::{Options, Start};
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 

@@ -22,8 +22,8 @@ use super::lab::remedy_search::RemedySearch;
 use super::overlays::modal_prompts::{Ask, Prompt};
 use super::overlays::palette::Palette;
 use super::overview::Picture;
-use super::screen::builtin_content;
-use super::screen::startup_options::Shared;
+use super::screen_context::builtin_content;
+use super::screen_context::startup_options::Shared;
 use super::views::view_inputs::{Pane, Selection};
 use super::widgets::theme::THEMES;
 use crate::causes::RunVariant;
@@ -33,7 +33,7 @@ use crate::lab::{Replay, Seek};
 use crate::lessons::glossary;
 use crate::tui::input::action;
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::screen::OpenScreen;
+use crate::tui::screen_context::OpenScreen;
 
 /// Number of rows that Page Up and Page Down scroll.
 const PAGE_ROWS: isize = 10;
@@ -87,7 +87,7 @@ fn handle_key(state: &mut State, key: Key) {
             Some(Overlay::Palette(_)) => controllers::palette_keys::handle_key(state, key),
             Some(Overlay::Prompt(_)) => controllers::prompt_keys::handle_key(state, key),
             Some(Overlay::Glossary(_)) => {
-                controllers::drive_lesson::handle_glossary_key(state, key)
+                controllers::drive_lesson::handle_glossary_key(state, key);
             }
             Some(Overlay::Board(_)) => controllers::open_full_screen_pages::handle_key(state, key),
             Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) | None => {
@@ -407,7 +407,7 @@ fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
             lab.pace.slower();
         }
         Action::Follow => {
-            lab.pace = PlaybackSpeed::fitting(lab.session().scenario().protocol.entry().name)
+            lab.pace = PlaybackSpeed::fitting(lab.session().scenario().protocol.entry().name);
         }
         Action::Inject(digit, letter) => {
             return lab.inject(action::offered_variant(

@@ -12,7 +12,7 @@ use crate::tui::input::Mouse;
 use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
-use crate::tui::screen::OpenScreen;
+use crate::tui::screen_context::OpenScreen;
 use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 
@@ -111,7 +111,7 @@ fn handle_wheel(state: &mut State, at: Position, up: bool) {
         }
         Some(Overlay::Prompt(_) | Overlay::Why | Overlay::Share(_) | Overlay::Glossary(_)) => {}
         None if state.place == OpenScreen::Home => {
-            controllers::open_home_selection::move_selection(state, if up { -1 } else { 1 })
+            controllers::open_home_selection::move_selection(state, if up { -1 } else { 1 });
         }
         None => {
             if controllers::drive_lesson::scroll(state, rows)

@@ -8,7 +8,7 @@ use super::talk_rehearsal;
 use crate::talks::Talk;
 use crate::tui::incident;
 use crate::tui::overview::{Picture, side_by_side};
-use crate::tui::screen::with_run_view;
+use crate::tui::screen_context::with_run_view;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -22,7 +22,7 @@ pub(crate) fn draw(talk: &Talk) -> Buffer {
     buf.set_style(AREA, state.theme.ink(StyleRole::Text));
     match state.lab.as_deref() {
         Some(lab) if incident::is_shown(lab) => {
-            incident::draw_system_diagram(lab, &state.theme, &mut buf)
+            incident::draw_system_diagram(lab, &state.theme, &mut buf);
         }
         Some(lab) => with_run_view(&state.context(), lab, |moment, options| {
             let options = ViewOptions { asks: true, ..options.clone() };

@@ -8,7 +8,7 @@ use crate::tui::input::action::Action;
 use crate::tui::input::keymap::parse;
 use crate::tui::input::{Key, action};
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::screen::{OpenScreen, key_hints};
+use crate::tui::screen_context::{OpenScreen, key_hints};
 use crate::tui::{home, overview};
 
 /// A button for an available key.
@@ -149,7 +149,7 @@ fn buttons_for_offer(offer: &Offer) -> Vec<Button> {
 mod tests {
     use super::*;
     use crate::tui::app;
-    use crate::tui::screen::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]
     fn every_key_that_is_shown_has_a_button_and_every_button_is_a_key() {

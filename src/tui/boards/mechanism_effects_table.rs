@@ -17,7 +17,7 @@ use crate::mechanisms;
 use crate::sim::Span;
 use crate::sim::display_names::format_thousands;
 use crate::tui::input::action::Arrow;
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::{StyleRole, Theme};

@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::mechanisms;
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
 use crate::tui::widgets::theme::StyleRole;
@@ -50,7 +50,7 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
             prose.add_paragraph(3, StyleRole::Muted, known.source);
         }
         Some(None) => {
-            prose.add_paragraph(0, StyleRole::Muted, "This is a setting of the protocol.")
+            prose.add_paragraph(0, StyleRole::Muted, "This is a setting of the protocol.");
         }
         None => {
             prose.add_paragraph(

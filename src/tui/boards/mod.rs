@@ -22,12 +22,12 @@ pub use taxonomy::Taxonomy;
 pub use tolerance_table::Table;
 
 use super::input::{Code, Key};
-use super::screen::startup_options::Start;
+use super::screen_context::startup_options::Start;
 use super::widgets::paragraphs::split_top;
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::clear_area;
 
@@ -195,7 +195,7 @@ mod tests {
     use crate::tui::app::controllers::open_full_screen_pages::{handle_key, tick};
     use crate::tui::app::draw as frame;
     use crate::tui::app::state::State;
-    use crate::tui::screen::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{Options, Start};
 
     fn drawn(state: &State) -> Buffer {
         let area = Rect::new(0, 0, 120, 36);

@@ -16,7 +16,7 @@ use crate::lab::replay::MOVES_MAX;
 use crate::lab::{Seek, Session, Trial};
 use crate::sim::{Instant, Span, TraceLevel};
 use crate::tui::input::action::Arrow;
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::{StyleRole, Theme};

@@ -99,7 +99,7 @@ fn draw_glyph(out: &mut String, glyph: char, (x, y): (usize, usize), colour: u32
     match glyph {
         '■' => fill_path(out, &format!("M{x}.5 {}.5h8v8h-8z", y + 5), colour),
         '□' => {
-            stroke_path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), colour, "1.2")
+            stroke_path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), colour, "1.2");
         }
         '►' => fill_path(out, &format!("M{x} {}l9 4.5l-9 4.5z", y + 5), colour),
         '◄' => fill_path(out, &format!("M{} {}l-9 4.5l9 4.5z", x + 9, y + 5), colour),
@@ -107,10 +107,10 @@ fn draw_glyph(out: &mut String, glyph: char, (x, y): (usize, usize), colour: u32
         '▼' => fill_path(out, &format!("M{x} {}l4.5 9l4.5 -9z", y + 5), colour),
         '╳' => stroke_path(out, &format!("M{x} {}l9 13m0 -13l-9 13", y + 3), colour, "2.2"),
         '╭' => {
-            stroke_path(out, &format!("M{}.5 {}v-4q0 -5.5 4.5 -5.5", x + 4, y + 19), colour, THIN)
+            stroke_path(out, &format!("M{}.5 {}v-4q0 -5.5 4.5 -5.5", x + 4, y + 19), colour, THIN);
         }
         '╮' => {
-            stroke_path(out, &format!("M{}.5 {}v-4q0 -5.5 -4.5 -5.5", x + 4, y + 19), colour, THIN)
+            stroke_path(out, &format!("M{}.5 {}v-4q0 -5.5 -4.5 -5.5", x + 4, y + 19), colour, THIN);
         }
         '╰' => stroke_path(out, &format!("M{}.5 {y}v4q0 5.5 4.5 5.5", x + 4), colour, THIN),
         '╯' => stroke_path(out, &format!("M{}.5 {y}v4q0 5.5 -4.5 5.5", x + 4), colour, THIN),

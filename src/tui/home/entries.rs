@@ -8,9 +8,9 @@ use crate::lessons;
 use crate::lessons::{COURSE, LESSONS, glossary};
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
-use crate::tui::screen::builtin_content::LessonStatus;
-use crate::tui::screen::startup_options::{EntryKind, HomeEntry};
-use crate::tui::screen::{Context, builtin_content};
+use crate::tui::screen_context::builtin_content::LessonStatus;
+use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
+use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::widgets::styled_row::count;
 
 /// Name of the protocol that simulates service graphs.

@@ -10,11 +10,11 @@ use std::path::Path;
 
 use self::entries::{Entry, Page, Target, entries};
 pub(super) use self::view::draw;
-use super::screen::startup_options::HomeEntry;
+use super::screen_context::startup_options::HomeEntry;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_home::*;
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 
 /// The state of the home screen.
 #[derive(Clone, Debug, Default)]

@@ -7,7 +7,7 @@
 pub use crate::compat::types::tui_home_user_lessons::*;
 use crate::lab::Report;
 use crate::lessons::{Lesson, read_lesson};
-use crate::tui::screen::startup_options::{EntryKind, HomeEntry, OwnLesson};
+use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, OwnLesson};
 
 /// A lesson loaded from one of the user's files.
 #[derive(Clone, Debug)]

@@ -6,8 +6,8 @@ use unicode_width::UnicodeWidthStr;
 
 use super::entries::{Entry, Page, Section, Target, entries};
 use super::{Home, selected};
-use crate::tui::screen::Context;
-use crate::tui::screen::builtin_content::LessonStatus;
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;

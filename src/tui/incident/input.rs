@@ -64,7 +64,7 @@ pub(in crate::tui) fn handle_action(
             _ => select(player, &steps, selected, way),
         },
         Action::NextPane | Action::PreviousPane => {
-            message = cycle_target(lab, action == Action::NextPane)
+            message = cycle_target(lab, action == Action::NextPane);
         }
         _ if lab.guide.is_some() => return Handled::No,
         Action::Run if is_over => message = Some("The day is over. Press r to restart.".to_owned()),

@@ -10,8 +10,8 @@ use crate::tui::input::action::Action;
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::overview::Controls;
-use crate::tui::overview::slide::Page as TalkPage;
-use crate::tui::overview::slide::caption::ROWS_MAX as CARD_ROWS;
+use crate::tui::overview::talk_slides::Page as TalkPage;
+use crate::tui::overview::talk_slides::caption::ROWS_MAX as CARD_ROWS;
 use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
 use crate::tui::widgets::styled_row;
 use crate::tui::widgets::styled_row::Row;
@@ -169,7 +169,7 @@ pub(in crate::tui) fn draw(
         // Reserve a fixed number of rows at the bottom, so that the banner does not change size
         // with the length of a talk's caption or of a notice.
         let reserved = if lab.cue.is_some() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
-        Layout { view: &view, controls: controls, theme }.draw(
+        Layout { view: &view, controls, theme }.draw(
             rest.height.saturating_sub(reserved),
             body,
             buf,

@@ -268,7 +268,7 @@ fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     sheet.gap();
     sheet.heading(&format!("MEASURED AT {}", incident.clock.time(day.current_sample())), &[]);
     incident.gauges.iter().for_each(|(name, _)| {
-        sheet.text(StyleRole::Text, &day.describe_gauge(name, day.current_sample()))
+        sheet.text(StyleRole::Text, &day.describe_gauge(name, day.current_sample()));
     });
 }
 

@@ -3,7 +3,7 @@
 //! Help, the palette, the footer and the keymap get all their information about an action from its
 //! entry in `ACTIONS`.
 
-use crate::faults::classes::fail_fast::FOR_SERVICES;
+use crate::faults::classes::service_variants::FOR_SERVICES;
 use crate::faults::{Class, FAULTS, Variant};
 use crate::lab::Scenario;
 use crate::tui::input::action::Group::{Faults, Looking, Program, Time};

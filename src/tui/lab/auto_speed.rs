@@ -80,7 +80,7 @@ mod tests {
     use super::*;
     use crate::faults::classes::crash_stop;
     use crate::lab::Session;
-    use crate::tui::screen::startup_options::first_run;
+    use crate::tui::screen_context::startup_options::first_run;
 
     #[test]
     fn time_is_slow_around_a_fault_and_an_election_and_hurries_between_them() {

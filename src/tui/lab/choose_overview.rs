@@ -13,8 +13,8 @@ use crate::sim::{Address, Span, WorldSnapshot};
 use crate::tui::overview;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
-use crate::tui::overview::slide::caption::Card;
-use crate::tui::overview::{Controls, observer_view, side_by_side, slide};
+use crate::tui::overview::talk_slides::caption::Card;
+use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 
 /// Whose point of view the screen shows: a node's, a client's or a monitor's. The screen then hides
@@ -115,7 +115,7 @@ pub(crate) fn draw(
             side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);
         }
         _ if controls.card.as_ref().is_some_and(|card| card.page.is_some()) => {
-            slide::draw(&run, options, controls, area, buf, hits);
+            talk_slides::draw(&run, options, controls, area, buf, hits);
         }
         _ => overview::draw(&run, options, controls, area, buf, hits),
     }
@@ -124,7 +124,7 @@ pub(crate) fn draw(
 /// Returns whether the talk slide that `card` describes includes a diagram of the run, as opposed
 /// to only text.
 fn shows_run(card: &Card) -> bool {
-    matches!(card.page, None | Some(slide::Page::Asks))
+    matches!(card.page, None | Some(talk_slides::Page::Asks))
 }
 
 /// Builds the diagram for a lesson's current step and passes it to `use_figure`.
@@ -156,7 +156,7 @@ pub(crate) fn with_figure<T>(
     let panels = names.iter().zip(moments).map(|(name, run)| Panel {
         name,
         readings: tutor.metric_readings(run.session),
-        run: run,
+        run,
     });
     let (start, end) = (tutor.period_start(), tutor.due().unwrap_or(scene.now));
     use_figure(&Figure {

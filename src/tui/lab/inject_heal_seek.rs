@@ -85,7 +85,7 @@ impl Lab {
     fn is_fault_on(&self, fault: &Fault, node_address: Address) -> bool {
         let scene = &self.scene;
         let node = scene.nodes.iter().find(|node| node.address == node_address);
-        let touches = |link: &crate::sim::snapshot::LinkSnapshot| {
+        let touches = |link: &crate::sim::state_views::LinkSnapshot| {
             link.from == node_address || link.to == node_address
         };
         node.is_some_and(|node| node.faults.contains(&fault.id))

@@ -202,10 +202,6 @@ impl LessonController {
 
     /// Returns whether the learner has yet to answer a question about the run, in which case the
     /// screen hides verdicts that could reveal the answer.
-    pub fn wants_pictures(&self, _rows: u16) -> bool {
-        self.asks_question()
-    }
-
     pub(crate) fn asks_question(&self) -> bool {
         self.tutor.asks()
     }

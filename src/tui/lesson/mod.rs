@@ -106,7 +106,7 @@ fn body<'a>(
 }
 
 fn word(style: StyleRole, text: &str) -> Word {
-    Word { style: style, text: text.to_owned(), is_continuation: false }
+    Word { style, text: text.to_owned(), is_continuation: false }
 }
 
 impl<'a> PageBuilder<'a> {
@@ -292,7 +292,7 @@ fn parse_inline(text: &str, style: StyleRole) -> Vec<Word> {
         let begins_blank = inside.starts_with(char::is_whitespace);
         for (k, piece) in inside.split_whitespace().enumerate() {
             let is_continuation = k == 0 && !parted && !begins_blank;
-            words.push(Word { style: style, text: piece.to_owned(), is_continuation });
+            words.push(Word { style, text: piece.to_owned(), is_continuation });
         }
         parted = inside.ends_with(char::is_whitespace);
         rest = after;

@@ -9,7 +9,7 @@ use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::screen::{Context, with_run_view};
+use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::Hit;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
@@ -145,7 +145,7 @@ fn draw_figure(
         let controls = crate::tui::overview::Controls {
             keys: Vec::new(),
             said: None,
-            ..crate::tui::screen::key_hints::run_controls(context, lab)
+            ..crate::tui::screen_context::key_hints::run_controls(context, lab)
         };
         incident::draw(lab, &controls, context.theme, area, buf);
         return;

@@ -9,7 +9,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::faults::TargetKind;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::paragraphs::split_top;

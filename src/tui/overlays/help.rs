@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::tui::input::action::{ACTIONS, Entry, Group, TALK_ACTIONS};
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
 use crate::tui::widgets::styled_row::Row;
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::tui::app::controllers::help_text::lines;
     use crate::tui::app::state::State;
-    use crate::tui::screen::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]
     fn help_names_every_action_with_its_keys() {

@@ -11,8 +11,8 @@ use crate::lessons::glossary;
 use crate::lessons::glossary::{Term, contains_words};
 use crate::tui::input::action::{ACTIONS, Action};
 use crate::tui::input::{Code, Key, action, type_into};
-use crate::tui::screen::startup_options::EntryKind;
-use crate::tui::screen::{Context, builtin_content};
+use crate::tui::screen_context::startup_options::EntryKind;
+use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
@@ -314,7 +314,7 @@ mod tests {
     use crate::faults::FAULTS;
     use crate::tui::app::controllers::palette_keys::{find, items};
     use crate::tui::app::state::State;
-    use crate::tui::screen::startup_options::{HomeEntry, Options, Start};
+    use crate::tui::screen_context::startup_options::{HomeEntry, Options, Start};
 
     #[test]
     fn a_part_of_a_name_finds_the_action_and_its_key() {

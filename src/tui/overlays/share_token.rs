@@ -3,8 +3,8 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::tui::screen::Context;
-use crate::tui::screen::startup_options::Shared;
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::startup_options::Shared;
 use crate::tui::widgets::drawing::{clear_area, put};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
@@ -53,7 +53,7 @@ mod tests {
     use crate::tui::app::draw;
     use crate::tui::app::state::State;
     use crate::tui::input::action::Action;
-    use crate::tui::screen::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]
     fn token_on_screen_is_complete_and_replays_the_run() {

@@ -18,8 +18,8 @@ pub(crate) mod service_graph;
 mod service_levels;
 pub mod side_by_side;
 mod sidebar;
-pub mod slide;
 pub mod summary;
+pub mod talk_slides;
 #[cfg(test)]
 mod tests;
 
@@ -27,9 +27,9 @@ use footer::next_step_hint::Next;
 use headline::Headline;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use slide::caption::Card;
 use summary::RunSummary;
 use summary::error_and_failure_types::Diagnosis;
+use talk_slides::caption::Card;
 use unicode_width::UnicodeWidthStr;
 
 use super::input::action::Action;
@@ -141,7 +141,7 @@ pub fn draw(
         draw_headline(&verdict, size, options, rows.top(size.rows()), buf);
     }
     if let Some(card) = &controls.card {
-        slide::caption::draw(card, options, &mut rows, buf);
+        talk_slides::caption::draw(card, options, &mut rows, buf);
     }
     rows.top(u16::from(size != Size::Small));
     draw_footer(&summary, options, controls, &mut rows, buf);

@@ -9,8 +9,8 @@ use ratatui::layout::Rect;
 use super::footer::next_step_hint;
 use super::headline::Headline;
 use super::sidebar::client_status;
-use super::slide::{Page, caption};
 use super::summary::RunSummary;
+use super::talk_slides::{Page, caption};
 use super::{
     Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_prompt,
     draw_topology, wrap_explanation,
@@ -216,7 +216,7 @@ fn draw_diagram(
             sequence_diagram::draw(summary.moment, options, opened, area, buf, hits);
         }
         Picture::Cluster | Picture::ServiceLevels => {
-            draw_topology(summary, options, None, area, buf, hits)
+            draw_topology(summary, options, None, area, buf, hits);
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::lab::Session;
 use crate::sim::Span;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, build_control_hints};
-use crate::tui::screen::startup_options::first_run;
+use crate::tui::screen_context::startup_options::first_run;
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
 

@@ -21,8 +21,8 @@ use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overview::Picture;
-use crate::tui::overview::slide::caption::{AnswerOption, Card};
-use crate::tui::overview::slide::{Page, Row, vote_chart};
+use crate::tui::overview::talk_slides::caption::{AnswerOption, Card};
+use crate::tui::overview::talk_slides::{Page, Row, vote_chart};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Definitions of fault, error and failure for the title slide. These terms appear below each

@@ -34,10 +34,10 @@ use super::app::state::{Overlay, State};
 use super::input::action::Action;
 use super::input::paste_detection::{self, InputItem};
 use super::input::{Code, Event, Input, Mouse};
-use super::screen::startup_options::{Options, Start};
+use super::screen_context::startup_options::{Options, Start};
 use crate::tui::app::controllers;
 use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, IS_RAW_MODE, restore};
-use crate::tui::screen::OpenScreen;
+use crate::tui::screen_context::OpenScreen;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
 const FRAME_DURATION: Duration = Duration::from_millis(33);

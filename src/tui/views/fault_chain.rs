@@ -50,7 +50,7 @@ struct Entry {
 
 impl Entry {
     fn new(style: StyleRole, name: impl IntoIterator<Item = String>, target: Selection) -> Entry {
-        Entry { style: style, name: name.into_iter().collect(), detail: Vec::new(), target }
+        Entry { style, name: name.into_iter().collect(), detail: Vec::new(), target }
     }
 
     /// Creates an empty row, used to keep the fault, error and failure columns aligned.
@@ -422,7 +422,7 @@ impl<'a> FaultContext<'a> {
             Some((fault, milestone.record))
         });
         let injection_events = injections.take(FAULTS_MAX).collect();
-        FaultContext { run: run, injection_events }
+        FaultContext { run, injection_events }
     }
 }
 
@@ -516,7 +516,7 @@ mod tests {
     use super::*;
     use crate::lab::{RunCommand, Session};
     use crate::sim::{Address, Span};
-    use crate::tui::screen::startup_options;
+    use crate::tui::screen_context::startup_options;
 
     #[test]
     fn failure_is_never_shown_beside_a_later_fault() {

@@ -15,7 +15,7 @@ use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
 use faultlab::talks::{Answer, Phase, TALKS, Talk, TalkPosition, from_replay_or_lesson, read_talk};
 use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, surprises, try_things};
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
 use faultlab::{lessons, talks};

@@ -10,7 +10,7 @@ use crossterm::event::{
     Event, KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind,
 };
 use faultlab::tui::app::draw;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use pty::Pty;
 use rand::rngs::Xoshiro256PlusPlus;

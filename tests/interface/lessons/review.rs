@@ -10,7 +10,7 @@ use faultlab::lessons::progress::Answer;
 use faultlab::lessons::{Input, LessonProgress, Tutor, find};
 use faultlab::sim::{Address, Instant, Span};
 use faultlab::tui::State;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 
 use crate::common::{press, text};
 

@@ -18,7 +18,7 @@ use faultlab::lessons::{
 use faultlab::sim::{Address, CrashDurability, Span};
 use faultlab::tui::State;
 use faultlab::tui::app::controllers;
-use faultlab::tui::screen::startup_options::{Options, OwnLesson, Start};
+use faultlab::tui::screen_context::startup_options::{Options, OwnLesson, Start};
 
 /// A lesson with one step of every kind.
 const SMALL: &str = include_str!("../../lessons/small.ron");

@@ -93,7 +93,7 @@ const UNLISTED: &[&str] = &[
     // This fault class has no key binding, so it is not registered in the public `FAULTS` array.
     "src/faults/classes/software_bug",
     // This module is not a fault class. It only adds service graph variants to other classes.
-    "src/faults/classes/fail_fast",
+    "src/faults/classes/service_variants",
     // The remaining entries are helper modules, which define nothing to register.
     "src/oracles/progress/partitioned_store",
     "src/protocols/common",

@@ -10,7 +10,7 @@ use faultlab::lab::{Change, RunCommand, Seek, Session, read_scenario};
 use faultlab::sim::{Address, EventId, FaultId, Instant, Span};
 use faultlab::tui::app::draw;
 use faultlab::tui::input::action::Action;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;

@@ -9,7 +9,7 @@ use faultlab::lab::{RunCommand, read_scenario};
 use faultlab::sim::Span;
 use faultlab::tui::app::draw;
 use faultlab::tui::input::action::{Action, Arrow};
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;

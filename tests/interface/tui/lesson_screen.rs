@@ -4,7 +4,7 @@
 use crossterm::event::KeyCode;
 use faultlab::lessons::{Input, LESSONS};
 use faultlab::tui::lab::lesson_controller::LessonController;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 
 use crate::common::{press, text};

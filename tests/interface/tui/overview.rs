@@ -8,7 +8,7 @@ use faultlab::sim::{ProcessState, Span};
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
 use faultlab::tui::input::action::Action;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;

@@ -9,8 +9,8 @@ use faultlab::tui::app::controllers;
 use faultlab::tui::app::touch_buttons::{self, Button};
 use faultlab::tui::input::Event;
 use faultlab::tui::input::keymap::{Keymap, parse};
-use faultlab::tui::screen::OpenScreen;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::OpenScreen;
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
 

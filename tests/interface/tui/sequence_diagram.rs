@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 use faultlab::lab::MilestoneEvent;
 use faultlab::sim::{EventId, Instant};
 use faultlab::tui::State;
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 
 use crate::common::{press, text};
 

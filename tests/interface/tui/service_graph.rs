@@ -6,7 +6,7 @@ use faultlab::sim::Instant;
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
 use faultlab::tui::input::action::{Action, Arrow};
-use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;

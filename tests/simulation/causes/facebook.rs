@@ -28,10 +28,10 @@ fn service_events(scenario: &Scenario) -> Vec<(u64, String, &'static str)> {
         let service = name.split('.').next().unwrap_or_default().to_owned();
         match record.what {
             EventKind::Noted(ProtocolEvent::Impaired { by }) => {
-                events.push((record.at.0, service, by))
+                events.push((record.at.0, service, by));
             }
             EventKind::Noted(ProtocolEvent::Repairs) => {
-                events.push((record.at.0, service, "repairs"))
+                events.push((record.at.0, service, "repairs"));
             }
             _ => {}
         }

@@ -53,7 +53,7 @@ impl Rule for Tampering {
         let Some(node) = record.who else { return };
         match &record.what {
             EventKind::Corrupted { spot } => {
-                log.add_event(Fact::at_node(node, ConditionKind::BitFlip(*spot)), record)
+                log.add_event(Fact::at_node(node, ConditionKind::BitFlip(*spot)), record);
             }
             EventKind::Sent { to, detail } => {
                 let causes = record.because.iter().filter_map(|it| cluster.primitive(it.id()));

@@ -10,7 +10,7 @@ use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::Scenario;
-use crate::lab::scenario::Layout;
+use crate::lab::scenario::ServiceGraph;
 use crate::lab::trace_queries::in_flight_calls::{Call, OpenCalls, Response};
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, MessageClass,
@@ -19,7 +19,7 @@ use crate::sim::{
 
 #[derive(Debug)]
 pub(super) struct Services {
-    layout: Layout,
+    layout: ServiceGraph,
     calls: OpenCalls,
     /// Request rate and latency for each (caller, callee) pair of services. A service is identified
     /// by the address of its first instance.
@@ -207,7 +207,7 @@ impl Rule for Services {
                     log.add_event(Fact::at_node(who, ConditionKind::InstanceChange(event)), record);
                 }
                 InstanceEvent::Starting => {
-                    log.add_event(Fact::at_node(who, ConditionKind::InstanceChange(event)), record)
+                    log.add_event(Fact::at_node(who, ConditionKind::InstanceChange(event)), record);
                 }
                 InstanceEvent::Added { replicas } => {
                     let kind = ConditionKind::InstanceChange(InstanceEvent::Added { replicas: 0 });

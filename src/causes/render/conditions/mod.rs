@@ -10,7 +10,7 @@ use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::Fact;
 use crate::causes::conditions::select_relevant::Step;
 use crate::lab::Scenario;
-use crate::lab::scenario::{Characteristics, Layout, QuorumRule, TimeoutReaction};
+use crate::lab::scenario::{Characteristics, QuorumRule, ServiceGraph, TimeoutReaction};
 use crate::lab::text::service_explanations::Edge;
 use crate::oracles::errors::false_suspicion;
 use crate::oracles::finding::format_exact;
@@ -101,7 +101,7 @@ const fn impairment_phrase(impairment: Impairment, nodes: usize) -> &'static str
 pub(crate) struct Narrator {
     protocol: Characteristics,
     terms: &'static Terminology,
-    layout: Option<Layout>,
+    layout: Option<ServiceGraph>,
     /// The number of nodes.
     cluster_size: usize,
 }
@@ -140,7 +140,7 @@ impl Narrator {
             (scenario.characteristics(is_custom), &scenario.protocol.entry().words);
         Narrator {
             protocol,
-            terms: terms,
+            terms,
             layout: scenario.service_graph(),
             cluster_size: scenario.nodes.into(),
         }

@@ -16,7 +16,7 @@ use crate::experiments::audit::{Audit, AuditError, DURATION_MAX, Fault, FaultRes
 use crate::lab::parse::name_lookup;
 use crate::lab::replay::MOVES_MAX;
 use crate::sim::{Rate, Span};
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 
 /// The arguments of `audit`.
 #[derive(Debug, clap::Args)]

@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 use super::round_to_tenths;
 use crate::cli::output::text_layout::{format_thousands, table};
 use crate::cli::output::trace_json::failure_id;
-use crate::lab::scenario::Layout;
+use crate::lab::scenario::ServiceGraph;
 use crate::sim::{CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
 
 /// Length of the sliding window over which the peak rate is measured, unless the run is shorter.
@@ -58,14 +58,14 @@ pub(super) struct Traffic(Vec<Dependency>);
 
 /// Accumulates call statistics from the records of a full trace.
 pub(super) struct CallCounter<'a> {
-    layout: &'a Layout,
+    layout: &'a ServiceGraph,
     /// Call statistics, keyed by the service indices of caller and callee.
     dependencies: BTreeMap<(usize, usize), Dependency>,
     first_fault: Option<Instant>,
 }
 
 impl CallCounter<'_> {
-    pub(super) fn new(layout: &Layout) -> CallCounter<'_> {
+    pub(super) fn new(layout: &ServiceGraph) -> CallCounter<'_> {
         CallCounter { layout, dependencies: BTreeMap::new(), first_fault: None }
     }
 

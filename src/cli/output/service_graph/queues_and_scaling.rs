@@ -6,7 +6,7 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 
 use crate::cli::output::text_layout::{count, definitions, format_thousands};
-use crate::lab::scenario::Layout;
+use crate::lab::scenario::ServiceGraph;
 use crate::lab::service_levels::percentile;
 use crate::oracles::finding::format_rounded;
 use crate::sim::{
@@ -65,13 +65,13 @@ pub(super) struct Operations {
 
 /// Collects [`Operations`] from a full trace.
 pub(super) struct OperationsCollector<'a> {
-    layout: &'a Layout,
+    layout: &'a ServiceGraph,
     operations: Operations,
     standby: BTreeSet<Address>,
 }
 
 impl OperationsCollector<'_> {
-    pub(super) fn new(layout: &Layout) -> OperationsCollector<'_> {
+    pub(super) fn new(layout: &ServiceGraph) -> OperationsCollector<'_> {
         OperationsCollector { layout, operations: Operations::default(), standby: BTreeSet::new() }
     }
 

@@ -164,7 +164,7 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
                     self.armed_timers.push((node, timer));
                 }
                 Effect::Disarm(timer) => {
-                    self.armed_timers.retain(|armed| *armed != (node, timer.clone()))
+                    self.armed_timers.retain(|armed| *armed != (node, timer.clone()));
                 }
                 Effect::Note(ProtocolEvent::Decided { slot, entry }) => self.decide(slot, entry),
                 Effect::Note(_) | Effect::Answer { .. } => {}

@@ -4,7 +4,7 @@ use crate::faults::{Change, FaultSpec, Target};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::scenario::{Mechanism, Scenario, resolve_service_graph};
-use crate::protocols::mesh::{Layout, NeedSpec, PartSpec, ResolvedService};
+use crate::protocols::mesh::{NeedSpec, PartSpec, ResolvedService, ServiceGraph};
 use crate::sim::Span;
 
 /// The two texts of a warning: why a fault or setting has no effect, and what to write instead.
@@ -72,7 +72,7 @@ fn is_queue(part: &ResolvedService) -> bool {
     part.spec.message_queue.is_some()
 }
 
-fn fault_warning(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
+fn fault_warning(layout: &ServiceGraph, fault: &FaultSpec) -> Option<Advice> {
     let is_target = |part: &&ResolvedService| match fault.target() {
         Some(Target::Node(node)) => part.copies().any(|it| it == *node),
         Some(Target::Nodes(nodes)) => part.copies().any(|it| nodes.contains(&it)),

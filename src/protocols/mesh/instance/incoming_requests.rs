@@ -127,10 +127,10 @@ impl Step<'_> {
         }
         match origin {
             WorkOrigin::RunningProbe(probe) => {
-                self.on_probe_calls_finished(probe, id, result.err())
+                self.on_probe_calls_finished(probe, id, result.err());
             }
             WorkOrigin::QueueDelivery(message, _) => {
-                self.on_delivery_result(message, result.err().map(|it| it.1))
+                self.on_delivery_result(message, result.err().map(|it| it.1));
             }
             WorkOrigin::CacheRevalidation => {}
             WorkOrigin::LeaseRenewal => self.on_renewal(answer.serves()),

@@ -78,14 +78,14 @@ impl<'a> Step<'a> {
                     });
                 }
                 Message::Probe { call } => {
-                    self.on_request(WorkOrigin::IncomingProbe(from, call).into())
+                    self.on_request(WorkOrigin::IncomingProbe(from, call).into());
                 }
                 Message::Answer { call, with } => self.on_response(from, call, with),
                 Message::Well => self.on_healthy_report(from),
                 Message::Leaving => self.on_instance_shutdown(from),
                 Message::Load { busy, is_active } => self.record_load(from, busy, is_active),
                 Message::May { call, part, copies } => {
-                    self.on_approval_request(from, call, part, copies)
+                    self.on_approval_request(from, call, part, copies);
                 }
                 Message::Stop { confirm } => self.stop(from, confirm),
                 Message::Start => self.start(),

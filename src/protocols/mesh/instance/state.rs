@@ -13,7 +13,7 @@ use crate::mechanisms::circuit_breaker::Breaker;
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 use crate::protocols::mesh::human_operators::People;
-use crate::protocols::mesh::{Answer, Kind, Layout, NeedSpec, ResolvedService};
+use crate::protocols::mesh::{Answer, Kind, NeedSpec, ResolvedService, ServiceGraph};
 use crate::sim::{Address, CallFailure, CallId, Instant, ProbeKind};
 
 /// The reason that an instance is doing a piece of work: an incoming request or an internal task.
@@ -248,7 +248,7 @@ pub struct State {
 }
 
 impl State {
-    pub(crate) fn new(me: Address, part: &ResolvedService, layout: &Layout) -> State {
+    pub(crate) fn new(me: Address, part: &ResolvedService, layout: &ServiceGraph) -> State {
         let line = |(need, callee): (usize, &usize)| {
             DependencyState::new(me, &layout.parts[*callee], part.need(need))
         };

@@ -48,8 +48,8 @@ pub(super) fn check(part: &PartSpec) -> Checked {
     check_autoscale(part)
 }
 
-/// Fails if `part` is a traffic source and any of `fields`, given as (name, whether it is set), is
-/// set.
+/// Fails if a service that only generates traffic sets any of `fields`. Each entry is a field name
+/// and whether it is set.
 pub(super) fn reject_on_traffic_source(
     part: &PartSpec,
     fields: &[(&'static str, bool)],

@@ -198,7 +198,7 @@ impl Protocol for Paxos {
     }
 
     fn step(&self, state: &mut State, event: Event<Paxos>, out: &mut Outbox<Paxos>) {
-        Step { paxos: self, state: state, out, unsaved: false }.handle(&event);
+        Step { paxos: self, state, out, unsaved: false }.handle(&event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {

@@ -229,7 +229,7 @@ impl ActiveFaults {
                 self.settings.push(ActiveMisconfig { fault, applied, setting });
             }
             FaultPrimitive::Early { .. } => {
-                self.early_sends.push(ActiveEarlySend { fault, applied })
+                self.early_sends.push(ActiveEarlySend { fault, applied });
             }
             _ => {}
         }

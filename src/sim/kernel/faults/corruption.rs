@@ -57,7 +57,7 @@ impl Kernel {
             }
             CorruptionSite::Disk => self.program.disk_mut(who.index()).flip_at(self.now, bit),
             CorruptionSite::Transit | CorruptionSite::Core => {
-                node.faults.flips.push(ActiveBitFlips { fault, applied, site: site, rate });
+                node.faults.flips.push(ActiveBitFlips { fault, applied, site, rate });
                 return;
             }
         };

@@ -79,11 +79,7 @@ impl Kernel {
                 }
                 StartCondition::OnLeader => {
                     let primitive = Arc::new(primitive.clone());
-                    self.awaiting_leader.push(AwaitingLeader {
-                        fault,
-                        injected,
-                        primitive: primitive,
-                    });
+                    self.awaiting_leader.push(AwaitingLeader { fault, injected, primitive });
                 }
             }
         }
@@ -114,7 +110,7 @@ impl Kernel {
         }
         let Some(primitive) = self.resolve_primitive(primitive) else {
             let primitive = Arc::new(primitive.clone());
-            self.awaiting_leader.push(AwaitingLeader { fault, injected, primitive: primitive });
+            self.awaiting_leader.push(AwaitingLeader { fault, injected, primitive });
             return;
         };
         let primitive = Arc::new(primitive);

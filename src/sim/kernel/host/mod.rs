@@ -22,7 +22,7 @@ use crate::sim::protocol::signatures::ByzantineSigner;
 use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::protocol::{MessageSummary, NodeStatus, Report, TimerKind, WriteId};
 use crate::sim::rng::{Identity, KeyedRng};
-use crate::sim::snapshot::{RunningTimer, Utilisation};
+use crate::sim::state_views::{RunningTimer, Utilisation};
 use crate::sim::time::{Instant, Span};
 
 /// Handle to a protocol message, which the protocol host stores until it is delivered or discarded.

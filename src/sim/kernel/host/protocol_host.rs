@@ -18,7 +18,7 @@ use crate::sim::protocol::{
     Event, Flip, MessageSummary, NodeStatus, Protocol, Report, TimerKind, WriteId,
 };
 use crate::sim::rng::{Identity, KeyedRng};
-use crate::sim::snapshot::{RunningTimer, Utilisation};
+use crate::sim::state_views::{RunningTimer, Utilisation};
 use crate::sim::time::{Instant, Span};
 
 /// The protocol-specific state of one node instance.

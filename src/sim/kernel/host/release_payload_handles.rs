@@ -28,7 +28,7 @@ impl Kernel {
         match *effect {
             HostEffect::Send { handle, .. } => self.program.discard(handle),
             HostEffect::Arm { timer, .. } | HostEffect::Disarm(timer) => {
-                self.program.release_timer_key(timer)
+                self.program.release_timer_key(timer);
             }
             HostEffect::Save => self.program.discard_write(),
             HostEffect::Answer { .. } | HostEffect::Note(_) | HostEffect::Trace(_) => {}
@@ -48,7 +48,7 @@ impl Kernel {
     pub(crate) fn duplicate_handles(&mut self, pending: &mut PendingEvent) {
         match pending {
             PendingEvent::Deliver(envelope) => {
-                envelope.payload = self.copy_payload(envelope.payload)
+                envelope.payload = self.copy_payload(envelope.payload);
             }
             PendingEvent::Timer { timer, .. } => *timer = self.program.copy_key(*timer),
             _ => {}

@@ -13,7 +13,7 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::screen::builtin_content;
+use crate::tui::screen_context::builtin_content;
 use crate::tui::{home, lesson};
 
 /// Number of rows that Page Up and Page Down scroll.

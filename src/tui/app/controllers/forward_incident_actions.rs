@@ -4,7 +4,7 @@ use crate::tui::app::state::State;
 use crate::tui::incident;
 use crate::tui::incident::Handled;
 use crate::tui::input::action::Action;
-use crate::tui::screen::OpenScreen;
+use crate::tui::screen_context::OpenScreen;
 
 /// Handles an action that behaves differently while an incident is being replayed. Returns whether
 /// the action was handled.

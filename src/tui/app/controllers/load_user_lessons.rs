@@ -4,7 +4,7 @@ use crate::tui::app::controllers;
 use crate::tui::app::state::State;
 use crate::tui::home::user_lessons;
 use crate::tui::home::user_lessons::UserLesson;
-use crate::tui::screen::startup_options::HomeEntry;
+use crate::tui::screen_context::startup_options::HomeEntry;
 
 /// Returns the home screen entries for the user's lessons.
 pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {

@@ -9,7 +9,7 @@ use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::screen::OpenScreen;
+use crate::tui::screen_context::OpenScreen;
 
 /// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
 /// any action only unblanks it.

@@ -117,7 +117,7 @@ pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
     let Some(last) = times.len().checked_sub(1) else { return false };
     match (action, lab.selected_chain_event) {
         (Action::Move(Arrow::Down), step) => {
-            lab.selected_chain_event = Some(step.map_or(0, |it| last.min(it + 1)))
+            lab.selected_chain_event = Some(step.map_or(0, |it| last.min(it + 1)));
         }
         (Action::Move(Arrow::Up), step) => {
             lab.selected_chain_event = Some(step.map_or(last, |it| it.saturating_sub(1)));

@@ -11,8 +11,8 @@ use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::{Key, action};
 use crate::tui::lab::{Lab, new_branch_message};
 use crate::tui::overlays::palette::Palette;
-use crate::tui::screen::startup_options;
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options;
+use crate::tui::screen_context::startup_options::Start;
 
 /// Opens the full-screen page that `action` asks for, restoring any results that it computed
 /// earlier.

@@ -5,8 +5,8 @@ use crate::tui::app::state::State;
 use crate::tui::home::Choice;
 use crate::tui::home::entries::{Section, Target, entries};
 use crate::tui::input::action::Arrow;
-use crate::tui::screen::startup_options::HomeEntry;
-use crate::tui::screen::{OpenScreen, builtin_content};
+use crate::tui::screen_context::startup_options::HomeEntry;
+use crate::tui::screen_context::{OpenScreen, builtin_content};
 use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.

@@ -11,7 +11,7 @@ use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_run::ComparisonView;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::screen::startup_options::Start;
+use crate::tui::screen_context::startup_options::Start;
 
 /// Maximum length of a prompt's text, in characters. The longest input is a learner's justification
 /// of an answer.

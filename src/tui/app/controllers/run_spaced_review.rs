@@ -8,7 +8,7 @@ use crate::lessons::{LESSONS, LessonProgress, Tutor};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::{LessonController, Review};
-use crate::tui::screen::OpenScreen;
+use crate::tui::screen_context::OpenScreen;
 
 fn due_cards(state: &State) -> Vec<Card> {
     let stored = |name: &str| (name.to_owned(), (state.options.kept)(name).unwrap_or_default());

@@ -17,7 +17,7 @@ use crate::lab::Origin;
 use crate::tui::input::Code;
 use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
-use crate::tui::screen::builtin_content;
+use crate::tui::screen_context::builtin_content;
 
 /// The protocols listed first in the table of protocols and failure classes: one from each protocol
 /// family.

@@ -15,7 +15,7 @@ use crate::tui::boards::outcome_cell::LEGEND;
 use crate::tui::boards::scrolling_table::Grid;
 use crate::tui::boards::tolerance_table::{describe_assumptions, display_name};
 use crate::tui::input::action;
-use crate::tui::screen::{Context, builtin_content};
+use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
@@ -276,7 +276,7 @@ fn describe<'a>(
     }
     prose.add_blank_row(4);
     let mut offer = |key, text: &str| {
-        prose.add_hanging(0, (StyleRole::Accent, key), 6, (StyleRole::Text, text))
+        prose.add_hanging(0, (StyleRole::Accent, key), 6, (StyleRole::Text, text));
     };
     offer("Enter", "inject it into a live cluster");
     if let See::Lesson(name) = &term.see {

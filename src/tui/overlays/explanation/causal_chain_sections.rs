@@ -33,7 +33,7 @@ pub(super) struct Section {
 /// Builds the fault, error and failure sections for a causal chain. Without a chain, describes the
 /// run's latest faults instead.
 pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
-    let section = |label, style, (name, events)| Section { label, style: style, name, events };
+    let section = |label, style, (name, events)| Section { label, style, name, events };
     [
         section("FAULT", StyleRole::Active, fault(lab, chain)),
         section("ERROR", StyleRole::Error, error(lab, chain)),

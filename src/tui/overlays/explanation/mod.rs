@@ -16,7 +16,7 @@ use crate::sim::Instant;
 use crate::sim::display_names::join_with_and;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
@@ -244,7 +244,7 @@ mod tests {
     use crate::tui::app::draw;
     use crate::tui::app::state::State;
     use crate::tui::input::action::variant;
-    use crate::tui::screen::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{Options, Start};
 
     /// Opens a scenario and lets it run for some virtual seconds.
     fn opened(name: &str, seconds: u64) -> State {

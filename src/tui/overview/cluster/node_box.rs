@@ -93,8 +93,8 @@ impl<'a> Painter<'a> {
         Painter {
             leader: summary.rightful(),
             longest_log: lengths.max().unwrap_or(0),
-            summary: summary,
-            target: target,
+            summary,
+            target,
             is_question_open: options.asks,
         }
     }
@@ -233,7 +233,7 @@ impl<'a> Painter<'a> {
     fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Line> {
         let mut notes = Vec::new();
         let mut note = |wordings: &[&str], style: StyleRole| {
-            notes.extend(first_fitting(wordings, room, style))
+            notes.extend(first_fitting(wordings, room, style));
         };
         let (role, terms) = (node.glance.role, self.summary.moment.words());
         if let Some(versions) = &self.summary.stories
@@ -280,7 +280,7 @@ impl<'a> Painter<'a> {
                 note(&[&format!("stale {}", terms.role(role))], StyleRole::Error);
             }
             (ProcessState::Paused, ..) if !self.is_question_open => {
-                note(&[terms.role(role)], StyleRole::Muted)
+                note(&[terms.role(role)], StyleRole::Muted);
             }
             (ProcessState::Up, Some(old), Some(leader))
                 if old != leader.address && role == Role::Follower =>

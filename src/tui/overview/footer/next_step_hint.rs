@@ -9,8 +9,8 @@ use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::summary::error_and_failure_types::FaultEffect;
 
-/// The suggested faults in order, as (digit of the failure class, prompt). A `#` in the prompt is
-/// replaced with the fault's target.
+/// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`
+/// in the prompt is replaced with the fault's target.
 const PROMPTS: [(char, &str); 9] = [
     ('1', "Crash #. Which node notices first?"),
     ('8', "Partition #. Does it notice?"),

@@ -68,7 +68,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
             Some(Op::Read { key }) => format!("read k{key}   {brief}"),
             None => brief.clone(),
         };
-        ClientStatus { client, style: style, text, brief }
+        ClientStatus { client, style, text, brief }
     };
     (1..=summary.moment.scene.clients).map(Address::Client).map(status).collect()
 }
@@ -116,7 +116,7 @@ pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
                 (StyleRole::Active, format!("reports {} unhealthy", names(nodes, 2)), brief)
             }
         };
-        ClientStatus { client: monitor, style: style, text, brief }
+        ClientStatus { client: monitor, style, text, brief }
     };
     (1..=summary.moment.scene.monitors).map(Address::Monitor).map(status).collect()
 }

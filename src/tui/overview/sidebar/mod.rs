@@ -37,12 +37,7 @@ struct Row {
 
 impl Row {
     fn new(style: StyleRole, wordings: Vec<String>) -> Row {
-        Row {
-            prefix: (style, String::new()),
-            style: style,
-            texts: wordings,
-            target: Selection::Nothing,
-        }
+        Row { prefix: (style, String::new()), style, texts: wordings, target: Selection::Nothing }
     }
 
     fn heading(title: &str, note: String) -> Row {

@@ -40,10 +40,7 @@ pub(crate) fn recent(summary: &RunSummary<'_>, most: usize) -> Vec<Event> {
         if events.len() == most {
             break;
         }
-        events.push((
-            finding,
-            Event { at: milestone.at, style: style, texts: wordings, occurrences },
-        ));
+        events.push((finding, Event { at: milestone.at, style, texts: wordings, occurrences }));
     }
     events.into_iter().rev().map(|(_, event)| event).collect()
 }

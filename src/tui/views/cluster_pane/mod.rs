@@ -106,7 +106,7 @@ struct Phrase {
 
 impl Phrase {
     fn new(drop_order: u8, style: StyleRole, text: impl Into<String>) -> Phrase {
-        Phrase { drop_order, style: style, separator: ", ", text: text.into() }
+        Phrase { drop_order, style, separator: ", ", text: text.into() }
     }
 
     /// Creates a phrase of the cluster summary that is preceded by " · " instead of a comma.
@@ -244,7 +244,7 @@ fn draw_nodes(
     let mut used = area.top();
     for (node, place) in &flow.cells {
         let snapshot = &run.scene.nodes[*node];
-        let node = node_card::Node { snapshot, cluster, run: run };
+        let node = node_card::Node { snapshot, cluster, run };
         let target = Selection::Member(snapshot.address);
         match flow.density {
             Density::Card => node.draw_card(options, *place, buf),

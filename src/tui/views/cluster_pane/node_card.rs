@@ -238,7 +238,7 @@ impl Node<'_> {
         match terms.epoch.get(..1) {
             None => {}
             Some(letter) if room < EPOCH_NAME_MIN_WIDTH => {
-                parts.push(format!("{letter}{}", status.epoch))
+                parts.push(format!("{letter}{}", status.epoch));
             }
             Some(_) => parts.push(terms.epoch(status.epoch)),
         }

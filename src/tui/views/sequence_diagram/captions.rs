@@ -30,7 +30,7 @@ pub(super) fn message_captions(
         _ if message.is_lost() => return (StyleRole::Text, with_outcome("is dropped")),
         _ if message.is_in_flight() => return (StyleRole::Text, with_outcome("in flight")),
         Some(QuorumReached::Now) => {
-            captions.push(diagram_captions::quorum_caption(detail).to_owned())
+            captions.push(diagram_captions::quorum_caption(detail).to_owned());
         }
         _ if *detail.kind == CALL && is_retry(message) => {
             captions.push(format!("{from} retries at {}", message.receivers[0].to));

@@ -76,10 +76,10 @@ fn draw_window(
         (&diagram_rows[..], selected.map(|place| diagram_rows[place].record));
     let mut paint = Painter {
         window,
-        diagram_rows: diagram_rows,
+        diagram_rows,
         history: &history,
         columns: &columns,
-        options: options,
+        options,
         selected,
         area,
         buf,

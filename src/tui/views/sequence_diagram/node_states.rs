@@ -43,7 +43,7 @@ impl StateHistory {
             let Some(who) = record.who else { continue };
             match &record.what {
                 EventKind::Life(process_state) => {
-                    history.set_process_state(who, record.id, *process_state)
+                    history.set_process_state(who, record.id, *process_state);
                 }
                 EventKind::Noted(ProtocolEvent::Role { role, .. }) => {
                     history.set_leader(who, record.id, role.is_alone());
@@ -101,7 +101,7 @@ impl StateHistory {
             who,
             id,
             NodeState {
-                process_state: process_state,
+                process_state,
                 leader_since: old.leader_since.filter(|_| process_state != ProcessState::Down),
             },
         );

@@ -210,7 +210,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
             )
         };
         let marked_lifelines = session.targets_of(id).unwrap_or_default().to_vec();
-        remarks.push(Annotation { record_id, captions, marked_lifelines, style: style });
+        remarks.push(Annotation { record_id, captions, marked_lifelines, style });
     }
     let found = session.signals_before(until).take(SIGNALS_MAX).filter_map(Signal::raised);
     let mut found: Vec<&Finding> =
@@ -237,12 +237,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
             let captions =
                 vec![fault_descriptions::headline(&session.evidence(finding)), violation];
             let record_id = finding.event;
-            remarks.push(Annotation {
-                record_id,
-                captions,
-                marked_lifelines: Vec::new(),
-                style: style,
-            });
+            remarks.push(Annotation { record_id, captions, marked_lifelines: Vec::new(), style });
         }
     }
     remarks.sort_by_key(|remark| remark.record_id);

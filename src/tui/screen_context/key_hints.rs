@@ -7,7 +7,7 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{KEYS, key_hint, target_key_hint};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::overview::{Controls, Picture};
-use crate::tui::screen::Context;
+use crate::tui::screen_context::Context;
 
 /// The key hints that are listed first while two runs are shown side by side.
 const COMPARISON_KEYS: [(&[Action], &str); 3] = [
