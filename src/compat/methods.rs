@@ -9,7 +9,7 @@ use crate::lab::{Driver, RunCommand, Session, Trial};
 use crate::lessons::Tutor;
 use crate::lessons::conditions::NamedEvents;
 use crate::mechanisms::load_balancer::LoadBalancer;
-use crate::oracles::impact_score::FailureImpact;
+use crate::oracles::run_failure_impact::FailureImpact;
 use crate::oracles::state::ground_truth::{Cut, EpochLeader};
 use crate::oracles::state::log_tracker::{Log, LogTracker};
 use crate::oracles::state::observed_health::{MonitorConfig, ObservedHealth};

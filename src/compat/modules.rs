@@ -67,7 +67,7 @@ pub mod workloads {
 
 pub mod oracles {
     pub mod toll {
-        pub use crate::oracles::impact_score::{FailureImpact as Toll, *};
+        pub use crate::oracles::run_failure_impact::{FailureImpact as Toll, *};
     }
     pub use crate::oracles::state::{
         client_history as history, ground_truth as truth, log_tracker as ledger,

@@ -17,9 +17,9 @@ pub mod errors;
 pub mod failures;
 pub mod finding;
 pub(crate) mod finding_facts;
-pub mod impact_score;
 mod oracle_set;
 pub mod progress;
+pub mod run_failure_impact;
 pub mod state;
 #[cfg(test)]
 mod test_support;

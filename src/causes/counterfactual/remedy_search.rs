@@ -19,7 +19,7 @@ use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::Subject;
 use crate::oracles::client_harm::{Harm, HarmLog};
-use crate::oracles::impact_score::GIVEN_UP;
+use crate::oracles::run_failure_impact::GIVEN_UP;
 use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
 /// Limits the length of a rerun, as a multiple of the original run's event count. `EVENTS_MARGIN`

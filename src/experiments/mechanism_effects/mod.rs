@@ -25,7 +25,7 @@ use crate::lab::scenario::{PlannedFault, ServiceSpec, builtin};
 use crate::lab::session::scenario_variant::name_of;
 use crate::lab::{Change, Report, Scenario, Trial, read_scenario};
 use crate::oracles::display_names::Category;
-use crate::oracles::impact_score::FailureImpact;
+use crate::oracles::run_failure_impact::FailureImpact;
 use crate::oracles::{History, Severity, State, Verdict, display_names};
 use crate::protocols::{self, Entry};
 use crate::sim::{Address, Instant, Span, TraceLevel};

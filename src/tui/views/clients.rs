@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{RECORDS_READ_MAX, draw_pane_border, is_selected, node_health};
+use super::{RECORDS_READ_MAX, client_vs_monitor_health, draw_pane_border, is_selected};
 use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
@@ -113,7 +113,7 @@ fn draw_monitors(
     let mut used = 0;
     let room = Rect { height: area.height / 2, ..area };
     for ((monitor, row), place) in
-        node_health::monitor_summaries(run, options).iter().zip(rows(room))
+        client_vs_monitor_health::monitor_summaries(run, options).iter().zip(rows(room))
     {
         row.draw(place, buf);
         let target = Selection::Member(*monitor);

@@ -6,7 +6,7 @@ use ratatui::layout::{Rect, Size};
 
 use super::fault_chain::severity_glyph;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{clients, draw_pane_border, node_health};
+use super::{client_vs_monitor_health, clients, draw_pane_border};
 use crate::lab::Session;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::message_label;
@@ -94,9 +94,10 @@ fn lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> (Strin
                 plain(node.map_or_else(Vec::new, |node| node_rows(run, options, &node, size))),
             )
         }
-        Selection::Member(who @ Address::Monitor(_)) => {
-            (who.to_string(), plain(node_health::monitor_rows(run, options, who, size)))
-        }
+        Selection::Member(who @ Address::Monitor(_)) => (
+            who.to_string(),
+            plain(client_vs_monitor_health::monitor_rows(run, options, who, size)),
+        ),
         Selection::Member(who) => (who.to_string(), plain(client_rows(run, options, who))),
         Selection::Link(from, to) => {
             (format!("{from} → {to}"), plain(link_rows(run, options, from, to)))
@@ -152,7 +153,7 @@ fn node_rows<'a>(
             ));
         }
     }
-    lines.extend(node_health::node_rows(run, options, scene.address, size));
+    lines.extend(client_vs_monitor_health::node_rows(run, options, scene.address, size));
     if scene.life == ProcessState::Down {
         lines.push(heading(options, "last state before the crash"));
     }

@@ -6,6 +6,7 @@
 //! To add a view, create a module with a type that implements `View`, add a `Pane` variant, list
 //! the type in `VIEWS`, and give it a position in `pane_layout`.
 
+mod client_vs_monitor_health;
 pub mod clients;
 pub mod cluster_pane;
 pub mod diagnostic_log;
@@ -13,7 +14,6 @@ pub mod events;
 pub mod fault_chain;
 pub mod inspector;
 mod messages_in_flight;
-mod node_health;
 pub mod pane_layout;
 pub mod sequence_diagram;
 pub mod timeline;

@@ -10,9 +10,9 @@ use crate::lab::FaultStatus;
 use crate::lab::session::track_service_calls::Phase;
 use crate::oracles::state::observed_health::Cell;
 use crate::sim::{Address, CrashDurability, NodeSnapshot, ProcessState, Role, Span};
+use crate::tui::views::client_vs_monitor_health;
+use crate::tui::views::client_vs_monitor_health::Status;
 use crate::tui::views::fault_chain::status_style;
-use crate::tui::views::node_health;
-use crate::tui::views::node_health::Status;
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::event_glyphs::{awaits_leader, group, life_mark, role_mark};
 use crate::tui::widgets::styled_row::{Row, rows};
@@ -104,11 +104,12 @@ impl Node<'_> {
         if let Some(stage) = self.fault_status() {
             row.add(status_style(stage), stage.glyph().to_string());
         }
-        let views = node_health::observed_health(self.run);
-        if let Some((_, active)) = node_health::most_divergent_monitor(views, self.snapshot.address)
+        let views = client_vs_monitor_health::observed_health(self.run);
+        if let Some((_, active)) =
+            client_vs_monitor_health::most_divergent_monitor(views, self.snapshot.address)
             && active.cell != Cell::Well
         {
-            let (glyph, style) = node_health::mark(active.cell);
+            let (glyph, style) = client_vs_monitor_health::mark(active.cell);
             row.add(style, glyph.to_string());
         }
         row.draw(Rect { width: area.width.saturating_sub(1), ..area }, buf);
@@ -155,12 +156,16 @@ impl Node<'_> {
         let mut rows = vec![self.header_row(options, width)];
         rows.extend(Some(self.log(options, width)).filter(|row| !row.is_empty()));
         rows.extend(self.faults(options));
-        let (healthy, unhealthy) =
-            match node_health::summary_row(self.run, options, self.snapshot.address, width) {
-                Some((Status::Healthy, row)) => (Some(row), None),
-                Some((_, row)) => (None, Some(row)),
-                None => (None, None),
-            };
+        let (healthy, unhealthy) = match client_vs_monitor_health::summary_row(
+            self.run,
+            options,
+            self.snapshot.address,
+            width,
+        ) {
+            Some((Status::Healthy, row)) => (Some(row), None),
+            Some((_, row)) => (None, Some(row)),
+            None => (None, None),
+        };
         rows.extend(unhealthy);
         rows.extend(self.links(options, width));
         rows.extend(self.suspicion(options, width));
