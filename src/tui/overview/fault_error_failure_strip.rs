@@ -120,8 +120,9 @@ fn fault_column(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width:
     let is_short = name.width() <= usize::from(width);
     let variant = if is_short { "" } else { faults::variant(spec).title() };
     let short = if is_short { "" } else { fault_descriptions::mark(spec) };
-    // While a crash-recovery fault with a durable disk is active, the text "restarts in …" already
-    // says what it is. So if space is short, drop the fault's subtype name first.
+    // `is_implied` means that the fault's subtype name can be omitted to save space. This holds for
+    // an active crash-recovery with a durable disk, which the text "restarts in …" already
+    // identifies.
     let is_plain = matches!(spec, FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. });
     let is_implied = is_plain && shown_fault.stage == FaultStatus::Active;
     let is_other = |(fault, stage): &&(Fault, FaultStatus)| {
@@ -173,8 +174,8 @@ fn fault_state(summary: &RunSummary<'_>, shown_fault: &ShownFault<'_>) -> String
     }
 }
 
-/// The error shown in the overview's ERROR column. The explanation panel uses it to report that
-/// error under the same name.
+/// The error shown in the overview's ERROR column. The panel that explains a failure reads this, so
+/// that both call the error by the same name.
 #[derive(Debug)]
 pub(in crate::tui) struct ShownError {
     /// The fault shown in the overview's FAULT column, if any.
@@ -229,8 +230,8 @@ fn error_column(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
     }
 }
 
-/// If a crash wiped a node's disk, returns text about the lost data for the ERROR column. It is
-/// shown in preference to later errors, which are only consequences of that loss and depend on
+/// If a crash wiped a node's disk, returns a description of the lost data. The ERROR column shows
+/// this rather than any later error, since those only follow from the data loss and vary with
 /// timing.
 fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<String> {
     let cause = summary.corrupting_fault(diagnosis.violation());

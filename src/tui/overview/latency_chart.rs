@@ -53,7 +53,7 @@ pub(super) fn gutter(width: u16, has_slo: bool) -> u16 {
     }
 }
 
-/// The data on display: one bucket per column.
+/// The data of the latency chart: one time bucket of requests per screen column.
 #[derive(Debug)]
 struct Series {
     start: Instant,
@@ -95,7 +95,8 @@ impl Series {
                 _ => bucket.slowest = bucket.slowest.max(request.latency),
             }
         }
-        // During an outage nothing finishes, so the newest bar shows the longest current wait.
+        // Raise the newest bar to the age of the oldest open request. Otherwise the chart would
+        // show nothing during an outage, when no request finishes.
         if let (Some((_, waited)), Some(column)) =
             (summary.calls.waiting.filter(|_| fixed.is_none()), series.column(now))
         {

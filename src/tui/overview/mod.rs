@@ -274,15 +274,16 @@ fn draw_services_body(
     let levels = summary.levels.as_ref().filter(|_| !options.asks);
     let panel = levels.map_or(1, |levels| service_levels::height(levels, area.width) + 1);
     let side = if area.width >= 148 { 42 } else { 31 };
-    // Candidate layouts, best first: (rows below the graph, sidebar width, minimum box height).
+    // Candidate layouts, best first. Each is (rows reserved for the service levels below the graph,
+    // sidebar width, minimum height of a service's box).
     let choices = [(panel, side, 5), (panel, 0, 4), (1, side, 5)];
     let graph = |(below, side, _): (u16, u16, u16)| Rect {
         width: area.width.saturating_sub(if side > 0 { side + 2 } else { 0 }),
         height: area.height.saturating_sub(below),
         ..area
     };
-    // Test each layout with extra width set aside, as much again as its sidebar takes. A sidebar is
-    // thus shown only if the graph also has room for its edge labels.
+    // When testing whether the graph fits beside a sidebar, subtract the sidebar's width twice. A
+    // sidebar is then shown only if the graph has spare room for its edge labels.
     let areas = choices.map(|choice| {
         let at = graph(choice);
         (Rect { width: at.width.saturating_sub(choice.1), ..at }, choice.2)
@@ -477,13 +478,14 @@ fn draw_headline(
             x = x.max(canvas.put(area.x, area.y + row, &text, verdict.ink));
         }
     }
-    // Start the explanation in a fixed column, unless the headline extends past it.
+    // Start the explanation at a fixed fraction of the width, or just after the headline if the
+    // headline is wider than that.
     let x = (x + 2).max(area.x + area.width * if size == Size::Small { 8 } else { 11 } / 20);
     let room = usize::from(area.right().saturating_sub(x));
     let says = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
     let lines = wrap_explanation(&says, room, usize::from(area.height));
-    // Centre the explanation vertically beside `Size::Huge` letters. Beside smaller letters, start
-    // it one row down if it fits, because they fill only the lower half of their top row.
+    // Beside a `Size::Huge` headline, centre the explanation vertically. Smaller letters begin half
+    // a row down, so start the explanation in the second row if there is room.
     let free = area.height.saturating_sub(lines.len() as u16);
     let top = if size == Size::Huge { free.div_ceil(2) } else { free.min(1) };
     for (row, (style, line)) in (top..area.height).zip(lines) {

@@ -33,7 +33,7 @@ const SILENCE_THRESHOLD: Span = Span::millis(150);
 pub struct ObserverGroup {
     /// The nodes, clients or monitors whose combined knowledge is shown.
     pub members: Vec<Address>,
-    /// Caption that describes what the observers see in all of the runs.
+    /// A caption shared by the runs being compared, which describes what the observers see.
     pub told: String,
 }
 
@@ -149,8 +149,8 @@ pub(super) fn draw(
         put_fitting(&mut canvas, (area.x + NAME_COLUMN_WIDTH.min(area.width / 6), y), text, style);
         y += 1;
     }
-    // Add a status row for each observer that is a client or a monitor. Skip a monitor that is the
-    // only observer, because its reports already appear beside each node.
+    // Add a status row for each observer that is a client or a monitor. If the only observer is a
+    // monitor, add no row: its reports already appear beside each node.
     let is_listed = |status: &client_status::ClientStatus| {
         members.contains(&status.client) && !(monitor.is_some() && members.len() == 1)
     };

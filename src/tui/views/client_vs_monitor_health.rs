@@ -26,8 +26,8 @@ const WIDE_TABLE_WIDTH: u16 = 79;
 /// Width of the status column in the wide form of the health table.
 const STATUS_WIDTH: usize = 24;
 const DURATION_WIDTH: usize = 8;
-/// Headings of the health table's four duration columns, in the order of `Cell::ALL`. Each says who
-/// saw a problem with the node during that time.
+/// Headings of the health table's four duration columns, in the order of `Cell::ALL`. For example,
+/// "monitor" heads the total time during which only the monitor saw a problem with the node.
 const DURATION_HEADINGS: [&str; 4] = ["neither", "monitor", "clients", "both"];
 
 /// Returns each node's health as observed by clients and monitors.
@@ -152,8 +152,8 @@ pub(super) fn summary_row<'a>(
             format!("{word}: monitor {monitor} reports unhealthy")
         }
     };
-    // Shorten `Undetected` to "no alert". The word "undetected" alone could be wrong: other nodes
-    // may already suspect a node that the monitor has not noticed.
+    // In the short form, write "no alert" for `Undetected`. Only the monitor has missed the
+    // problem; "undetected" would wrongly imply that no other node suspects it either.
     let short = if status == Status::Undetected { "no alert" } else { word };
     let text = first_fit([&long, short], width.saturating_sub(2));
     Some((status, Row::new(options.theme).say(style, format!("{glyph} {text}"))))
@@ -286,8 +286,9 @@ fn seconds(span: Span) -> String {
     }
 }
 
-/// The statuses that a monitor's summary row lists, in display order. Each comes with the words
-/// that follow the probe's name, as in "<probe> passes, client requests fail".
+/// The statuses that a monitor's summary row lists, in display order, each with its description.
+/// The row puts the name of the monitor's probe before the description: "<probe> passes, client
+/// requests fail".
 const SUMMARY_STATUSES: [(Status, &str); 6] = [
     (Status::Gray, "passes, client requests fail"),
     (Status::Undetected, "has not raised an alarm"),

@@ -18,8 +18,8 @@ use crate::tui::widgets::styled_row::{Row, count, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
-/// If the selected event is far in the past, the list starts this many trace records after it
-/// instead of at the newest record.
+/// The event list is built by reading the trace backwards. If the selected event is far in the
+/// past, reading starts this many records after that event.
 const AFTER_SELECTED: u32 = 400;
 
 /// The pane that lists events.
@@ -99,7 +99,8 @@ impl View for Events {
     }
 }
 
-/// Returns the number of newest rows to skip so that the selected row is visible.
+/// Returns how far to scroll the event list back from its newest row, so that the selected row is
+/// visible.
 fn scroll_offset(
     lines: &[Line<'_>],
     event: Option<EventId>,
@@ -121,8 +122,8 @@ fn scroll_offset(
 /// the selected event.
 fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Line<'_>> {
     let next = session.next_record();
-    // Only `RECORDS_READ_MAX` records are read per frame. If the selected event is far in the past,
-    // start reading just after it instead of at the newest record.
+    // The trace is read backwards, for at most `RECORDS_READ_MAX` records. To reach a selected
+    // event that is far in the past, start shortly after it instead of at the newest record.
     let far = |id: &EventId| next.0.saturating_sub(id.0) > RECORDS_READ_MAX as u32 / 2;
     let from = selected.filter(far).map_or(next.0, |id| id.0 + AFTER_SELECTED);
     let mut found = found_so_far(session).skip_while(|(id, _)| id.0 >= from).peekable();
@@ -153,8 +154,8 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
     lines
 }
 
-/// Returns event list rows for the milestones (notable events) before the record `oldest`. Each
-/// frame reads only a limited number of trace records, so older history comes from milestones.
+/// Returns rows for the milestones (notable events) that precede the trace record `oldest`. They
+/// extend the event list into the past, beyond the limited number of records that a frame reads.
 fn earlier_milestones(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
     let milestones =
         milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
@@ -168,7 +169,8 @@ fn earlier_milestones(session: &Session, oldest: EventId) -> impl Iterator<Item 
     })
 }
 
-/// Removes the findings raised at `record` from the iterator and returns them.
+/// Removes the findings raised at the trace record `record` from the front of `found`, and returns
+/// them.
 fn take_findings_at<'a>(
     found: &mut Peekable<impl Iterator<Item = (EventId, &'a Milestone)>>,
     record: EventId,
@@ -192,9 +194,8 @@ fn is_notable(record: &Record) -> bool {
         EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } => {
             detail.kind.nature == MessageClass::Control
         }
-        // List a timeout caused by a missing message, since nothing else shows that the message is
-        // missing. Skip SWIM's "period" timer, which fires regardless; the suspicion that follows
-        // is listed instead.
+        // List a node's timeout if a missing message caused it, since no other row shows that. Skip
+        // SWIM's "period" timer, which fires whether or not a message is missing.
         EventKind::Fired { timer } => {
             let by_node = record.who.is_some_and(crate::sim::Address::is_node);
             is_caused_by_absence(record) && by_node && *timer != "period"

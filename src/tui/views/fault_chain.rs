@@ -300,8 +300,8 @@ fn chain_columns(run: &RunView<'_>) -> ChainColumns {
     lanes
 }
 
-/// Returns an entry for the most recent error that has ended. It is used when no error is active,
-/// so that a failure is never shown without an error.
+/// Returns an entry for the most recent error that has ended. The pane shows it if no error is
+/// active, so that every failure has an error beside it.
 fn past_error(run: &RunView<'_>) -> Entry {
     let session = run.session;
     let raised = session.signals_before(session.next_record()).filter_map(Signal::raised);
@@ -323,16 +323,16 @@ fn note(text: &str) -> Entry {
     Entry::new(StyleRole::Muted, [text.to_owned()], Selection::Nothing)
 }
 
-/// Appends to `lane` (the error or failure column) the findings that no causal chain explains. They
-/// are aligned with the rows of `faults`, so that a finding never appears beside a later fault.
+/// Appends the findings that are not part of any causal chain to `lane`, the error or failure
+/// column. Each is placed low enough that it is not beside a fault that was injected after it.
 fn append_unexplained(
     findings: &[&Finding],
     faults: &[&(Fault, FaultStatus)],
     lane: &mut Vec<Entry>,
 ) {
     let is_later = |fault: &Fault, finding: &Finding| fault.at > finding.at;
-    // Group the findings by the number of faults injected after them. Each group thus lies between
-    // two consecutive faults, and the newest group comes first.
+    // Group together the findings that occurred between the same two fault injections. The key is
+    // the number of later faults, so the newest group comes first.
     let mut by_interval: BTreeMap<usize, Vec<&Finding>> = BTreeMap::new();
     for finding in findings {
         let later = faults.iter().filter(|(fault, _)| is_later(fault, finding)).count();

@@ -157,8 +157,7 @@ fn node_rows<'a>(
     if scene.life == ProcessState::Down {
         lines.push(heading(options, "last state before the crash"));
     }
-    // Add a row for each field that the protocol reports about the node. The term is one of those
-    // fields, so it needs no row of its own.
+    // Add a row for each field in the node's own state report, including its term.
     for (name, value) in &node.report.rows {
         lines.push(name_value_row(options, name, StyleRole::Text, value.clone()));
     }
@@ -225,7 +224,8 @@ fn work_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Option<Row<'a>>
 /// Lists a node's log, newest first. A glyph and a word mark whether each entry is committed.
 fn log_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &Inspection) -> Vec<Row<'a>> {
     let mut lines = Vec::new();
-    // Abbreviate the epoch to its first letter: `t4` for term 4. Transactions have no epoch.
+    // Label log entries with the first letter of the protocol's word for an entry, or else for an
+    // epoch: `t4` for term 4.
     let terms = run.words();
     let letter = if terms.entry.is_empty() { terms.epoch } else { terms.entry }.get(..1);
     let settled = if terms.decided.is_empty() { "committed" } else { terms.decided };

@@ -189,8 +189,8 @@ fn flight_row<'a>(
     let track = arrow_length(width) / 2 * 2 + 1;
     let whole = flight.due.since(flight.sent_at).0.max(1);
     let gone = now.since(flight.sent_at).0.min(whole);
-    // Convert the elapsed share of the flight time to a position on the line. The multiplication
-    // never saturates, because flight times are far below 2^64 / `track`.
+    // Place the message's glyph on the line in proportion to how much of its flight time has
+    // passed. Flight times are far too short for the multiplication to saturate.
     let slid = (gone.saturating_mul(track as u64 - 1) / whole) as usize;
     let at = if options.reduced_motion { track / 2 } else { slid };
     let mut row = Row::new(options.theme)

@@ -117,8 +117,8 @@ pub fn too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
 /// Draws the title bar: the scenario, branch, seed and playback state.
 fn draw_title_bar(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let session = run.session;
-    // The scenario's title describes its scripted faults, so once the user injects another fault,
-    // show the protocol and cluster size instead.
+    // Show the scenario's title until the user injects a fault, and then the protocol and cluster
+    // size. The title describes only the scripted faults, so it would be misleading.
     let is_changed = run.faults.iter().any(|(fault, _)| fault.origin == Origin::Hand);
     let title = if is_changed { cluster_title(run) } else { session.scenario().title.clone() };
     let row =

@@ -109,8 +109,8 @@ const fn marker_priority(kind: Kind) -> u8 {
         Kind::Error => 5,
         Kind::Input => 6,
         Kind::Failure => 7,
-        // Rank a gray failure highest. It has a single marker, which the markers of the many failed
-        // requests that it causes would otherwise hide.
+        // A gray failure gets the highest priority. Otherwise its one marker would be hidden by the
+        // markers of the many requests that it causes to fail.
         Kind::Gray => 8,
     }
 }

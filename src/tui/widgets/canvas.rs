@@ -58,8 +58,8 @@ impl Canvas<'_> {
         let room = usize::from(area.right() - x);
         let has_words = || text.contains(char::is_alphanumeric);
         if text.width() > room && has_words() {
-            // Clip the text and return the right edge of the area, even if some cells are still
-            // free. Otherwise the caller would append more text where words were dropped.
+            // The text is too long, so cut it at a word boundary. Report the row as full even if
+            // some cells remain, so that the caller appends nothing after the cut.
             self.buf.set_stringn(x, y, clip(&text, room), room, style);
             return area.right();
         }

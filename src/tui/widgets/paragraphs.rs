@@ -60,7 +60,8 @@ impl<'a> Prose<'a> {
         self.paragraphs.iter().map(|(_, rows)| rows.len() as u16).sum()
     }
 
-    /// Draws the paragraphs that fit. Those of rank 0 are never left out.
+    /// Draws the paragraphs, leaving out those with the highest `rank` until the rest fit. A
+    /// paragraph of rank 0 is never left out.
     pub(crate) fn draw(mut self, area: Rect, buf: &mut Buffer) {
         while self.height() > area.height {
             let optional = self.paragraphs.iter().enumerate().filter(|(_, (rank, _))| *rank > 0);
@@ -111,9 +112,9 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     wrap_pieces(pieces, measure, width, (0, 0)).into_iter().map(join).collect()
 }
 
-/// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns (space
-/// before the piece, width of the piece). The first row is indented by `first` columns, and later
-/// rows by `others`.
+/// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns two
+/// widths: that of the space before a piece, and that of the piece itself. The first row is
+/// indented by `first` columns, and later rows by `others`.
 pub(crate) fn wrap_pieces<T>(
     pieces: impl Iterator<Item = T>,
     measure: impl Fn(&T) -> (usize, usize),

@@ -58,8 +58,8 @@ impl ClusterLayout {
         }
         let mut zones: Vec<(String, Vec<usize>)> = zones.into_iter().collect();
         if zones.len() == 3 {
-            // Put the smallest zone in the middle, so that messages between the outer zones can
-            // pass above it.
+            // Put the smallest zone in the middle, where it is least likely to block the message
+            // lines between the two outer zones.
             let smallest = (0..3).rev().min_by_key(|zone| zones[*zone].1.len()).unwrap_or(1);
             let smallest = zones.remove(smallest);
             zones.insert(1, smallest);

@@ -166,8 +166,8 @@ impl<'a> Painter<'a> {
         let is_lagging = terms.length == "log" && self.longest_log >= status.length + LAG_THRESHOLD;
         let behind = self.longest_log - status.length;
         if terms.length == "log" && behind >= cells as u64 && behind > 0 {
-            // The node has none of the newest log entries that its box would draw, so show text
-            // such as "log 40 behind" instead.
+            // The box draws only the last `cells` entries of the longest log, and this node has
+            // none of them. Show text such as "log 40 behind" instead.
             let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
             let style =
                 if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
@@ -350,14 +350,14 @@ impl<'a> Painter<'a> {
         let zone = muted(if zone.is_empty() { String::new() } else { format!("zone {zone}") });
         let log = (terms.length == "log").then(|| format!("log {}", node.glance.length));
         let (epoch, log) = (muted(terms.epoch(node.glance.epoch)), log.and_then(muted));
-        // If the row has no room for both the term and the log length, omit the term, but only if
-        // no node has gone past term 1.
+        // If the term and the log length do not both fit in the row, omit the term. Always keep it
+        // once any node has gone past term 1.
         let both: usize = epoch.iter().chain(&log).map(|part| width(part) + 2).sum();
         let is_first_term = self.summary.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
         let omits_epoch = log.is_some() && is_first_term && width(&line) + both > room;
         let state = [epoch.filter(|_| !omits_epoch), log];
-        // Each part of the row gets a sort key: 0 for the zone, 1 for the term and log length, and
-        // 2 for faults and notes. The parts that every node has thus come first and line up.
+        // Tag each part of the row with its display position: 0 for the zone, 1 for term and log
+        // length, 2 for faults and notes. Parts common to all nodes then line up across rows.
         let unusual = fault.into_iter().chain(self.notes(node, room));
         let parts = zone.into_iter().map(|part| (0, part)).chain(unusual.map(|part| (2, part)));
         let mut left = room.saturating_sub(width(&line));
@@ -406,8 +406,8 @@ impl<'a> Painter<'a> {
         // short for all of them, drop the timer line first and then the log line.
         let state = self.log_line(node, room).into_iter().chain(running);
         let state = state.take(rows.saturating_sub(1 + notes.len()));
-        // A fault's name replaces the zone on the top border, so show the zone inside the box
-        // instead.
+        // The top border normally shows the node's zone. If it shows the name of a fault instead,
+        // show the zone inside the box.
         let hidden_zone = self.fault(node).filter(|_| !zone.is_empty());
         let zone = hidden_zone
             .and_then(|_| first_fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));

@@ -116,8 +116,8 @@ pub(in crate::tui::overview) fn draw(
         let share = if side.len() * 2 > nodes.len() { "majority" } else { "minority" };
         let wordings = [format!(" {share}: {size} "), format!(" {share} "), format!(" {size} ")];
         let inside = frame.inner(Margin::new(1, 1));
-        // If a middle group of nodes can reach both sides, a small side may still form a quorum
-        // with it. In that case, omit the labels "majority" and "minority".
+        // Omit the labels "majority" and "minority" if a middle group of nodes can reach both
+        // sides, because a small side may then form a quorum with that group.
         let is_bridged = count > 2 && !partition.is_cut(0, 1);
         let wordings = &wordings[if is_bridged || side.len() * 2 == nodes.len() { 2 } else { 0 }..];
         canvas.put_first_fit(Rect { y: frame.y, ..inside }, wordings, StyleRole::Title);

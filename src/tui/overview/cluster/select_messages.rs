@@ -15,7 +15,7 @@ use crate::sim::{
 
 /// The maximum number of messages shown in the cluster diagram at once.
 const MESSAGES_MAX: usize = 12;
-/// If there are more nodes than this and also more messages, the cluster diagram shows only the
+/// If both the node count and the message count exceed this, the cluster diagram shows only the
 /// messages to or from the leader.
 const ALL_TO_ALL_MAX: usize = 5;
 /// The length of a message's whole path, in the units of [`Message::progress`].

@@ -11,8 +11,8 @@ const FAILING: &[&str] = &["DEGRADED", "UNAVAILABLE", "RECOVERING", "RECOVERED",
 pub(crate) fn satisfies(shown: &str, expected: &str) -> bool {
     let successors: &[&[&str]] = match expected {
         _ if shown == expected => return true,
-        // Release 0.1 also showed these three headlines between two slow requests. The headline is
-        // now `DEGRADED` at such times, so accept that too.
+        // Release 0.1 showed these "healthy" headlines even in the pause between two slow requests.
+        // The overview now shows `DEGRADED` there, so accept that as well.
         "1 LEADER" | "ALL WELL" | "IT HOLDS" => &[SERVING, &["DEGRADED"]],
         _ if expected.ends_with(" LEADS") => &[SERVING, &["DEGRADED"]],
         _ if expected.ends_with(" LEADERS") => &[&["STALE LEADER", "SPLIT BRAIN"]],

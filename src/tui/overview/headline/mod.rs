@@ -35,8 +35,8 @@ use crate::tui::widgets::event_glyphs::{
 use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
-/// How long after the last slow or failed request a run is reported as recovered, unless other
-/// signs of failure remain.
+/// The headline reports recovery once no request has been slow or failed for this long, unless
+/// other signs of failure remain.
 const RECOVERY_DELAY: Span = Span::secs(1);
 /// Time allowed for clients to find the new leader after a failover or repair. Requests that start
 /// within it do not count as an ongoing failure.
@@ -102,8 +102,8 @@ fn active_fault<'a>(summary: &'a RunSummary<'_>) -> Option<&'a ShownFault<'a>> {
 /// Returns the headline for the most serious safety violation in the current diagnosis, if there is
 /// one.
 fn safety_headline(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
-    // Once the faults are healed, wrong responses stop, so report a violation only for
-    // `RECOVERY_DELAY` after it. Permanent damage, such as a lost write, is still reported.
+    // After all faults are healed, stop reporting a violation once it is older than
+    // `RECOVERY_DELAY`. Keep reporting one that did permanent damage, such as a lost write.
     let is_over = |finding: &Finding| {
         let is_healed = summary.fault.is_some() && active_fault(summary).is_none();
         is_healed
@@ -153,8 +153,8 @@ fn safety_headline(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Optio
 /// ordered from most to least serious.
 fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headline> {
     let session = summary.moment.session;
-    // An oracle reports "gray failure" for any fault that health checks miss. Use that headline
-    // only if the active fault is in the gray class, or it would name the wrong failure class.
+    // An oracle reports "gray failure" for any fault that health checks miss. Skip that finding if
+    // the active fault is of another failure class, so the headline does not mislabel it.
     let is_gray =
         active_fault(summary).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
     let is_shown = |finding: &&&Finding| {
@@ -219,8 +219,8 @@ fn describe_latest_fault(summary: &RunSummary<'_>) -> Option<String> {
             shown_fault.did.clone()
         }
         (FaultStatus::Active, _) if fault_descriptions::is_sudden(&shown_fault.fault.spec) => {
-            // Report when the fault took effect. That is later than its injection time if it had to
-            // wait for a target, such as a leader.
+            // Say how long ago the fault took effect, not how long ago it was injected. The two
+            // differ if the fault had to wait for its target, such as a leader to be elected.
             let session = summary.moment.session;
             let acted =
                 session.activation_of(shown_fault.fault.id).and_then(|id| session.record(id));
@@ -343,8 +343,8 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
     diagnosis.failure?;
     let first =
         describe_latest_fault(summary).unwrap_or_else(|| "No fault has been injected.".to_owned());
-    // Find the time of the latest heal or failover. Requests that began before it, or within
-    // `FAILOVER_GRACE` after it, are ignored below: they do not reflect the current state.
+    // `repaired` is the time of the latest heal or failover. Only requests that began at least
+    // `FAILOVER_GRACE` after it can show that the system is still failing.
     let repaired = summary.fault.as_ref().and_then(|shown_fault| shown_fault.healed);
     let repaired = repaired.max(summary.leads.filter(|_| summary.fault.is_some()).map(|led| led.0));
     let began_after_repair =

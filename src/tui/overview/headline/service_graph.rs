@@ -17,8 +17,8 @@ pub(super) fn failing(
 ) -> Option<Headline> {
     let session = summary.moment.session;
     let last = session.requests().last_slow_or_failed(session.next_record());
-    // A recent slow or failed request indicates an ongoing failure only if no request failed before
-    // the fault. Otherwise it may be part of the normal error rate.
+    // Some requests may fail even without a fault. So treat a recent slow or failed request as a
+    // sign of ongoing failure only if no request failed before the fault was injected.
     let is_unusual = levels.measured.overall().before.failed() == 0;
     let is_recent = |at| summary.fault.is_none() || is_unusual && summary.ago(at) <= RECOVERY_DELAY;
     let fails_now = last.is_some_and(|last| last.at >= summary.since() && is_recent(last.at));

@@ -6,7 +6,7 @@ use crate::oracles::display_names::HeadlineGroup::{self, Detector, Ongoing, Safe
 /// The headline for the violation of one property.
 #[derive(Debug)]
 pub struct Kind {
-    /// The property's id.
+    /// The id of the violated property, such as "durable".
     pub property: &'static str,
     /// The headline text in capitals, such as "STALE READ".
     pub word: &'static str,
@@ -54,8 +54,8 @@ const fn count(group: HeadlineGroup) -> usize {
     count
 }
 
-/// Returns the headlines of one group, sorted by rank. This is a `const fn` because the public API
-/// exposes the results as statics.
+/// Returns the headlines in `group`, most serious first. This is a `const fn` so that it can
+/// initialise public statics such as `BROKEN`.
 const fn ranked<const N: usize>(group: HeadlineGroup) -> [Kind; N] {
     let mut kinds = [const { Kind { property: "", word: "", means: "" } }; N];
     let (mut step, mut filled) = (0, 0);

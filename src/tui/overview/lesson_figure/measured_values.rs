@@ -54,8 +54,8 @@ fn lay_out(readings: &[MetricReading], width: u16, is_big: bool) -> Vec<Position
         let value = format!(" {} ", reading.value.text());
         let pending = if reading.value == MetricValue::Pending { ": none yet" } else { "" };
         let label = format!("{}{pending}", reading.label);
-        // In a narrow panel, as when runs are side by side, put each measurement on its own row so
-        // that the runs can be compared row by row.
+        // Start a new row if this measurement does not fit. In a narrow panel, always start one, so
+        // that runs shown side by side have the same measurement in the same row.
         if x > 0 && (width < 60 || x + (value.width() + 1 + label.width()) as u16 > width) {
             (x, y) = (0, y + 1);
         }

@@ -77,9 +77,9 @@ impl Figure<'_> {
         !options.asks && self.observers.is_none() && self.picture != Picture::Symptoms
     }
 
-    /// Returns whether the figure compares measurements of several runs that each have a fault but
-    /// still show the headline "HEALTHY". The figure then hides the headlines, because they would
-    /// contradict the lesson text.
+    /// Returns whether the figure compares several runs that each have measurements, a fault and
+    /// the headline "HEALTHY". The headlines are then hidden, because "HEALTHY" would contradict a
+    /// lesson text that describes the fault.
     fn is_before_any_failure(&self) -> bool {
         let is_quiet = |panel: &Panel<'_>| {
             !panel.readings.is_empty()
@@ -235,11 +235,12 @@ impl Figure<'_> {
         let after = x + word.width() as u16 + 2;
         canvas.put_first_fit(rest(x), &[word], ink);
         if is_alone {
-            // If the panel shows measurements, do not join the headline's two sentences. The second
-            // may count requests over a different period and seem to contradict the measurements.
+            // Show both sentences of the headline together only if the panel has no measurements.
+            // The second sentence may count requests over another period and seem to contradict
+            // them.
             let both = panel.readings.is_empty().then(|| says.join(" "));
-            // The headline's first sentence names only one queue or cut link. Skip it if the
-            // diagram shows several: backlogged queues, or a three-way partition.
+            // Skip the headline's first sentence if the diagram shows several long queues or a
+            // three-way partition, because that sentence mentions only one queue or one cut link.
             let skipped = usize::from(self.shows_several(&panel.run));
             let wordings: Vec<String> = both
                 .filter(|_| skipped == 0)

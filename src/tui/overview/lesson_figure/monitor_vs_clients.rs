@@ -50,8 +50,8 @@ pub(super) fn draw(
         } else {
             unhealthy.insert((monitor, node));
         }
-        // Paint the monitor's timeline from this report up to now; later reports paint over it.
-        // Start a healthy stretch one column late, so that even a brief alarm stays visible.
+        // Fill the timeline from this health report up to now; later reports overwrite part of it.
+        // Start a healthy period one column late, so that a brief alarm stays visible.
         if unhealthy.is_empty() {
             let from = column(milestone.at) + u16::from(milestone.at > start);
             fill(1, from, now, '─', StyleRole::Healthy);

@@ -23,8 +23,8 @@ pub(super) struct Route {
     pub net: usize,
     /// The corner points of the path as (x, y), from the caller to the arrowhead.
     pub path: Vec<(u16, u16)>,
-    /// The screen area for the edge's label, just left of the node at the edge's right end. It is
-    /// as tall as that node if no other edge ends there.
+    /// The screen area for the edge's label, just left of the node that the edge leads to on the
+    /// right. If this is the only edge that ends there, the area is as tall as the node.
     pub label: Rect,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Placement {
 /// The part of one caller's branching line that lies in the gap between two adjacent columns.
 #[derive(Clone, Debug, Default)]
 struct Segment {
-    /// The screen rows at which this line segment starts, at the column of services on its left.
+    /// The screen rows of this segment's left ends, where it leaves a column of services.
     left: Vec<u16>,
     /// The points at which this line segment ends in the next column to the right, as (item in that
     /// column, screen row).
@@ -150,8 +150,8 @@ fn arrange_column(
     });
     let wanted: Vec<i32> = wanted.collect();
     let spacings = (min_spacing..=SPACING_MAX).rev();
-    // Routing fails if two lines swap rows between one column and the next, because they would
-    // overlap. So also try this column shifted up or down by one or two rows.
+    // Two edges that swap rows on their way to this column would overlap and cannot be drawn. To
+    // avoid that, also try moving the column up or down by one or two rows.
     let mut candidates =
         spacings.flat_map(|spacing| [0, 1, -1, 2, -2].map(|shift| (spacing, shift)));
     candidates.find_map(|(spacing, shift)| {
@@ -184,8 +184,8 @@ fn item_top_rows(
         end += height + spacing;
     }
     let free = (area.height + spacing).checked_sub(end)?;
-    // `pools` groups adjacent items that must move together to avoid overlapping. Each entry is
-    // (weighted sum of the items' desired shifts, total weight, item count).
+    // A pool is a run of adjacent items that move together to avoid overlapping. Each is stored as
+    // (weighted sum of its items' desired shifts, total weight, item count).
     let mut pools: Vec<(i32, i32, usize)> = Vec::new();
     for ((slot, wanted), offset) in column.iter().zip(wanted).zip(&offsets) {
         // Give a line that passes through this column a much higher weight than a service box, so
@@ -210,8 +210,8 @@ fn assign_tracks(gap: &mut Gap) -> Option<()> {
     let mut open: Vec<usize> = gap.keys().copied().filter(bends).collect();
     while !open.is_empty() {
         let others = |net: usize| open.iter().filter(move |it| **it != net).map(|it| &gap[it]);
-        // A line may take the next position from the left only if no unplaced line starts in a row
-        // where this one ends. Otherwise the two would overlap in that row.
+        // Lines are placed from left to right. A line must wait while an unplaced line starts in a
+        // row in which it ends, or their horizontal parts would overlap in that row.
         let is_free = |net: &usize| {
             others(*net).all(|other| gap[net].right_rows().all(|row| !other.left.contains(&row)))
         };
@@ -247,8 +247,8 @@ impl Columns {
         for (node, column) in nodes.iter().zip(&layers.column_of) {
             widths[*column] = node.width.max(widths[*column]);
         }
-        // Compute the minimum width of the gap to the right of a column of services. It must hold
-        // the edges' vertical lines, plus a short horizontal stub and an arrowhead.
+        // `after` returns the minimum width of the gap to the right of `column`. The gap must hold
+        // the vertical parts of the edges, a short horizontal line and an arrowhead.
         let after = |column: usize, pitch: u16| match track_count(&gaps[column + 1]) * pitch {
             0 if column + 1 == count => 0,
             tracks => (tracks + 2).max(3),
@@ -271,8 +271,8 @@ impl Columns {
         Some(Columns { left, widths, pitch })
     }
 
-    /// Returns the x coordinate of a vertical line in the gap to the right of `column`. `track`
-    /// numbers the positions for such lines, starting with 0 next to the column.
+    /// Returns the x coordinate of an edge's vertical part in the gap to the right of `column`.
+    /// `track` is its position in the gap, where 0 is directly beside the column.
     fn track_x(&self, column: usize, track: u16) -> u16 {
         self.left[column] + self.widths[column] + track * self.pitch
     }

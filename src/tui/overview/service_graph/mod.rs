@@ -162,8 +162,8 @@ fn paint(
     }
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
         let end = node.draw(*at, canvas);
-        // A service without a box may be wider than its text, which leaves a gap before its
-        // outgoing edge. Fill that gap by extending the edge's line to the left.
+        // The text of a borderless service may end before its outgoing edge starts. Extend the
+        // edge's line to the left to close that gap.
         if let Some(&(glyph @ ('─' | '━'), emphasis)) = glyphs.get(&(at.right(), at.y)) {
             (end + 1..at.right()).for_each(|x| _ = canvas.glyph(x, at.y, glyph, style(emphasis)));
         }

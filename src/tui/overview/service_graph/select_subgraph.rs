@@ -39,8 +39,8 @@ impl<'a> Subgraph<'a> {
     /// keeps only the edges to or from that service.
     fn new(state: &'a GraphState, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
         let mut services: Vec<usize> = shown.iter().copied().collect();
-        // Put traffic sources first. `Layers::new` keeps earlier services on the left when it
-        // breaks a cycle, so traffic then flows from left to right.
+        // Sort traffic sources first, so that traffic flows from left to right. If services call
+        // each other in a cycle, `Layers::new` puts the one that is listed first on the left.
         services.sort_by_key(|it| !state.services[*it].is_traffic_source);
         let node = |service: usize| services.iter().position(|it| *it == service);
         let edges = state.edges.iter().enumerate().filter_map(|(index, edge)| {
@@ -130,8 +130,8 @@ fn by_relevance(condition: &GraphState, focus: usize) -> (Vec<usize>, usize) {
 impl<'a> PlacedSubgraph<'a> {
     pub fn whole(condition: &'a GraphState, area: Rect) -> Option<PlacedSubgraph<'a>> {
         let graph = Subgraph::whole(condition, area)?;
-        // Use `Shape::TwoLines` only if every service stays two rows high. A service with many
-        // edges grows taller, and an edge that ends below its text would seem to point at nothing.
+        // Accept the two-line layout only if every service is exactly two rows high. A service with
+        // many edges needs more rows, and an edge that ends below its text would point at nothing.
         let is_clear =
             |view: &PlacedSubgraph<'_>| view.placement.nodes.iter().all(|node| node.height == 2);
         graph

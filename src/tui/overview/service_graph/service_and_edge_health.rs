@@ -52,7 +52,8 @@ impl Edge {
         is_failing(&self.calls.counts)
     }
 
-    /// Returns whether calls fail, wait for a connection, or hang at a faulty service.
+    /// Returns whether calls on this edge are failing, waiting for a connection, or stalled at a
+    /// faulty callee.
     pub fn is_degraded(&self, services: &[Service]) -> bool {
         let hangs = self.calls.stalled > 0 && services[self.callee].is_impaired_or_faulty();
         self.is_failing() || self.waiting > 0 || hangs
@@ -64,8 +65,8 @@ impl Edge {
         let mut counts = self.calls.counts.clone();
         counts.failed.remove(&CallFailure::BreakerOpen);
         counts.failed.remove(&CallFailure::PoolTimeout);
-        // If calls queue for a connection and responses arrive late, the caller's pool caused the
-        // timeouts. Do not count them against the callee, and count its late responses as
+        // If calls are queuing for a connection and responses arrive late, blame the timeouts on
+        // the caller's connection pool. The callee did respond, so count late responses as
         // successes.
         if self.waiting > 0 && counts.late > 0 {
             counts.failed.remove(&CallFailure::Timeout);
@@ -91,8 +92,8 @@ pub(super) struct Service {
     pub counts: Counts,
     /// Requests per second that the service receives, or sends if it is a traffic source.
     pub rate: f64,
-    /// Number of calls to this service that await a response, counting only callers whose recent
-    /// calls to it have had no success.
+    /// Number of unanswered calls to this service from stalled callers. A caller is stalled if none
+    /// of its recent calls to this service has succeeded.
     pub stalled: usize,
     /// Number of restarts by the liveness probe.
     pub restarts: u32,
@@ -120,8 +121,8 @@ impl Service {
                 _ if out.contains(&address) => InstanceStatus::Unhealthy,
                 _ => InstanceStatus::Ready,
             };
-            // A crashed or standby instance still reports its last utilisation, so show zero
-            // instead.
+            // Show zero utilisation for a crashed or standby instance, which would otherwise report
+            // the figures from when it last ran.
             let is_idle = matches!(status, InstanceStatus::Crashed | InstanceStatus::Standby);
             let utilisation = session.pressure(address).filter(|_| !is_idle).unwrap_or_default();
             Instance { address, status, utilisation }

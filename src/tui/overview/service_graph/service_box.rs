@@ -190,8 +190,8 @@ fn status(service: &Service) -> Line {
             (StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()])
         }
         (_, Some(bad), _) => {
-            // Append the number of unavailable instances to the error rate, even if that rate is
-            // 0%.
+            // If some instances are unavailable, say how many after the error rate. Do so even if
+            // the error rate is 0%.
             let with_lost = lost.into_iter().flat_map(|lost| {
                 let lost = format!("{} {}", service.count(lost), lost.label());
                 [format!("{bad} errors, {lost}"), format!("{bad} err, {lost}")]

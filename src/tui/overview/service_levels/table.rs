@@ -119,8 +119,8 @@ fn columns(rows: &[&GroupServiceLevel], has_fault: bool, detail: Detail) -> Vec<
             columns.push(column("", "p50", 2, &|level| latency(stats(level).p50)));
         }
         columns.push(column("", "p99", 2, &|level| latency(stats(level).p99)));
-        // A heading such as "during fault" spans the last `own` columns. Widen those columns if the
-        // heading is longer than they are, so that it does not run into the next heading.
+        // `own` is the number of columns under `group_heading`, such as "during fault". If the
+        // heading is wider than those columns, pad the last one so that headings do not overlap.
         let own = if detail < Detail::WithoutP50 { 3 } else { 2 };
         let width: u16 = columns.iter().rev().take(own).map(|it| it.margin + it.width()).sum();
         if let Some(last) = columns.last_mut() {

@@ -148,8 +148,8 @@ pub(crate) fn draw_row(
     }
     let per_row = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
     let (column, room) = (area.width / per_row, usize::from(per_row));
-    // If not all statuses fit and none of them shows a problem, omit the monitors to leave room for
-    // the clients.
+    // If the row is too narrow for every client and monitor, and none of them shows a problem, list
+    // only the clients.
     let all_healthy = statuses
         .iter()
         .all(|statuses| !matches!(statuses.style, StyleRole::Failure | StyleRole::Active));

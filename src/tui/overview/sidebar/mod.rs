@@ -208,8 +208,9 @@ fn detection_rows(summary: &RunSummary<'_>) -> Vec<Row> {
             MilestoneEvent::Suspects(who, target) => {
                 by_peer = Some((who, format!("suspects {target}"), after));
             }
-            // Some protocols have no failure detector and never report a suspicion. So a failover,
-            // or a node in doubt about a transaction, also counts as noticing the fault.
+            // Count a failover as detection of the fault, because some protocols never report a
+            // suspicion. The next arm does the same for a node that is in doubt about a
+            // transaction.
             MilestoneEvent::Leads { who, .. } => {
                 by_peer = Some((who, "failover".to_owned(), after));
             }

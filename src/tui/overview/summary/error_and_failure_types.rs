@@ -54,7 +54,7 @@ pub(crate) enum Error<'a> {
     Backlog { node: Address, queued: usize },
     /// The immediate effect of the fault, such as lost messages.
     Direct(FaultEffect),
-    /// The newest fault is still latent, so the error stems from an earlier one.
+    /// The newest fault has had no effect yet, so an earlier fault must have caused the error.
     FromEarlierFault,
     /// Requests were late or lost although no injected fault has taken effect.
     Background,
@@ -193,8 +193,8 @@ impl<'a> Diagnosis<'a> {
 /// missed SLO. Slower responses count as degraded only if their p99 latency exceeds `on_time`.
 fn service_level_failure<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'a>> {
     let all = levels.measured.overall();
-    // Degradation that has already ended counts as a failure only if the run has a single fault.
-    // With several faults, it may have been caused by one other than the newest.
+    // If the run has several faults, ignore degradation that has already ended. An older fault may
+    // have caused it, and the overview reports only on the newest.
     let was_degraded = levels.measured.faults.len() == 1 && all.recovery > Recovery::Unaffected;
     let is_harmed = [all.during, all.after]
         .iter()
@@ -218,8 +218,8 @@ fn select_error<'a>(summary: &RunSummary<'a>) -> Option<Error<'a>> {
     let is_current = summary.error.is_some_and(|(_, until)| until.is_none());
     let fault = summary.fault.as_ref().filter(|fault| has_acted(summary, fault));
     let symptom = fault.map(|fault| FaultEffect::from_fault(&fault.fault.spec));
-    // A fault other than a crash or a pause keeps doing harm until it is healed. For such a fault,
-    // report its current effect rather than a serious error that has already ended.
+    // `continues` is true if the fault is still doing harm: it is unhealed, and is not a crash or a
+    // pause. Its current effect is then reported instead of an error that has already ended.
     let continues = fault.is_some_and(|fault| fault.stage != FaultStatus::Healed)
         && !matches!(symptom, Some(FaultEffect::NodesDown | FaultEffect::Paused));
     let is_breach = summary.error.is_some_and(|(finding, _)| finding.grade == Severity::Breach);

@@ -192,8 +192,8 @@ impl<'a> RunSummary<'a> {
                 }
             }
         }
-        // A safety violation is never cleared, so ignore those from before `violations_since`. If
-        // clients see a violation, keep even the old ones, since any of them may be its cause.
+        // Safety violations never end, so filter out old ones: those before `violations_since`. If
+        // there is a client-visible violation (`broken`), keep them all, as any may be its cause.
         let from = self.broken.map_or(violations_since, |_| Instant::ZERO);
         let errors = errors.into_values().filter(|(finding, _)| match finding.grade {
             Severity::Breach => finding.at >= from,
@@ -206,8 +206,8 @@ impl<'a> RunSummary<'a> {
         });
         self.error = errors.max_by_key(|(finding, until)| {
             let is_pressing = until.is_none() && is_serious(finding);
-            // Among equally important errors, prefer one that is still ongoing, then the more
-            // serious kind of violation, then the earlier one.
+            // Prefer a serious error that is still ongoing, then the most important error. Break
+            // ties by whether it is ongoing, then by its kind of violation, then by earliest time.
             (
                 is_pressing,
                 error_importance(finding),
@@ -217,9 +217,9 @@ impl<'a> RunSummary<'a> {
         });
     }
 
-    /// Returns the newest fault that corrupted state before `violation` occurred. Such a fault is a
-    /// likelier cause than a crash or a partition, even a newer one. Returns `None` if it is the
-    /// fault that the overview already shows.
+    /// Returns the newest fault that corrupted state before `violation` occurred, or `None` if the
+    /// overview already shows that fault. Corruption is a likelier cause of a violation than a more
+    /// recent crash or partition.
     pub(super) fn corrupting_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
         let violation =
             violation.filter(|it| !violation_headlines::RATE_PROPERTIES.contains(&it.property))?;
@@ -314,8 +314,8 @@ impl<'a> RunSummary<'a> {
         self.moment.session.panel().truth().history().waiting()
     }
 
-    /// Returns whether nodes hold different entries at the same log index, in which case equal log
-    /// lengths do not imply equal logs.
+    /// Returns whether the logs have diverged: two nodes hold different entries at the same log
+    /// index.
     pub fn is_forked(&self) -> bool {
         self.moment
             .standing

@@ -29,13 +29,13 @@ pub struct Votes {
 pub struct Copies {
     /// Number of voting members that have the entry and have not crashed.
     pub have: usize,
-    /// The quorum size.
+    /// Number of replicas that must have the entry to form a quorum.
     pub need: usize,
     /// Number of voting members.
     pub all: usize,
 }
 
-/// Returns whether the protocol decides by a single quorum size, as consensus protocols do.
+/// Returns whether the protocol has one quorum size for all of its decisions, as Raft and Paxos do.
 pub(crate) fn uses_single_quorum(run: &RunView<'_>) -> bool {
     let terms = run.words();
     terms.length == "log" || terms.epoch == "ballot"

@@ -16,8 +16,8 @@ pub(crate) struct Levels {
 }
 
 impl Levels {
-    /// Reads the current service levels. Returns `None` unless the run is a service graph, and for
-    /// a replay of a real incident, whose scaled clock distorts latencies.
+    /// Reads the current service levels. Returns `None` if the run is not a service graph. Also
+    /// returns `None` for a replay of a real incident, because its scaled clock distorts latencies.
     pub(super) fn from_session(session: &Session) -> Option<Levels> {
         let recorder = session.service_levels();
         let recorder = recorder.filter(|_| Incident::of(session.scenario()).is_none())?;

@@ -30,7 +30,7 @@ pub struct Card {
     pub says: String,
     /// The answers that the audience votes on.
     pub answers: Vec<AnswerOption>,
-    /// A slide that replaces the overview, if any.
+    /// The full-screen slide to show instead of the run's overview during this step, if any.
     pub page: Option<Page>,
 }
 
@@ -39,8 +39,8 @@ pub struct Card {
 pub struct AnswerOption {
     /// The answer text.
     pub text: String,
-    /// The audience's votes for this answer, as text. It is empty for as long as showing the votes
-    /// could bias the audience.
+    /// The audience's votes for this answer, as text. Empty while the votes are hidden to avoid
+    /// biasing the audience.
     pub hands: String,
     /// Whether the answer is correct, or `None` until the result is revealed.
     pub right: Option<bool>,

@@ -22,7 +22,7 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum height of a title in block letters.
+/// Maximum number of screen rows that a slide's title may take up when drawn in block letters.
 const TITLE_ROWS_MAX: u16 = 8;
 /// Gap between table columns.
 const GAP: u16 = 3;
@@ -30,7 +30,7 @@ const GAP: u16 = 3;
 /// The cells of one table row.
 pub type Row = Vec<(StyleRole, String)>;
 
-/// A slide that replaces the overview.
+/// A slide of a talk, shown in place of the run's overview screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Page {
     /// The title of a talk, and definitions of its terms.

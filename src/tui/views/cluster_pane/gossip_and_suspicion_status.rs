@@ -39,7 +39,8 @@ const MEMBERSHIP_LEGEND: [Mark; 7] = [
     ('⊘', StyleRole::Active, "partitioned"),
 ];
 
-/// The kind of leaderless protocol.
+/// Whether the protocol is gossip, membership (SWIM) or neither. This determines which status the
+/// cluster pane shows for a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum LeaderlessKind {
     /// The protocol is neither gossip nor membership, so each node is shown with its ordinary role,

@@ -119,9 +119,9 @@ impl Node<'_> {
     pub fn draw_dot(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let (glyph, style, _) = self.state();
         let up = self.snapshot.life == ProcessState::Up;
-        // Decide whether to mark the node as partitioned. In a leaderless protocol, only the
-        // minority side is marked, since a partition cuts links of every node. A more specific
-        // status, such as suspected, replaces the mark.
+        // `cut` is whether to draw the node as partitioned. In a leaderless protocol every node
+        // loses links in a partition, so mark only the minority side, and only nodes with no other
+        // status to show, such as "suspected".
         let cut = match self.mark() {
             None => {
                 up && self.snapshot.glance.role == Role::Follower && self.unreachable_peers() > 0
@@ -247,8 +247,8 @@ impl Node<'_> {
             }
             Some(_) => parts.push(terms.epoch(status.epoch)),
         }
-        // In a protocol with epochs, a node with the `Member` role stores no log. Omit the log
-        // length and commit count for such a node.
+        // Omit the log length and commit count for a node that stores no log. That is a node with
+        // the `Member` role in a protocol that has epochs (terms or views).
         let keeps = status.role != Role::Member || terms.epoch.is_empty();
         if keeps && !terms.length.is_empty() {
             parts.push(format!("{} {}", terms.length, status.length));
@@ -287,7 +287,7 @@ impl Node<'_> {
         let name = |cut: &Vec<Address>| {
             if cut.len() >= peers { "all".to_owned() } else { group(cut.iter().copied(), most) }
         };
-        // Say "partitioned" only if the node cannot reach more than half of its peers. For a node
+        // Say "partitioned" only if more than half of the node's peers are unreachable. For a node
         // on the majority side, say "no link to …" instead.
         let wordings = match (facts.blocked_outbound.is_empty(), facts.blocked_inbound.is_empty()) {
             (true, true) => Vec::new(),
@@ -322,8 +322,8 @@ impl Node<'_> {
             );
         }
         for fault in facts.cut_by.iter().take(2).map(|fault| format!(" {fault}")) {
-            // Append the id of a fault that cut the links, such as `F1`, only if there is room
-            // after the list of unreachable peers.
+            // `fault` is the id, such as `F1`, of a fault that cut this node's links. Append it
+            // only if it fits in the row.
             if row.width() + fault.len() <= width {
                 row.add(StyleRole::Active, fault);
             }

@@ -115,8 +115,8 @@ impl ClusterFacts {
                 }
                 _ => continue,
             };
-            // Records are read newest first, so the first one about (`who`, `about`) is the current
-            // opinion. Ignore a suspicion if `who` has restarted since.
+            // Records are read newest first, so only the first record of what `who` thinks of the
+            // node `about` is current. Ignore a suspicion if `who` has restarted since.
             if settled.insert((who, about)) && suspects && !restarted.contains(&who) {
                 self.add_suspicion(run.scene, who, about);
             }

@@ -69,8 +69,8 @@ impl Columns {
         let caption_width =
             wide(CAPTIONS_MIN_WIDTH, CAPTION_WIDTH).max(wide(96, CAPTION_WIDTH_WIDE));
         let room = area.width.saturating_sub(TIME_WIDTH + 2 + caption_width + 2);
-        // Space the lifelines by the longest name, because service instances have longer names than
-        // nodes.
+        // Keep the lifelines far enough apart for the longest node name. The name of a service
+        // instance can be much longer than `n1`.
         let names =
             scene.nodes.iter().map(|node| theme.tell(node.address.to_string()).width() as u16 + 2);
         let least = names.max().unwrap_or(0).clamp(SPACING.0, SPACING.1);

@@ -83,8 +83,8 @@ impl StateHistory {
                     self.set_leader(who, id, true);
                 }
                 (None, 1) => {
-                    // An oracle reported `who` as a stale leader, so it never stepped down. Mark it
-                    // as leader again, with `leader_since` set to its original election.
+                    // An oracle found that `who` is a stale leader, meaning that it never stepped
+                    // down. The later election cleared its `leader_since`, so restore that value.
                     let led = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
                     let leader_since =
                         led.iter().rev().find_map(|(_, state)| state.leader_since).or(Some(id));

@@ -80,8 +80,8 @@ impl Painter<'_> {
             let is_healthy = matches!(style, StyleRole::Muted | StyleRole::Leader);
             let named = if is_healthy { StyleRole::Title } else { style };
             match column {
-                // `Others` is the rightmost lifeline, so its name can extend to the right instead
-                // of being centred.
+                // `Others` stands for the nodes that do not fit. It is the rightmost lifeline, so
+                // let its name extend to the right instead of centring it.
                 Column::Others(_) => _ = self.put(x - 1, y, &name, named),
                 _ => self.centred(*x, y, &name, named),
             }
@@ -210,8 +210,8 @@ impl Painter<'_> {
                 Rect { x: caption_area, width: place.right() - caption_area, ..place };
             styled_row::select(caption_area, self.options.theme, self.buf);
         }
-        // A message's row covers several trace records, such as its send and its delivery. If one
-        // of them is selected, a click on the row keeps that selection.
+        // One row can represent several trace records, such as a message's send and its delivery. A
+        // click on a row that is already selected must not switch to another of its records.
         let id = self.options.event.filter(|_| is_selected).unwrap_or(id);
         hits.push(Hit { area: place, pane: Pane::Grid, target: Selection::Record(id) });
     }
@@ -435,8 +435,9 @@ impl Painter<'_> {
         if to < from {
             gaps.reverse();
         }
-        // Compute the (start, width) of the space for a label between two lifelines. Next to a
-        // receiver's lifeline, one cell is left free for the arrowhead.
+        // `free` takes the x coordinates of two lifelines and returns the (start, width) of the
+        // space between them. It leaves one cell for the arrowhead if the message ends at one of
+        // them.
         let free = |(left, right): (u16, u16)| {
             let left = left + 1 + u16::from(receiver_xs.contains(&left) && to < from);
             let right = right - u16::from(receiver_xs.contains(&right) && to > from);
@@ -454,9 +455,9 @@ const fn arrowhead(right: bool) -> char {
     if right { '►' } else { '◄' }
 }
 
-/// Returns the label `state` if it fits between lifelines that are `distance` apart, or else an
-/// empty string. A highlighted label such as "DOWN" may be two cells wider, because such labels are
-/// rare.
+/// Returns the label `state` if it fits between lifelines that are `distance` cells apart, or else
+/// an empty string. A highlighted label such as "DOWN" may overflow by two cells, since two such
+/// labels are rarely adjacent.
 fn label_if_fits(state: &str, style: StyleRole, distance: u16) -> &str {
     let is_rare = style != StyleRole::Muted;
     if state.width() < usize::from(distance) + 2 * usize::from(is_rare) { state } else { "" }

@@ -84,7 +84,8 @@ pub(super) fn attach_counts(diagram_rows: &mut [DiagramRow<'_>], window: &TraceW
         if is_all_to_all_vote(&message.detail) {
             let (kind, values) = (message.detail.kind.name, message.detail.values);
             let voters = matching_votes.entry((kind, values)).or_default();
-            // In PBFT, the primary's `PrePrepare` counts as its `Prepare`.
+            // In PBFT, the primary sends no `Prepare` because its `PrePrepare` counts as one. Add
+            // that implicit vote to the count.
             let proposed = usize::from(kind == "Prepare");
             let before = (voters.len() + proposed).min(nodes);
             voters.insert(message.from);
@@ -108,9 +109,9 @@ pub(super) fn attach_counts(diagram_rows: &mut [DiagramRow<'_>], window: &TraceW
             let request = message.cause.and_then(|cause| cause.because.first());
             let round = request.and_then(|request| asked[window.index_of(request.id())?]);
             let Some(round) = round.and_then(|place| rounds.get_mut(place)) else {
-                // This message is not a reply in any counted voting round. If it is a Raft
-                // `AppendReply`, it acknowledges replication that no client request triggered, so
-                // hide it.
+                // This message does not answer a request whose replies are being counted. For a
+                // Raft `AppendReply`, that means no client request triggered the append, so hide
+                // the reply.
                 if message.detail.kind.name == "AppendReply" {
                     row.priority = Priority::Minor;
                 }
@@ -154,8 +155,8 @@ fn start_round(message: &Message<'_>, nodes: usize) -> Option<Round> {
     let has = |field: &str| message.detail.kind.fields.contains(&field);
     let kind = message.detail.kind.name;
     let total = match kind {
-        // A transaction coordinator does not vote, so the number of voters is the number of
-        // participants that it sends this message to.
+        // This is a transaction coordinator's message. The coordinator does not vote, so only the
+        // receivers count as voters.
         "Prepare" | "PreCommit" | "Commit" if has("client") => message.receivers.len(),
         "AppendEntries" if message.in_reply_to().and_then(MessageSummary::asks).is_none() => {
             return None;

@@ -28,10 +28,11 @@ pub(super) enum Priority {
     Major,
 }
 
-/// The decisions and failure detector reports that already have a row, used to hide duplicates.
+/// Remembers which consensus decisions and failure detector reports the diagram already shows, so
+/// that repeats can be hidden.
 #[derive(Debug, Default)]
 pub(super) struct SeenReports {
-    /// The highest log index whose decision has been seen so far.
+    /// The highest log index that any node has been seen to decide (commit) so far.
     highest_decided: u64,
     /// When each node was last reported as suspected, dead or trusted, keyed by (kind of report,
     /// node).
@@ -66,8 +67,8 @@ fn kind_priority(summary: &MessageSummary, answers: Option<&MessageSummary>) -> 
         "AppendRefusal" if answers.is_some_and(|it| it.values[0] < summary.values[0]) => {
             Priority::Warning
         }
-        // Any other rejection of `AppendEntries` is caused by reordered messages, not by a stale
-        // term. Hide it, because the next append fills the gap in the log.
+        // An `AppendRefusal` that is not due to a stale term means that reordered messages left a
+        // gap in the follower's log. Hide it, because the next append fills the gap.
         "AppendRefusal" => Priority::Minor,
         "AppendEntries" if answers.is_some_and(|it| it.kind.name == "AppendRefusal") => {
             Priority::Routine
@@ -118,7 +119,7 @@ const fn is_monitor(record: &Record) -> bool {
     matches!(record.who, Some(Address::Monitor(_)))
 }
 
-/// Returns the priority of a timer that expired and triggered an action.
+/// Returns the display priority of the row that shows the expiry of the timer named `timer`.
 fn timer_priority(timer: &str) -> Priority {
     match timer {
         "ack timeout" | "attempt timeout" | "round timeout" => Priority::Normal,
@@ -149,8 +150,8 @@ fn note_priority(
             let led =
                 record.who.is_some_and(|who| history.before(who, record.id).leader_since.is_some());
             match (led, role.is_alone()) {
-                // A leader at time zero was configured, not elected, so its row has only normal
-                // priority.
+                // A node that is leader from time zero was configured as such. No election took
+                // place, so do not treat it as a major event.
                 (false, true) if record.at.0 == 0 => Priority::Normal,
                 (false, true) | (true, false) => Priority::Major,
                 _ => Priority::Minor,
@@ -175,9 +176,9 @@ fn note_priority(
         }
         ProtocolEvent::Decided { slot, .. } if *slot > reported.highest_decided => {
             reported.highest_decided = *slot;
-            // Show the decision in its own row only if a broadcast message caused it. A broadcast's
-            // row is at its send time, whereas a unicast's row is at its arrival and already shows
-            // the decision.
+            // Give the decision its own row only if a broadcast caused it. A broadcast is drawn
+            // when it is sent, too early to show the decision. A unicast is drawn on arrival, so
+            // its row already shows it.
             let send = cause(record).and_then(cause);
             let several = send.is_some_and(|sent| is_broadcast(sent, window));
             if several { Priority::Normal } else { Priority::Minor }

@@ -240,12 +240,13 @@ pub(super) enum Reaction {
     Redirects,
     /// The receiver sends a message of this kind.
     Message(&'static str),
-    /// The receiver stores a newer version of a key. Holds the key and the version.
+    /// The receiver stores a newer version of a key. Holds the key and the version, whose second
+    /// part is the node that wrote it.
     Stores(u64, (u64, Address)),
 }
 
-/// Returns one entry per record in `window.records`. For a message delivery, the entry says how the
-/// receiver reacted. The other entries are not used.
+/// Returns how each message's receiver reacted to its delivery. The result is indexed like
+/// `window.records`, and only the entries for deliveries are meaningful.
 pub(super) fn reactions(window: &TraceWindow<'_>) -> Vec<Option<Reaction>> {
     let mut reactions: Vec<Option<Reaction>> = vec![None; window.records.len()];
     for record in &window.records {

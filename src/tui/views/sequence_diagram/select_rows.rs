@@ -18,8 +18,8 @@ use crate::tui::widgets::theme::StyleRole;
 const SPACED_MIN_HEIGHT: usize = 14;
 /// Minimum time between two shown rows for inserting a line that says how much time passed.
 const IDLE_GAP_MIN: Span = Span::millis(20);
-/// Number of most recent fault injections and crashes that get a row in the diagram before any
-/// other event does.
+/// When the diagram chooses which rows to show, it first picks this many of the most recent fault
+/// injections and crashes.
 const PRIORITY_FAULTS: usize = 3;
 /// Crashes are drawn as large Xs, three lines high, only if the diagram shows at most this many
 /// crashes.
@@ -75,8 +75,8 @@ pub(super) struct Fold {
     pub(super) after: EventId,
     /// The duration of the gap.
     pub(super) duration: Span,
-    /// `Ok` holds the index range of the rows hidden in this time gap. `Err` means that the gap
-    /// starts before the records that were read, and holds the id of the first record after the
+    /// The rows hidden in this time gap, as `Ok((start index, end index))`. If the gap starts
+    /// before the records that were read, this is `Err` with the id of the first record after the
     /// gap.
     hidden: Result<(usize, usize), EventId>,
 }
@@ -322,9 +322,9 @@ impl RowSelection<'_> {
         lay_out(self.page, &self.shown).len() <= rows
     }
 
-    /// Marks the rows at the indices in `places` as shown, unless the diagram would then exceed
-    /// `rows` screen lines. Returns whether they were added. The first rows added are always
-    /// accepted.
+    /// Adds the diagram rows with the indices in `places` to the shown set, and returns whether it
+    /// did. Refuses if the diagram would then need more than `rows` screen lines, unless no row is
+    /// shown yet.
     fn add(&mut self, places: &[usize], rows: usize) -> bool {
         let new: Vec<usize> =
             places.iter().copied().filter(|place| !self.shown.contains(place)).collect();
@@ -378,8 +378,8 @@ fn select_lines<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>)
     let is_calm =
         choice.shown.iter().all(|place| diagram_rows[*place].priority <= Priority::Normal);
     if is_calm && choice.fits(height.saturating_sub(NEWEST_ROWS)) {
-        // Fill the remaining space with the newest group of causally related rows that was too long
-        // to fit. The oldest rows of the diagram are then cut off at the top.
+        // Fill the spare space with the newest group of related rows (such as one request's
+        // messages) that was skipped as too long. Whatever overflows is cut off at the top.
         let long = threads.iter().find(|thread| {
             thread.priority == Priority::Normal
                 && !thread.row_indices.iter().all(|at| choice.shown.contains(at))

@@ -14,8 +14,8 @@ use crate::tui::widgets::theme::StyleRole;
 /// Number of trace records read for the diagram. Slightly more may be read, because the first
 /// record's id is rounded down to a multiple of `START_ALIGNMENT`.
 const RECORDS_MAX: u32 = 2_500;
-/// The id of the first record read for the diagram is rounded down to a multiple of this, so that
-/// the diagram's start rarely moves between frames.
+/// The diagram starts at a trace record whose id is a multiple of this, so that its start rarely
+/// moves between frames.
 const START_ALIGNMENT: u32 = 500;
 /// Maximum number of crashes, restarts, pauses and elections that the diagram shows from before its
 /// window of trace records.
@@ -26,8 +26,8 @@ const MILESTONES_MAX: usize = 2_000;
 /// Maximum number of extra records read past the end of the diagram, to learn whether its messages
 /// were delivered or lost.
 const LOOKAHEAD_MAX: u32 = 1_500;
-/// Number of trace records that the diagram extends past the selected event, if that event is far
-/// in the past. The end is then rounded down to a multiple of `START_ALIGNMENT`.
+/// If the selected event is far in the past, the diagram ends this many trace records after it,
+/// rounded down to a multiple of `START_ALIGNMENT`.
 const AFTER_SELECTED: u32 = 1_000;
 /// Maximum number of oracle reports (findings raised or cleared) read per frame.
 const SIGNALS_MAX: usize = 2_000;
@@ -36,9 +36,9 @@ const SIGNALS_MAX: usize = 2_000;
 const LOOKBACK_MAX: usize = 2_000;
 /// Number of most recent injections and heals that are shown regardless of age.
 const RECENT_FAULT_EVENTS: usize = 4;
-/// Properties whose violations get no annotation in the diagram. "available" needs none, because a
-/// client timeout has its own row. The other two concern an isolated node's data, and become
-/// visible once they have an effect.
+/// Properties whose violations get no annotation in the diagram. A violation of "available" already
+/// appears as a client timeout. The other two describe the data on an isolated node, which the
+/// diagram shows only once that data has an effect.
 const UNANNOTATED: [&str; 3] = ["available", "diverged log", "lacks acknowledged data"];
 /// Repeated findings of one kind within this interval are shown once.
 const DEDUP_WINDOW: Span = Span::secs(1);
@@ -143,7 +143,7 @@ impl<'a> TraceWindow<'a> {
         }
     }
 
-    /// Returns the nearest record before `id`, which is selected to scroll the diagram up. Skips
+    /// Returns the nearest record before `id`. Selecting that record scrolls the diagram up. Skips
     /// `Sent` records, because a message may be drawn further down, where it arrives.
     pub(super) fn before(&self, id: EventId) -> Option<EventId> {
         let earlier = (0..id.0).rev().take(LOOKBACK_MAX).map(EventId);
@@ -190,8 +190,8 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
         };
         let heals = stage == FaultStatus::Healed;
         let is_unhealed = *now != FaultStatus::Healed && !heals;
-        // Do not annotate a fault that is both old and healed. Nor annotate one that crashes,
-        // pauses or restarts a node, because the diagram already has a row for that event.
+        // Skip an old fault that has been healed. Also skip a fault that crashes, pauses or
+        // restarts a node, because the diagram already has a row for that event.
         let is_old =
             record_id < first && !is_unhealed && place + RECENT_FAULT_EVENTS < fault_events.len();
         if is_old || changes_process_state(session, record_id) {
@@ -221,8 +221,8 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
     found.reverse();
     let mut reported: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
     for finding in found {
-        // Annotate each kind of finding once per fault, even if it affects many nodes. Repeat it
-        // only for a finding at or after `first` that follows a quiet period of `DEDUP_WINDOW`.
+        // Annotate each property only once per fault, even if many nodes violate it. Annotate it
+        // again only within the diagram's range, after `DEDUP_WINDOW` without such a finding.
         let fault = fault_events.partition_point(|(record, ..)| *record <= finding.event);
         let what = canonical_property(finding.property);
         let before = reported.insert((fault, what), finding.at);
