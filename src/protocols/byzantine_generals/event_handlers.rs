@@ -40,8 +40,8 @@ impl Generals {
 }
 
 impl State {
-    /// Picks the order that a traitor sends in place of "retreat". This is the order that the
-    /// traitor recorded for sequence number `slot`, or else its most recent order.
+    /// Picks the order that a traitor sends when the true message says "retreat". Returns the order
+    /// in `recent_orders` with sequence number `slot`, or else the most recent order there.
     pub(super) fn forged_attack_order(&self, slot: u64) -> Option<Order> {
         let last = self.recent_orders.iter().rev().find(|line| line.slot == slot);
         last.and_then(|line| line.order)
@@ -205,8 +205,9 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether `path` is valid: it starts at the commander, ends at the sender, has at most
-    /// m + 1 distinct generals, and does not include this one.
+    /// Returns whether `path`, the list of generals that an order passed through, is valid. It must
+    /// start at the commander, end at the sender `from`, repeat no general and not include this
+    /// one. Its length must be at most m + 1, where m is the number of relay rounds.
     fn is_valid_path(&self, from: u16, path: &Path) -> bool {
         let known = |node: &u16| (1..=self.generals.nodes).contains(node) && *node != self.state.me;
         let once = path.iter().enumerate().all(|(k, node)| !path[..k].contains(node));

@@ -85,8 +85,9 @@ pub const WAITING_MAX: usize = 1_024;
 /// Maximum number of undecided orders that a lieutenant tracks, since traitors can fabricate
 /// orders.
 pub const HEARD_MAX: usize = 256;
-/// Maximum number of finished orders whose sequence numbers a general stores one by one. All older
-/// orders are assumed to be finished, and messages about them are ignored.
+/// Maximum number of sequence numbers in a general's set of finished orders. When the set is full,
+/// the oldest is dropped. Every order up to the dropped one then counts as finished, and messages
+/// about it are ignored.
 pub const DONE_MAX: usize = 4_096;
 /// Number of completed requests that the commander remembers in order to deduplicate retries.
 pub const ANSWERED_MAX: usize = 1_024;
@@ -106,7 +107,8 @@ pub struct GeneralsSpec {
     pub depth: Option<u16>,
     /// Whether orders are signed, which selects SM(m) instead of OM(m).
     pub signatures: bool,
-    /// Duration of a round. Should exceed twice the message delay.
+    /// Duration of one round of message exchange between the generals. Should be more than twice
+    /// the network's message delay.
     pub round: SpanRange,
 }
 
@@ -169,8 +171,9 @@ impl GeneralsSpec {
         // At most n - 2 relay rounds (`depth`) are useful, because by then an order has passed
         // through every general.
         let all = nodes.saturating_sub(2);
-        // Only the unsigned algorithm can exceed `MESSAGES_MAX`. With signatures, a lieutenant
-        // relays at most two orders, regardless of the number of rounds.
+        // Check the message count against `MESSAGES_MAX`, but only for unsigned orders. With
+        // signatures the count stays small, because a lieutenant relays at most two orders in
+        // total.
         let fits = |depth: &u16| self.signatures || messages(nodes, *depth) <= MESSAGES_MAX;
         if depth <= all && fits(&depth) {
             return Ok(());
@@ -244,7 +247,8 @@ pub struct Stable {
 /// An update to the durable state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Delta {
-    /// Marks the first boot, so that a later boot is recognised as a restart.
+    /// Written on first boot so that the disk is not empty. A general that boots with data on its
+    /// disk knows that it has restarted.
     Lived,
     /// The commander issued the order with this number.
     Begun(u64),
@@ -325,8 +329,9 @@ impl Protocol for Generals {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Generals>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         out.note(ProtocolEvent::Role { role: self.role(me), epoch: 0 });
-        // After a restart, skip `OPEN_MAX` order numbers. The commander may have used that many
-        // before the crash without persisting them, and must not reuse them.
+        // After a restart, advance the last issued order number by `OPEN_MAX`. The crash may have
+        // lost the disk writes for that many in-progress orders, and their numbers must not be
+        // reused.
         let last_issued = disk.map_or(0, |disk| disk.last_issued + OPEN_MAX as u64);
         if disk.is_none() {
             out.save(Delta::Lived);

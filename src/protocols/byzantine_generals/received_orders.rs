@@ -17,7 +17,8 @@ pub struct ReceivedOrders {
     pub round: u16,
     /// The unsigned orders received so far, keyed by the path of generals that relayed each one.
     oral: BTreeMap<Path, Option<Order>>,
-    /// The distinct orders signed by the commander.
+    /// The different versions of this order that the commander signed. A loyal commander signs only
+    /// one.
     signed: Vec<SignedOrder>,
 }
 
@@ -34,8 +35,8 @@ impl ReceivedOrders {
         is_new
     }
 
-    /// Records a signed order, unless it is a duplicate or the limit is reached. Returns whether it
-    /// was recorded.
+    /// Records a signed order, unless it is a duplicate or `SIGNED_MAX` orders are already
+    /// recorded. Returns whether it was recorded.
     pub(super) fn record_signed(&mut self, signed_order: &SignedOrder) -> bool {
         let known = self.signed.iter().any(|other| other.value() == signed_order.value());
         let is_new = !known && self.signed.len() < SIGNED_MAX;
@@ -55,9 +56,10 @@ impl ReceivedOrders {
         self.oral.len()
     }
 
-    /// Computes the recursive majority of OM(m): the order that, as far as general `me` can tell,
-    /// the last general on `path` sent. If `path` holds only the commander, the result is the order
-    /// that `me` obeys. `depth` is the total number of relay rounds.
+    /// Returns the order that general `me` concludes was sent by the last general on `path`. It is
+    /// computed by the recursive majority vote of the oral-message algorithm, OM(m). If `path`
+    /// holds only the commander, the result is the order that `me` obeys. `depth` is the total
+    /// number of relay rounds.
     pub(super) fn majority_order(
         &self,
         path: &Path,

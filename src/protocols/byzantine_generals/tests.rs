@@ -157,8 +157,8 @@ fn seven_generals_tolerate_two_traitors_but_not_three() {
     let lies = of(&[5, 6, 7]);
     let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
     assert_eq!(decided, [None; 3], "all obey alike, and not as they were told");
-    // Three traitors are one too many for seven generals. If the commander is among them, the loyal
-    // lieutenants even disagree with each other.
+    // Seven generals tolerate only two traitors. With three, one of them the commander (`n1`), the
+    // loyal lieutenants decide on different orders.
     let lies = [traitor(1, &[4, 5]), traitor(6, &[4, 5]), traitor(7, &[4, 5])];
     let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
     assert_eq!(decided, [Some(ATTACK), Some(ATTACK), None, None]);
@@ -196,12 +196,13 @@ fn missing_report_counts_as_retreat_and_does_not_block() {
     assert_eq!(decided.collect::<Vec<_>>(), [ATTACK.call], "two of three say so");
 }
 
-/// A lieutenant's inputs with three generals: the commander's order and the other lieutenant's
-/// report. `true` is "attack".
+/// The two values that a lieutenant receives in a three-general army: the commander's order, and
+/// the other lieutenant's report of that order. `true` means "attack".
 type Inputs = (bool, bool);
 
-/// Delivers the commander's order and the other lieutenant's report to lieutenant `me` in a
-/// three-general army. Returns whether each of the two said "attack".
+/// Delivers two messages to lieutenant `me` in a three-general army: the commander's order
+/// (`ordered`), and the other lieutenant's report of that order (`reported`). Returns the two
+/// values as `me` received them, with `true` for "attack".
 fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     let generals = generals(3, 1, false);
     let other = 5 - me;
@@ -211,8 +212,8 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     let theirs = Path::from_slice(&[1, other]);
     let msg = Message::Oral { slot: 1, order: to_order(ordered), path: ours.clone() };
     generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
-    // Check now what the commander ordered. Once the other lieutenant's report arrives, this
-    // lieutenant decides and discards the messages that it received.
+    // Read the commander's order from the lieutenant's state before delivering the second message.
+    // That message makes the lieutenant decide and discard the orders that it received.
     let direct = state.hearing(1).map(|hearing| hearing.oral_order(&ours).is_some());
     let msg = Message::Oral { slot: 1, order: to_order(reported), path: theirs };
     let mut out = outbox(me);

@@ -64,8 +64,8 @@ impl Pool {
         self.0.is_empty()
     }
 
-    /// Returns the requests for the next block, skipping those that `taken` reports as already
-    /// proposed.
+    /// Returns up to `REQUESTS_MAX` requests for the next block. Skips a request if `taken` returns
+    /// `true` for it, meaning that it has already been proposed.
     pub fn next(&self, taken: impl Fn(&Request) -> bool) -> Arc<[Request]> {
         self.0.values().filter(|request| !taken(request)).take(REQUESTS_MAX).copied().collect()
     }
@@ -76,8 +76,8 @@ impl Pool {
         for request in block.requests() {
             self.0.remove(&sort_key(request));
         }
-        // Drop requests that are too old for the store to deduplicate. The pool is sorted by serial
-        // number, oldest first, so stop at the first request that the store treats as new.
+        // Also drop requests that the store would refuse as already applied or too old. The pool is
+        // sorted oldest first, so stop at the first request that the store would still apply.
         while let Some(first) = self.0.first_entry() {
             if store.known(first.get().value().0).is_none() {
                 return;
@@ -197,8 +197,8 @@ impl Block {
     pub fn execute(&self, store: &mut Store, mut done: impl FnMut(CallId, Applied)) {
         for request in &*self.requests {
             let (call, op) = *request.value();
-            // Always turn deduplication on (`once`). The client signed the request once, so its
-            // retries must not be executed again.
+            // Always deduplicate (`once: true`). A signed request authorizes one execution, so a
+            // retried or replayed copy must not be executed again.
             let applied = store.apply(&Command { call, op, once: true });
             done(call, applied);
         }

@@ -39,11 +39,11 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
         ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_) => {
             (third, third)
         }
-        // The generals tolerate as many crashes as traitors, because a silent general counts as a
-        // traitor. For the limit, see Lamport, Shostak and Pease 1982, theorems 1 and 2.
+        // The Byzantine generals protocol treats a crashed general as a silent traitor, so both
+        // bounds are the same (Lamport, Shostak and Pease 1982, theorems 1 and 2).
         ProtocolSpec::Generals(spec) => (spec.bears(nodes), spec.bears(nodes)),
-        // No crash is tolerated, because a participant that has voted blocks until the coordinator
-        // responds.
+        // Two-phase commit tolerates no crash: if the coordinator is down, a participant that has
+        // voted YES stays blocked.
         ProtocolSpec::TwoPhaseCommit(_) => (0, 0),
         // In a synchronous network, all nodes but one may crash (Skeen 1981).
         ProtocolSpec::ThreePhaseCommit(_) => (nodes.saturating_sub(1), 0),

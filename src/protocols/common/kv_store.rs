@@ -15,12 +15,12 @@ use crate::sim::collections::ChunkedList;
 use crate::sim::rng::mix;
 use crate::sim::{Address, CallId, Op, Outcome, Slot};
 
-/// Number of outcomes that the deduplication table retains per request series. A client's normal
-/// requests form one series, and the extra requests of an injected load surge form another.
+/// Number of request outcomes that the deduplication table keeps per client. The extra requests
+/// that an injected load surge adds to a client have a separate quota of the same size.
 ///
-/// A client may have several requests pending, so keeping only the last is not enough, but the
-/// table must be bounded. An evicted request should already have timed out: this limit covers the
-/// two-second deadline of a client that sends 1,000 requests per second.
+/// A client may have several requests pending, so keeping only its last outcome is not enough. The
+/// limit is large enough that a request has timed out by the time its outcome is evicted, even for
+/// a client that sends 1,000 requests per second with a two-second deadline.
 pub const CALLS_KEPT: usize = 8 * CallId::OPEN_MAX;
 
 /// A deterministic hasher that gives the same result on every platform.
@@ -78,7 +78,8 @@ pub struct Command {
 const FORGED_OFFSET: u64 = 900_000_000_000;
 
 impl Command {
-    /// Returns the command with its written value forged. A read is returned unchanged.
+    /// Returns the command with `FORGED_OFFSET` added to the value that it writes. A read is
+    /// returned unchanged.
     #[must_use]
     pub fn with_false_value(mut self) -> Command {
         if let Op::Write { value, .. } = &mut self.op {

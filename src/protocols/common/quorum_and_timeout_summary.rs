@@ -28,8 +28,9 @@ pub(crate) enum QuorumRule {
 /// replaced.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LeaderRotation {
-    /// Function that returns the leader's node number. Its first argument is `(height, round)` for
-    /// Tendermint, or `(view, _)` for PBFT and `HotStuff`. Its second is the cluster size.
+    /// Function that returns the leader's node number, given the protocol's position and the
+    /// cluster size. The position is `(height, round)` for Tendermint. For PBFT and `HotStuff` it
+    /// is the view and an unused second value.
     pub leader: fn((u64, u64), u16) -> u16,
     pub role: Role,
     /// Whether the protocol calls a leader's tenure a "view" (PBFT, `HotStuff`) rather than a
@@ -121,8 +122,9 @@ impl Characteristics {
                 (it.quorum, it.on_silence) =
                     (None, Some(TimeoutReaction::Retreat(*spec.round.0.end())));
             }
-            // Two-phase and three-phase commit both need every node's vote to commit. Without some
-            // of the votes, three-phase commit can still finish, but only by aborting.
+            // Two-phase and three-phase commit both need every node's vote to commit a transaction.
+            // If a vote is missing, three-phase commit can still finish the transaction, but only
+            // by aborting it.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
                 it.quorum = Some(((1..=nodes).map(Address::Node).collect(), usize::from(nodes)));
                 it.quorum_rule = QuorumRule::Unanimous;

@@ -22,9 +22,9 @@ pub use crate::compat::types::protocols_common_transactions::*;
 use crate::sim::collections::ChunkedList;
 use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
 
-/// Number of transaction outcomes that a node retains for each client, counting the client's normal
-/// and load-surge requests separately. It is larger than the number of requests and retries that a
-/// client can have pending.
+/// Number of transaction outcomes that a node keeps per client. The extra requests that an injected
+/// load surge adds to a client have a separate quota of the same size. The limit exceeds the number
+/// of requests and retries that a client can have pending.
 pub const OUTCOMES_KEPT: u32 = 2_048;
 /// Highest client number whose transactions are accepted. This bounds the per-client state that a
 /// node keeps.
@@ -89,7 +89,7 @@ pub struct Outcomes {
 pub enum KnownOutcome {
     Committed,
     Aborted,
-    /// The transaction is older than the retained outcomes.
+    /// The outcome is no longer known: a participant keeps only recent outcomes.
     Forgotten,
     /// No outcome has been recorded on this node.
     Nothing,
@@ -151,12 +151,14 @@ pub struct Records {
 /// A durable update to `Records`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Change {
-    /// The participant undertakes to apply this write if the transaction commits.
+    /// The participant voted YES, and so must apply this write if the transaction commits.
     Prepare(CallId, Write),
-    /// The participant learned that all votes were YES.
+    /// Three-phase commit only: the participant learned that all votes on this transaction were
+    /// YES.
     PreCommit(CallId),
-    /// The transaction was decided. The first flag is `true` for a commit. The second is `true` if
-    /// the write must be skipped when an earlier attempt of the same request already applied it.
+    /// The transaction was decided. The first flag is `true` for a commit and `false` for an abort.
+    /// The second flag turns on deduplication, which skips the write if an earlier attempt of the
+    /// same request already applied it.
     Settle(CallId, bool, bool),
 }
 
@@ -225,8 +227,8 @@ impl Records {
         true
     }
 
-    /// Formats the last in-doubt transactions, at most `rows` of them, as the log that the UI shows
-    /// for a participant.
+    /// Returns the log rows that the UI shows for a participant: one for each of its last `rows`
+    /// in-doubt transactions, which it voted YES on but does not know the outcome of.
     pub fn log_rows(&self, rows: usize) -> Vec<LogRow> {
         let skipped = self.prepared.len().saturating_sub(rows);
         let in_doubt = (1..).zip(&self.prepared).skip(skipped);

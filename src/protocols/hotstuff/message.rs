@@ -76,9 +76,9 @@ pub struct TimeoutVote {
 /// The proof that let a replica enter its view. Other replicas can use it to enter the same view.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Entry {
-    /// A quorum certificate, which shows that other replicas are already in the view to enter. A
-    /// commit certificate (`commitQC`) instead shows that the previous view has ended with a
-    /// decision.
+    /// A quorum certificate. A prepare or pre-commit certificate from view `v` shows that other
+    /// replicas are in `v`, so it lets a replica enter `v`. A commit certificate (`commitQC`) shows
+    /// that `v` ended with a decision, so it lets a replica enter `v + 1`.
     Certified(Arc<Certificate>),
     /// A timeout certificate: `n - f` timeout votes for the previous view.
     Wished(Arc<[Signed<TimeoutVote>]>),

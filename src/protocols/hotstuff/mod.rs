@@ -95,8 +95,9 @@ pub const PATIENCE_DOUBLINGS_MAX: u32 = 6;
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct HotStuffSpec {
-    /// The base view timeout, used after a successful view. It doubles after every `f + 1`
-    /// consecutive failed views. A view takes eight message delays.
+    /// How long a replica waits for a view to reach a decision, which takes eight message delays.
+    /// The wait doubles after every `f + 1` consecutive failed views, and returns to this value
+    /// after a successful one.
     pub timeout: Span,
 }
 

@@ -21,8 +21,8 @@ use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
 use crate::protocols::common::blocks_and_mempool::Block;
 use crate::sim::{Signed, Span};
 
-/// Number of decided blocks to send per catch-up message. A message may hold more, because its last
-/// block must be one that has a commit certificate.
+/// Target number of decided blocks per catch-up message. A message must end with a block that has a
+/// commit certificate, so it may run past this number to reach one.
 pub const CATCH_UP_BLOCKS_MAX: u64 = 32;
 
 impl Step<'_> {
@@ -91,10 +91,12 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a vote for a past view by helping the voter catch up. The exception is a voter's
-    /// first late vote for the view that just ended, which is ignored. Such a vote is normal, since
-    /// the leader needs only `n - f` votes, and the view's result is already on its way to the
-    /// voter.
+    /// Handles a vote for a past view by sending the voter the proof that it needs to enter the
+    /// current view.
+    ///
+    /// A voter's first late vote for the view that just ended is ignored instead. Such votes are
+    /// normal, because the leader moves on after `n - f` votes, and the view's result is already on
+    /// its way to the voter.
     pub(super) fn on_late_vote(&mut self, from: u16, view: u64) {
         let just_over = view.saturating_add(1) == self.state.view;
         if !just_over || !self.state.late.insert(from) {
@@ -124,9 +126,8 @@ impl Step<'_> {
             return;
         }
         self.state.wishes.insert(by, wish);
-        // Find the highest view for which `f + 1` replicas have sent timeout votes, counting votes
-        // for later views too. At least one of those replicas is honest, so this replica can safely
-        // time out as well.
+        // Find the highest view `v` such that `f + 1` replicas have timed out in `v` or later. At
+        // least one of them is honest, so this replica can safely time out in `v` as well.
         let mut views: Vec<u64> =
             self.state.wishes.values().map(|wish| wish.value().view).collect();
         views.sort_unstable_by(|a, b| b.cmp(a));
@@ -253,8 +254,9 @@ impl Step<'_> {
         if let Some(proof) = proof.filter(proven) {
             let known = self.state.height();
             self.learn_decided(blocks, proof);
-            // Fetch more blocks only if this batch extended the chain. A replica whose chain has
-            // diverged would otherwise fetch the same batch forever.
+            // Ask for more blocks only if this batch was full and extended the local chain. Without
+            // the second condition, a replica whose chain has diverged would fetch the same batch
+            // forever.
             let height = self.state.height();
             if blocks.len() as u64 >= CATCH_UP_BLOCKS_MAX && height > known {
                 self.send(from, Message::Fetch { height: height + 1 });

@@ -55,9 +55,9 @@ impl Step<'_> {
         let mine = self.state.promise.prepared.as_ref();
         let high = highs.into_iter().chain(mine).max_by_key(|high| high.view).cloned();
         let Some((path, parent, height)) = self.extension_point(high.as_ref()) else {
-            // The leader cannot propose yet, because it cannot link the highest prepared block to
-            // its decided chain. It waits until a peer supplies the missing blocks or the view
-            // times out.
+            // The leader lacks the blocks between its last decided block and the highest prepared
+            // block, so it cannot propose. It waits until a peer supplies them or the view times
+            // out.
             return;
         };
         let taken = |request: &_| path.iter().any(|block: &Arc<Block>| block.holds(request));
@@ -81,8 +81,8 @@ impl Step<'_> {
         self.on_prepare(self.state.me, view, &block, high.as_ref(), &branch);
     }
 
-    /// Works out where to attach a new block: on top of the block that `high` certifies. Returns
-    /// the new block's undecided ancestors, its parent's hash and its height.
+    /// Finds the position of a new block whose parent is the block that certificate `high` is for.
+    /// Returns the new block's undecided ancestors, its parent's hash and its height.
     fn extension_point(
         &self,
         high: Option<&Arc<Certificate>>,
@@ -167,9 +167,9 @@ impl Step<'_> {
         self.vote(Phase::Prepare, block);
     }
 
-    /// Returns whether `block` is valid and repeats no request from `path`, its undecided
-    /// ancestors. An empty block is valid only if it has undecided ancestors, because deciding it
-    /// decides them too.
+    /// Returns whether `block` is valid and repeats no request from its undecided ancestors, which
+    /// are given in `path`. A block without requests is valid only if `path` is not empty: its only
+    /// use is to get those ancestors decided.
     fn is_valid(&self, block: &Block, path: &[Arc<Block>]) -> bool {
         if block.requests().is_empty() {
             return !path.is_empty();

@@ -157,8 +157,8 @@ fn newer_certificate_overrides_the_lock() {
     let newer = certificate(Phase::Prepare, 2, &other);
     node.propose(3, &block(Some(&other), 3), Some(&newer), Some(timeout_certificate(2)));
     assert_eq!(node.voted(), [(3, Phase::Prepare)]);
-    // The replica locked in view 1, so a conflicting certificate that is also from view 1 must not
-    // override the lock.
+    // Only a certificate newer than the lock overrides it. The lock and this certificate for
+    // another block are both from view 1, so the replica must not vote.
     let mut node = Node::locked(&mine);
     let same = certificate(Phase::Prepare, 1, &other);
     node.propose(3, &block(Some(&other), 3), Some(&same), Some(timeout_certificate(2)));
@@ -210,8 +210,8 @@ fn a_later_view_is_entered_by_proof_alone() {
     let mut node = Node::start();
     node.propose(5, &mine, None, None);
     assert_eq!((node.state.view, node.voted()), (1, vec![]));
-    // Three timeout votes for view 4 move the replica to view 5. The view 5 proposal above arrived
-    // without proof that its view had begun, and the replica must still not vote for it.
+    // Move the replica to view 5 with three timeout votes for view 4. Even then, it must not vote
+    // for the view 5 proposal delivered above, which carried no proof that view 5 had begun.
     for k in 1..=3 {
         let wish = sign(Address::Node(k), TimeoutVote { view: 4 });
         node.deliver(k, Message::Timeout { wish, height: 0 });

@@ -75,18 +75,18 @@ impl Pbft {
         }
     }
 
-    /// Returns the request that an equivocating replica names in place of the real one in `signed`.
-    /// It is the request at the previous sequence number in the same view. Returns `None` if that
-    /// request is unknown or equals the real one.
+    /// Returns the request that an equivocating replica substitutes for the one named in `signed`.
+    /// The substitute is the request at the previous sequence number in the same view. Returns
+    /// `None` if that request is unknown or equals the real one.
     fn other_request(&self, s: &State, signed: &Statement) -> Option<Request> {
         let slot = s.slots.get(&signed.seq.checked_sub(1)?)?;
         let digest = slot.order(self.primary(signed.view), signed.view)?;
         slot.request(digest).flatten().filter(|_| digest != signed.digest)
     }
 
-    /// Forges a value: a request that no client made, a state that no replica has, or a certificate
-    /// for a request that was never prepared. Votes and checkpoints carry only digests and are left
-    /// unchanged.
+    /// Forges a message with made-up content: a request that no client sent, a state that no
+    /// replica has, or a certificate for a request that was never prepared. Votes and checkpoint
+    /// messages carry only digests, so they are not forged here.
     fn forge_value(&self, s: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
         match msg {
             Message::Request(request) => forge_request(request, signer).map(Message::Request),
@@ -160,10 +160,10 @@ impl Pbft {
                     .map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::NewView(new) => {
-                // Hide prepared requests from the new view: strip the certificates from colluding
-                // replicas' view-change messages, and pre-prepare only no-ops. Correct replicas'
-                // messages cannot be altered, so backups detect the forgery if any of those
-                // messages reports a prepared request.
+                // Hide prepared requests from the new view. Remove the prepared certificates from
+                // colluding replicas' view-change messages, and pre-prepare only no-ops. A correct
+                // replica's message cannot be altered, so if one lists a prepared request, the
+                // backups detect the forgery.
                 let NewView { view, changes, .. } = new.value();
                 let bare = |change: &Signed<ViewChange>| {
                     let ViewChange { view, stable, .. } = change.value();
@@ -197,7 +197,8 @@ impl Pbft {
     }
 }
 
-/// Forges a request, which necessarily lacks the client's signature.
+/// Returns an altered copy of a client's request. A Byzantine replica cannot sign as the client, so
+/// it signs the copy itself.
 fn forge_request(request: &Request, signer: &ByzantineSigner) -> Option<Request> {
     let (call, op) = *request.value();
     let op = match op {

@@ -170,10 +170,10 @@ impl Step<'_> {
         self.state.completing = lacks;
     }
 
-    /// Returns the event that the view timer should wait for. Normally a backup waits for its
-    /// oldest pending request to execute. During a view change, a replica waits for the new view,
-    /// but only once a quorum has left the old one, so that it does not move through views on its
-    /// own (§4.4, §4.5.2).
+    /// Returns the event that the view timer should wait for (§4.4, §4.5.2). Normally a backup
+    /// waits for its oldest pending request to execute. During a view change, a replica waits for
+    /// the new view to start. That wait begins only once a quorum has left the old view, so that a
+    /// lone replica does not keep timing out into ever higher views.
     fn awaited_event(&self) -> Watch {
         if !self.state.active {
             let left =

@@ -117,9 +117,9 @@ use crate::sim::{
 
 /// Maximum number of pending requests. Further requests are dropped, and their clients retry.
 pub const WAITING_MAX: usize = 256;
-/// Maximum number of checkpoint messages kept per sender. A replica needs only the two checkpoints
-/// between its low and high watermarks. The spare room keeps those two from being evicted when a
-/// faster sender announces later checkpoints.
+/// Maximum number of checkpoint messages kept per sender. A replica needs only two: those for the
+/// checkpoints between its low and high watermarks. The limit is higher so that a sender that is
+/// ahead does not evict those two by announcing later checkpoints.
 pub const MARKS_MAX: usize = 4;
 /// Maximum number of times that the view timeout doubles, which caps it at 64 times its initial
 /// value.
@@ -133,8 +133,9 @@ pub const RELAYED_MAX: usize = 32;
 /// Maximum number of commit certificates sent to a lagging replica in response to one status
 /// message.
 pub const DECISIONS_MAX: usize = 64;
-/// Size of the window of accepted sequence numbers, in checkpoint intervals. It is large enough
-/// that replicas do not stall waiting for a checkpoint (§4.2).
+/// How many checkpoint intervals past its last stable checkpoint a replica accepts sequence
+/// numbers. With two, replicas keep ordering requests while the next checkpoint becomes stable
+/// (§4.2).
 const CHECKPOINTS_AHEAD: u64 = 2;
 
 /// Configuration of a PBFT cluster.

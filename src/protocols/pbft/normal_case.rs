@@ -198,8 +198,8 @@ impl Step<'_> {
         }
         let differs = ours && slot.order(primary, view).is_some_and(|order| order != digest);
         if differs && !std::mem::replace(&mut slot.conflict_reported, true) {
-            // This prepare names a different request than the pre-prepare, so either the primary
-            // equivocated or the sender is Byzantine. Report that once per sequence number.
+            // The prepare and the pre-prepare name different requests, so either the primary
+            // equivocated or the sender is Byzantine. Report this once per sequence number.
             self.report_containment("prepare quorum", from);
         }
         self.advance(seq);
@@ -301,8 +301,8 @@ impl Slot {
     /// decision. That is the paper's `committed` condition, which is weaker than `committed-local`
     /// (§4.2).
     fn decision(&self, seq: u64, quorum: usize) -> Option<Decision> {
-        // Find the only commit message that a quorum could have sent. A quorum is more than half of
-        // the replicas, so the Boyer-Moore majority vote algorithm finds it in one pass.
+        // Find the most likely (view, digest) pair among the commits, using the Boyer-Moore
+        // majority vote algorithm. A quorum is a majority, so no other pair can have a quorum.
         let (mut most, mut lead) = (None, 0_usize);
         for (_, statement) in self.phase(Phase::Commit) {
             if lead == 0 {

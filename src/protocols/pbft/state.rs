@@ -145,9 +145,9 @@ impl Slot {
         self.requests.get(&digest).copied().map(Some)
     }
 
-    /// Stores a pre-prepare, prepare or commit signed by replica `by`, and returns `true`. Returns
-    /// `false` instead if a message from `by` for the same phase is already stored, from the same
-    /// view or a later one.
+    /// Stores a pre-prepare, prepare or commit signed by replica `by`, and returns whether it was
+    /// stored. One message is kept per replica and phase, and only a message from a later view
+    /// replaces it.
     pub fn put(&mut self, by: u16, statement: Signed<Statement>) -> bool {
         match self.signed_votes.entry((statement.value().phase, by)) {
             Entry::Occupied(old) if old.get().value().view >= statement.value().view => false,
@@ -235,8 +235,8 @@ pub struct State {
     // View change state.
     /// The latest view-change message from each replica, including this one.
     pub changes: BTreeMap<u16, Arc<Signed<ViewChange>>>,
-    /// Number of view changes since a request was last executed. Determines how many times the view
-    /// timeout is doubled.
+    /// Number of view changes since a request was last executed. Each one after the first doubles
+    /// the view timeout.
     pub doubled: u32,
     /// The event that the view timer is waiting for.
     pub watch: Watch,

@@ -220,8 +220,8 @@ fn diverged_state_is_replaced_by_a_verified_snapshot() {
     let mut node = Node::start(2);
     (1..=3).for_each(|seq| node.decide(seq, seq as u32));
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
-    // Executing request 4 overwrites the value that the bit flip above corrupted, so flip the bit
-    // again afterwards.
+    // Request 4 overwrites the value that was just corrupted, so corrupt the store again after
+    // executing it.
     node.decide(4, 4);
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
     (5..=8).for_each(|seq| node.decide(seq, 4));
@@ -285,8 +285,9 @@ fn certificates_without_a_quorum_of_signatures_are_rejected() {
     let mut swapped = (*certificate(0, 1, 7, &[2, 3])).clone();
     swapped.order.request = Some(request(8));
     assert!(!pbft.is_prepared(&swapped));
-    // A view-change message is valid only if its certificates are sorted, between the watermarks
-    // and from earlier views.
+    // A view-change message is valid only if its prepared certificates are sorted by sequence
+    // number, lie between the low and high watermarks, and come from views before the requested
+    // one.
     let proved = |prepared| pbft.is_view_change(&change(2, 1, prepared));
     let good = |view, seq| certificate(view, seq, 7, &[2, 3]);
     assert!(proved(vec![good(0, 1), good(0, 8)]) && proved(vec![]));

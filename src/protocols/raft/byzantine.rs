@@ -53,8 +53,8 @@ fn forge_value(msg: &Message) -> Option<Message> {
     is_changed.then_some(forged)
 }
 
-/// Forges a message that misreports this node's state: turns a refused vote into a granted one,
-/// overstates the log's last term in a vote request, or acks entries that were rejected.
+/// Forges a message that misreports this node's state. A refused vote becomes a granted one, a vote
+/// request overstates the term of the last log entry, and a rejection of entries becomes an ack.
 fn forge_denial(state: &State, msg: &Message) -> Option<Message> {
     Some(match msg {
         Message::Vote { term, granted: false } => Message::Vote { term: *term, granted: true },

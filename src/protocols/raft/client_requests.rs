@@ -49,8 +49,9 @@ impl Step<'_> {
         // Until then, a new leader's commit index may be out of date (Raft dissertation §6.4, step
         // 1).
         let index = self.state.commit.max(self.state.term_start);
-        // The leader confirms its leadership for this read with the next heartbeat round. Start
-        // that round now only if no other read is waiting; otherwise the read shares a later round.
+        // The read must wait for a majority to ack the next heartbeat round. If no other read is
+        // waiting, start that round now. Otherwise `serve_reads` or the heartbeat timer starts it
+        // later.
         let alone = self.state.reads.is_empty();
         let round = self.state.round + 1;
         self.state.reads.push_back(WaitingRead { call, key, index, round });
@@ -65,8 +66,9 @@ impl Step<'_> {
     pub(super) fn serve_reads(&mut self) {
         while let Some(WaitingRead { index, round, .. }) = self.state.reads.front().copied() {
             let commit = self.state.commit;
-            // Check whether a majority has acked the oldest read's heartbeat round. Usually it has
-            // not, and this count is cheaper than the search for the highest acked round below.
+            // Test whether a majority has acked the heartbeat round that the oldest read waits for.
+            // The answer is usually no, which avoids the more expensive `majority_value` call
+            // below.
             let confirmed =
                 self.has_majority(self.state.round >= round, |peer| peer.round >= round);
             if index <= commit && confirmed {

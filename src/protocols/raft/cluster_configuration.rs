@@ -123,7 +123,8 @@ impl Members {
     }
 
     /// Returns a hash of the configuration, so that invariant checks can tell configuration entries
-    /// apart. It is never 0, which stands for an entry without a configuration.
+    /// apart. The hash is never 0, because those checks use 0 for a log entry that holds no
+    /// configuration.
     pub const fn content(self) -> u64 {
         mix(self.now.0 ^ mix(self.next.0)) | 1
     }
@@ -234,7 +235,7 @@ mod tests {
         (1..1_u64 << of).map(Group)
     }
 
-    /// Returns whether two configurations have disjoint majorities.
+    /// Returns whether some majority of `one` and some majority of `two` have no node in common.
     fn have_disjoint_majorities(one: Members, two: Members) -> bool {
         let agrees = |members: Members, who: Group| members.agree(|node| who.contains(node));
         groups(5).any(|who| agrees(one, who) && agrees(two, Group(0b1_1111 & !who.0)))

@@ -24,9 +24,9 @@ impl Step<'_> {
         if !self.raft.spec.pre_vote {
             return self.campaign();
         }
-        // If this node is still a pre-candidate, its last pre-vote failed, so the trace should
-        // record that pre-vote kept it from raising its term. The failure cannot be a mere split
-        // vote, because nodes may grant a pre-vote to several candidates.
+        // A node that is still a pre-candidate failed its last pre-vote. Record in the trace that
+        // the pre-vote kept it from raising its term. A split vote cannot explain the failure,
+        // because a node may grant its pre-vote to several candidates.
         let is_held_back = self.state.role == Role::PreCandidate;
         self.start_pre_vote();
         if is_held_back {
@@ -57,10 +57,11 @@ impl Step<'_> {
         self.set_term_and_vote(self.state.term + 1, Some(me));
         self.set_role(Role::Candidate);
         let request = Message::RequestVote { term: self.state.term, log: self.state.log_end() };
-        // Send `RequestVote` without waiting for the new term and vote to reach the disk. Figure 2
-        // of the paper requires persistence only before responses. This is safe because the node
-        // cannot become leader until its own vote is durable (see `on_saved`). The log that the
-        // request describes is already durable, since a send waits for earlier writes.
+        // Send `RequestVote` before the new term and vote are on disk; figure 2 of the paper
+        // requires persistence only before responses. This is safe because the node cannot win
+        // until its own vote is on disk (see `on_saved`). The log position in the request is
+        // durable too, because the simulator holds a message back until earlier disk writes
+        // complete.
         self.send_to_voters(&request);
         self.record_vote(me);
         if !self.raft.spec.sync_first {

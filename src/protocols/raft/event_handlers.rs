@@ -60,8 +60,8 @@ impl<'a> Step<'a> {
             self.out.note(ProtocolEvent::Trusts(from));
         }
         // Decide whether this message raises the node's term. A `PreVote` never does (Raft
-        // dissertation §9.6). A `RequestVote` with a newer term is dropped if this node is ignoring
-        // candidates because its leader is alive (Raft dissertation §4.2.3).
+        // dissertation §9.6). Nor does a `RequestVote` that arrives while `ignores_candidates`
+        // holds, meaning that the leader seems alive; it is dropped (Raft dissertation §4.2.3).
         let raises = match msg {
             Message::PreVote { .. } => false,
             Message::RequestVote { term, .. }

@@ -78,7 +78,8 @@ impl Entries {
         }
     }
 
-    /// Returns a batch that holds `entries` but keeps this batch's membership configurations.
+    /// Returns a copy of this batch with its log entries replaced by `entries`. The membership
+    /// configurations that the batch carries are kept.
     #[must_use]
     pub(super) fn with_entries(&self, entries: impl IntoIterator<Item = Entry>) -> Entries {
         Entries { configurations: self.configurations.clone(), ..entries.into_iter().collect() }
@@ -149,8 +150,8 @@ impl Log {
         self.configurations.iter().rfind(|(at, _)| *at == index).map(|(_, members)| *members)
     }
 
-    /// Converts the entry at `index` to the protocol-independent `Slot` that the trace records. A
-    /// membership configuration entry is identified by a hash of its members.
+    /// Converts the entry at `index` to the protocol-independent `Slot` that the trace records. For
+    /// a membership configuration entry, the slot's `content` is a hash of the members.
     pub(super) fn slot(&self, index: u64, entry: &Entry) -> Slot {
         let slot = entry.slot();
         self.configuration_at(index).map_or(slot, |list| Slot { content: list.content(), ..slot })
@@ -173,8 +174,8 @@ impl Log {
             self.get(first).map_or(Entries::NONE, Entries::one)
         } else {
             let limit = limit.min((self.last_index() + 1).saturating_sub(first));
-            // Clamp `first` to the log's length. It can be past the end if a follower acknowledged
-            // entries that this node has since lost.
+            // Clamp the start position to the log's length. `first` can be past the end if a
+            // follower acknowledged entries that this node has since lost.
             let skipped = first.saturating_sub(1).min(self.last_index()) as usize;
             (skipped..skipped + limit as usize).map(|place| self.entries[place]).collect()
         };

@@ -102,11 +102,10 @@ impl Step<'_> {
         let Some(members) = self.members() else { return };
         let is_committed = self.configuration_index() <= self.state.commit;
         self.state.settled |= is_committed;
-        // Wait until no other membership change can be in progress, because two uncommitted changes
-        // may have disjoint majorities (Raft dissertation §4.1). That includes a change that an
-        // earlier leader began and this leader never saw. Committing an entry of the current term
-        // rules out such a change (Ongaro, "Bug in single-server membership changes", raft-dev,
-        // 2015).
+        // Start no change while another may be uncommitted, because the two could have disjoint
+        // majorities (Raft dissertation §4.1). An earlier leader may have begun a change that this
+        // leader never saw. To rule that out, also wait until an entry of the current term is
+        // committed (Ongaro, "Bug in single-server membership changes", raft-dev, 2015).
         let is_known =
             !self.raft.spec.commit_before_change || self.state.commit >= self.state.term_start;
         if !is_committed || !is_known {
@@ -120,8 +119,8 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the next configuration, or `None` if no change is needed or new nodes are still
-    /// catching up.
+    /// Returns the configuration that follows `members` on the way to the one that the operator
+    /// requested. Returns `None` if no change is needed or new nodes are still catching up.
     fn next_members(&self, members: Members) -> Option<Members> {
         if members.is_joint() {
             return Some(Members::only(members.next));
@@ -136,7 +135,8 @@ impl Step<'_> {
             let ready = joining.iter().find(|node| self.has_caught_up(*node))?;
             return Some(Members::only(now.and(Group::from_iter([ready]))));
         }
-        // Choose the next node to remove. If the leader is among those leaving, it goes last.
+        // Choose the next node to remove. If this leader is itself leaving, remove the others
+        // first.
         let goes = leaving.iter().max_by_key(|node| *node != self.state.me)?;
         Some(Members::only(now.but(Group::from_iter([goes]))))
     }

@@ -277,7 +277,8 @@ pub static ENTRY: Listed = Listed {
 };
 
 /// The Raft settings that are left out of a serialized scenario when they have their default
-/// values. Each is an example of the setting and a description.
+/// values. Each pair holds the setting as written in a scenario, such as `members: []`, and a
+/// description of it.
 pub(super) const OMITTED_SETTINGS: &[(&str, &str)] = &[
     ("members: []", "the cluster's configurations over time; by default every node is a member"),
     (

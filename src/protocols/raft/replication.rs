@@ -38,7 +38,8 @@ impl Step<'_> {
         }
     }
 
-    /// Sends a follower its missing entries, up to the in-flight limit.
+    /// Sends a follower its missing entries, stopping once `UNANSWERED_MAX` messages to it are
+    /// unacknowledged.
     fn replicate_to(&mut self, node: u16, batch: &mut CachedBatch) {
         let last = self.state.log.last_index();
         loop {
@@ -138,9 +139,9 @@ impl Step<'_> {
         if !answers_the_latest && (peer.probing || at <= peer.matched) {
             return; // A reply to an earlier request.
         }
-        // Choose where to resume. If the leader also has entries from the follower's conflicting
-        // `term`, resume after the last of them. Otherwise resume at `first`, which skips all of
-        // the follower's entries from that term.
+        // Choose the index from which to resend. `term` is the term of the follower's conflicting
+        // entry. If the leader also has entries of that term, resend from just after the last one.
+        // Otherwise resend from `first`, where that term starts in the follower's log.
         let after = self.state.log.first_since(term + 1);
         let shared = term > 0 && self.state.log.term_at(after - 1) == Some(term);
         let next = if shared { after } else { first }.clamp(1, at.max(1));
@@ -156,8 +157,8 @@ impl Step<'_> {
         }
         let own =
             if self.raft.spec.sync_first { self.state.synced } else { self.state.log.last_index() };
-        // Return early unless a majority has entries beyond the commit index. Usually it has not,
-        // and this count is cheaper than finding the highest replicated index below.
+        // Fast path: return if no majority has entries beyond the commit index. That is the usual
+        // case, and testing for it is cheaper than calling `majority_value` below.
         let commit = self.state.commit;
         if !self.has_majority(own > commit, |peer| peer.matched > commit) {
             return;
@@ -208,8 +209,8 @@ impl Step<'_> {
         self.reply(from, Message::AppendReply { term: self.state.term, round, check });
     }
 
-    /// Runs the consistency check on the preceding entry, and appends the entries if it passes
-    /// (§5.3).
+    /// Appends `entries` if the log has an entry with term `term` at index `at`, just before them.
+    /// This is the `AppendEntries` consistency check (§5.3).
     fn check_and_append(&mut self, from: u16, at: u64, term: u64, entries: &Entries) -> Check {
         let found = self.state.log.term_at(at);
         if found != Some(term) {

@@ -12,7 +12,7 @@ use crate::sim::{Address, CallId, Instant, Role, WriteId};
 /// Persistent state of a node (figure 2).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
-    /// The latest term that the node has seen, from 0.
+    /// The latest term that the node has seen, initially 0.
     pub term: u64,
     /// The candidate that the node voted for in `term`, if any.
     pub vote: Option<Address>,
@@ -20,8 +20,8 @@ pub struct Stable {
 }
 
 impl Stable {
-    /// Creates persistent state with a log of no-op entries, one per item in `terms`, which gives
-    /// that entry's term. The node's current term is at least `term`.
+    /// Creates persistent state whose log holds only no-op entries, with the terms listed in
+    /// `terms`. The node's current term is `term`, or the last entry's term if that is higher.
     pub fn with_terms(term: u64, terms: impl IntoIterator<Item = u64>) -> Stable {
         let mut log = Log::default();
         terms.into_iter().for_each(|of| log.push(Entry::no_op(of)));
@@ -81,7 +81,7 @@ pub struct WaitingRead {
     pub key: u64,
     /// The read index: the commit index that must be reached before the read is served.
     pub index: u64,
-    /// The heartbeat round that a majority must acknowledge.
+    /// The heartbeat round that a majority must acknowledge before this read is served.
     pub round: u64,
 }
 
@@ -144,8 +144,9 @@ pub struct State {
     pub reads: VecDeque<WaitingRead>,
     /// Whether the `CheckQuorum` timer is armed.
     pub checking: bool,
-    /// Whether the latest membership change is complete: it is committed and removed nodes have
-    /// been sent a last heartbeat, so replication to them can stop.
+    /// Whether the leader can stop replicating to the nodes that the latest membership change
+    /// removed. This is set once the change is committed and those nodes have been sent a last
+    /// heartbeat.
     pub settled: bool,
 }
 

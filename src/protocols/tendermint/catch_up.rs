@@ -58,8 +58,8 @@ impl Step<'_> {
             return self.out.send(to, Message::Status { height, round });
         }
         // The peer is at the same height. Send it the proposals and votes of up to four rounds: the
-        // peer's current round, this validator's current round, the round in which it locked, and
-        // the last round in which it saw a prevote quorum.
+        // peer's current round, and this validator's current round, locked round and valid round
+        // (the last one in which it saw a prevote quorum).
         let locked = self.state.locked().map(|(round, _)| round);
         let rounds = [Some(round), Some(self.state.round), self.state.valid_round(), locked];
         let (mut proposals, mut votes) = (Vec::<Signed<Proposal>>::new(), Vec::new());
@@ -123,8 +123,8 @@ impl Step<'_> {
     }
 
     /// Handles a proposal or vote for a height that this validator has already decided. If the
-    /// message is for a different block, its sender is either behind or on a fork, and is sent the
-    /// decided block with its proof.
+    /// message names a block other than the decided one, its sender is either behind or on a fork.
+    /// This validator then sends it the decided block and its proof.
     pub(super) fn on_past_height(&mut self, from: u16, by: u16, height: u64, msg: &Message) {
         let Some(decided) = self.state.decided(height) else { return };
         let (known, id) = (Arc::clone(&decided.votes), decided.commit.block.id());

@@ -84,9 +84,9 @@ impl Step<'_> {
             // A newly proposed block is acceptable unless this validator is locked on a different
             // one (line 23 of the paper's algorithm).
             None => locked.is_none() || is_locked,
-            // The proposal repeats a block from the earlier round `valid`. Wait until a quorum of
-            // that round's prevotes for the block has arrived. The block is then acceptable unless
-            // this validator locked another block after that round (algorithm 1, lines 28 and 29).
+            // The block is proposed again, citing a prevote quorum in the earlier round `valid`.
+            // Wait until this validator has seen that quorum too. Then accept the block, unless
+            // this validator locked another one after round `valid` (algorithm 1, lines 28 and 29).
             Some(valid) => {
                 let polka = self.state.rounds.polka(valid).filter(|_| valid < self.state.round);
                 if polka != Some(block.id()) {
@@ -95,9 +95,10 @@ impl Step<'_> {
                 is_locked || locked.is_none_or(|(since, _)| since <= valid)
             }
         };
-        // `reason` is the earlier round that the prevote cites as its justification. If this
-        // validator is locked on the proposed block, cite at least the round of that lock.
-        // Otherwise the prevote could look like a violation of an older lock on another block.
+        // A prevote cites an earlier round (`reason`) as its justification. If this validator is
+        // locked on the proposed block, cite the lock's round or a later one. Without that, a peer
+        // could mistake the prevote for a violation of a lock that this validator once held on
+        // another block.
         let reason = reason.max(locked.filter(|_| is_locked).map(|(since, _)| since));
         let valid = self.is_valid(&block);
         for (good, by_rule) in [(valid, "validity check"), (free, "lock")] {
@@ -154,8 +155,9 @@ impl Step<'_> {
         true
     }
 
-    /// Once a quorum has prevoted or precommitted, not necessarily for the same block, starts the
-    /// timer for the remaining votes (algorithm 1, lines 34 and 47).
+    /// Starts the prevote or precommit timer once a quorum has cast that kind of vote, whether or
+    /// not the votes agree. The timer limits the wait for the remaining validators' votes
+    /// (algorithm 1, lines 34 and 47).
     fn arm_vote_timeouts(&mut self) -> bool {
         if !self.state.begun {
             return false;

@@ -131,9 +131,9 @@ impl Step<'_> {
 
     /// Returns whether to store a message that validator `by` signed for `round`.
     ///
-    /// For rounds two or more ahead of the current one, only the messages from each validator's
-    /// highest round are kept. That is enough to detect when to skip rounds, and it keeps a
-    /// Byzantine validator from exhausting memory.
+    /// A validator may be two or more rounds ahead of this one. Of its messages for such rounds,
+    /// only those for the highest round are kept. That is enough to decide when to skip ahead, and
+    /// it keeps a Byzantine validator from exhausting memory.
     fn should_store(&mut self, by: u16, round: u64) -> bool {
         let next = self.state.round.saturating_add(1);
         let latest = self.state.ahead.get(&by).copied().unwrap_or(0);

@@ -40,7 +40,8 @@ use super::message::{Commit, Message, Vote, VoteKind, signer};
 use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
-/// Returns the misbehavior that two votes from the same validator prove, if any.
+/// Returns a description of the misbehavior, such as voting twice in one round, that votes `a` and
+/// `b` prove. Both must be from the same validator. Returns `None` if they do not conflict.
 pub fn convicting(a: &Vote, b: &Vote) -> Option<&'static str> {
     if a.height != b.height {
         return None;
@@ -100,10 +101,12 @@ impl Step<'_> {
         proof.is_some()
     }
 
-    /// Exposes an equivocating proposer after a decision. If the deciding round's proposer also
-    /// voted for a different block, forwards that vote to the other validators, which may have seen
-    /// only its vote for the decided block. The paper needs no such step, because it assumes that
-    /// gossip delivers every vote to every validator.
+    /// Shares evidence against an equivocating proposer after a block is decided. If the proposer
+    /// of `commit`'s round voted for some other block in that round, forwards that vote to the
+    /// other validators. They may have seen only the proposer's vote for the decided block.
+    ///
+    /// The paper needs no such step, because it assumes that gossip delivers every vote to every
+    /// validator.
     pub(super) fn relay_conflicting_vote(&mut self, commit: &Commit) {
         let proposer = self.config.proposer(commit.block.height(), commit.round);
         let (me, decided) = (self.state.me, commit.block.id());
@@ -125,8 +128,9 @@ impl Step<'_> {
         decided.is_some_and(|decided| decided.commit.block.id() != commit.block.id())
     }
 
-    /// Handles a peer whose block has an unknown parent, which means that the chain has forked.
-    /// Sends the peer this validator's latest decided blocks, so that the fork can be located.
+    /// Handles a block from peer `from` whose parent is not this validator's last decided block,
+    /// which means that the chain has forked. Sends the peer this validator's latest decided
+    /// blocks, so that the fork can be located.
     pub(super) fn on_unknown_parent(&mut self, from: u16) {
         let height = self.state.height();
         if height > 1 {
@@ -136,10 +140,13 @@ impl Step<'_> {
 
     /// Handles a valid commit that conflicts with this validator's decision at the same height.
     ///
-    /// If the two blocks have different parents, the fork is earlier, so `from` is sent earlier
-    /// blocks to locate it. Otherwise the chain forks here, and this validator broadcasts the votes
-    /// that it saw at this height as evidence. If it already knew of a fork, here or earlier, it
-    /// sends them only to `from`, and only if `should_reply` is set.
+    /// If the two blocks have different parents, the chain forked at a lower height. This validator
+    /// then sends `from` earlier blocks, so that the fork can be located.
+    ///
+    /// If they have the same parent, the chain forked at this height, and this validator broadcasts
+    /// the votes that it saw at this height as evidence. It skips the broadcast if it already knew
+    /// of a fork at this height or below. In that case it sends the votes to `from` alone, provided
+    /// that `should_reply` is set.
     pub(super) fn on_conflicting_commit(
         &mut self,
         from: u16,
@@ -165,8 +172,8 @@ impl Step<'_> {
         }
     }
 
-    /// Checks the votes that a peer saw at a fork height (its `Testimony` message) for evidence of
-    /// misbehavior.
+    /// Handles a `Testimony` message, which lists the votes that a peer saw at the height where the
+    /// chain forked. Checks those votes for evidence of misbehavior.
     pub(super) fn on_testimony(&mut self, from: u16, commit: &Arc<Commit>, votes: &[Signed<Vote>]) {
         let most = 2 * super::received_votes::ROUNDS_MAX * usize::from(self.config.nodes);
         if votes.len() > most || !commit.is_proven(self.config.nodes, self.quorum()) {

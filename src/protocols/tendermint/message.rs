@@ -38,8 +38,9 @@ pub struct Vote {
     pub round: u64,
     /// The block voted for, or `None` for nil.
     pub block: Option<BlockId>,
-    /// For a prevote, the earlier round whose prevote quorum justifies it, if any. This is the
-    /// proposal's `validRound`, or the round in which the voter locked this block if that is later.
+    /// The earlier round that justifies this prevote, because a quorum prevoted the same block in
+    /// it. This is the later of the proposal's `validRound` and the round in which the voter locked
+    /// the block. `None` for a precommit, or if there is no such round.
     ///
     /// The paper's prevote has no such field. With it, two signed votes are enough to prove that a
     /// validator voted against its lock, without asking it for a justification (see `evidence.rs`).

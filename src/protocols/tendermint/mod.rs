@@ -105,9 +105,12 @@ use crate::sim::{
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct TendermintSpec {
-    /// Timeout in round 0 for the proposal and for the remaining votes (`initTimeout`).
+    /// How long a validator waits in round 0 for the proposal. It also waits this long for more
+    /// prevotes or precommits once a quorum has voted without agreeing (`initTimeout` in the
+    /// paper).
     pub timeout: Span,
-    /// Increase of the timeout per round (`timeoutDelta`).
+    /// How much longer the timeout is in each round than in the round before (`timeoutDelta` in the
+    /// paper).
     pub delta: Span,
 }
 

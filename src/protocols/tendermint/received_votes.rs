@@ -57,8 +57,9 @@ impl Round {
     }
 
     /// Adds a vote by validator `by`. The validator's first prevote and first precommit are always
-    /// stored. Additional, conflicting votes are stored up to `VOTES_MAX`, and only if `known` is
-    /// set, meaning that the vote is for nil or a known block.
+    /// stored. A further, conflicting vote is stored only if `known` is set, and only up to
+    /// `VOTES_MAX` votes of each kind. The caller sets `known` if the vote is for nil or for a
+    /// block that it knows.
     pub fn add(&mut self, by: u16, signed: Signed<Vote>, known: bool) {
         let ballots = match signed.value().kind {
             VoteKind::Prevote => &mut self.prevotes,
@@ -81,8 +82,8 @@ impl Round {
         self.ballots(kind).len() >= usize::from(quorum)
     }
 
-    /// Returns the block, if any, that has a quorum of prevotes or precommits, as selected by
-    /// `kind`. Votes that the filter `counts` rejects are ignored.
+    /// Returns the block, if any, that has a quorum of votes of the given `kind` (prevote or
+    /// precommit). Only votes for which `counts` returns `true` are counted.
     fn quorum_block(
         &self,
         kind: VoteKind,
@@ -108,7 +109,8 @@ impl Round {
         tally.iter().filter(|(_, count)| *count >= quorum).map(|(block, _)| *block).min()
     }
 
-    /// Returns the block that a quorum precommitted, with one vote per signer.
+    /// Returns the block that a quorum precommitted, if any, together with the precommits for it,
+    /// one per signer.
     pub fn committed(&self, quorum: u16) -> Option<(BlockId, Arc<[Signed<Vote>]>)> {
         let block = self.quorum_block(VoteKind::Precommit, quorum, |_| true)?;
         let of = |cast: &SmallVec<[Signed<Vote>; 1]>| {
@@ -143,9 +145,9 @@ impl Rounds {
         self.0.get(&round)
     }
 
-    /// Returns the messages of a round for modification, creating an empty entry if necessary. If
-    /// `ROUNDS_MAX` rounds are already stored, first evicts the oldest. The round `valid`, this
-    /// validator's last round with a prevote quorum, is never evicted.
+    /// Returns the stored messages of `round` for modification, creating an empty entry if
+    /// necessary. If `ROUNDS_MAX` rounds are already stored, first evicts the oldest round other
+    /// than `valid`. `valid` is the last round in which this validator saw a prevote quorum.
     pub fn open(&mut self, round: u64, valid: Option<u64>) -> &mut Round {
         if self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round) {
             let old = self.0.keys().copied().find(|old| Some(*old) != valid);
@@ -154,9 +156,9 @@ impl Rounds {
         self.0.entry(round).or_default()
     }
 
-    /// Determines, for each round, which block has a quorum of prevotes (a "polka"). A prevote that
-    /// cites an earlier round as justification counts only once that round is known to have a
-    /// quorum for the same block.
+    /// Determines, for each round, which block has a quorum of prevotes (a "polka"). A prevote may
+    /// cite an earlier round as its justification. It then counts only once that earlier round is
+    /// known to have a quorum for the same block.
     pub fn settle(&mut self, quorum: u16) {
         let mut polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
         for (round, received) in &mut self.0 {

@@ -56,10 +56,10 @@ pub struct Promise {
     /// The last block that the validator saw a quorum prevote, and the round of that quorum
     /// (`validValue` and `validRound` in the paper).
     pub valid: Option<(u64, Arc<Block>)>,
-    /// The prevotes received for the blocks in `locked` and `valid`. Other validators must see
-    /// these prevotes before they accept the `valid` block in a later round (algorithm 1, line 28).
-    /// If the prevotes were kept only in memory and all validators crashed at once, no lock could
-    /// ever be released.
+    /// The prevotes received for the blocks in `locked` and `valid`. Other validators accept a
+    /// repeated proposal of the `valid` block only after seeing these prevotes (algorithm 1, line
+    /// 28). They are persisted because a crash of all validators would otherwise lose every copy,
+    /// and locked validators could then never move to another block.
     pub grounds: Arc<[Signed<Vote>]>,
 }
 

@@ -147,8 +147,8 @@ fn locked_validator_prevotes_no_other_block() {
 fn later_quorum_for_another_block_overrides_lock() {
     let (mine, other) = (block(1), block(2));
     let mut node = Node::locked(&mine);
-    // The other three validators prevoted block `other` in round 1, but their prevotes reach this
-    // validator only in round 2.
+    // Advance to round 2 without delivering any round 1 prevotes. The other three validators' round
+    // 1 prevotes for block `other` are delivered late, further below.
     node.timeout(Timer::Propose);
     node.vote(&[1, 2, 3], vote(VoteKind::Precommit, 1, None, None));
     node.timeout(Timer::Precommit);
@@ -266,9 +266,10 @@ fn relays_proposer_vote_that_conflicts_with_decision() {
 
 #[test]
 fn omitted_valid_round_cannot_frame_relocked_validator() {
-    // The validator locks `first` in round 0 and legitimately locks `second` in round 2. In round
-    // 4, `second` is proposed again as if it were new, with no `validRound`. The validator's
-    // prevote for it must not look like a violation of the first lock.
+    // The validator locks block `first` in round 0, then legitimately moves its lock to block
+    // `second` in round 2. In round 4, `second` is proposed as a new block, with no `validRound`.
+    // The validator prevotes it, and that prevote must not count as evidence that it broke its lock
+    // on `first`.
     let (first, second) = (block(1), block(2));
     let mut node = Node::locked(&first);
     let mut votes_cast = vec![vote(VoteKind::Precommit, 0, Some(&first), None)];
@@ -283,8 +284,8 @@ fn omitted_valid_round_cannot_frame_relocked_validator() {
     assert_eq!(node.state.locked(), Some((2, second.id())));
     node.vote(&[1, 2, 3], vote(VoteKind::Precommit, 2, None, None));
     node.timeout(Timer::Precommit);
-    // Skip round 3, in which the validator under test is the proposer, to reach round 4, in which
-    // `n1` proposes.
+    // Advance to round 4, in which `n1` proposes. Round 3 is of no use here, because its proposer
+    // is the validator under test.
     node.vote(&[1, 2, 3], vote(VoteKind::Precommit, 3, None, None));
     node.timeout(Timer::Precommit);
     assert_eq!(node.state.round, 4);
@@ -310,8 +311,8 @@ fn one_byzantine_validator_cannot_exhaust_memory_or_force_round_skip() {
     assert_eq!(node.state.round, 0, "one is not more than may lie");
     assert!(node.state.rounds.iter().count() <= 200);
     assert!(node.state.early.len() <= 10);
-    // `n1` now votes in round 7, so two validators (`f + 1`) are ahead. The validator under test
-    // skips to round 7, the highest round that both have reached.
+    // Byzantine `n3` already claims a later round. A round 7 vote from `n1` makes two validators
+    // (`f + 1`) that have reached round 7, so the validator under test skips to it.
     node.vote(&[1], vote(VoteKind::Prevote, 7, None, None));
     assert_eq!(node.state.round, 7);
 }

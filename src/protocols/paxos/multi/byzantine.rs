@@ -11,12 +11,11 @@ use crate::sim::{Flip, LieKind};
 const FORGED_SERIAL_BIT: u32 = 1 << 31;
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any. The forgery depends on
-/// `lie_kind`.
+/// `lie_kind`:
 ///
-/// With `Value` or `Contrary`, the node puts fabricated commands into `Accept`, `Promise` and
-/// `Teach` messages. A `Contrary` forgery goes to only some recipients. With `Denial`, an acceptor
-/// hides the entries that it accepted, and answers with `Promise` or `Accepted` when it should
-/// refuse.
+/// - `Value`: puts fabricated commands into `Accept`, `Promise` and `Teach` (catch-up) messages.
+/// - `Contrary`: the same forgery, but only some recipients get it.
+/// - `Denial`: hides accepted entries, and replies `Promise` or `Accepted` instead of `Refusal`.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     if lie_kind == LieKind::Denial {
         return match *msg {

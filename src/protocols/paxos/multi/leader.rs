@@ -42,9 +42,8 @@ impl Step<'_> {
         self.save_before_sending();
         let first = self.state.decided + 1;
         self.send_to_others(&Message::Prepare { ballot, first });
-        // Count the candidate's own promise without waiting for the disk. This is safe because
-        // `Prepare` is sent only after the write, so no other promise can arrive before this one is
-        // durable.
+        // Count this node's own promise now, although it may not be on disk yet. This is safe:
+        // `Prepare` is held back until the promise is on disk, so no peer can reply before then.
         let (me, decided, accepted) =
             (self.state.me, self.state.decided, self.accepted_from(first));
         self.on_promise(me, ballot, decided, &accepted);
@@ -73,8 +72,8 @@ impl Step<'_> {
         if decided > highest || accepted.as_slice().iter().any(|(slot, _)| *slot > highest) {
             return; // A correct acceptor cannot be this far ahead.
         }
-        // Mark the slots that this acceptor knows to be decided as chosen, so that they are not
-        // proposed again.
+        // The promise says that all slots up to `decided` are decided. Mark them as chosen, so that
+        // this node does not propose them again.
         self.learn_decided(accepted, decided);
         for (slot, entry) in accepted.as_slice().iter().filter(|(slot, _)| *slot > decided) {
             let known = self.state.reported.entry(*slot).or_insert(*entry);

@@ -21,8 +21,8 @@ impl Step<'_> {
             let Some(command) = entry.command.filter(|_| self.state.role == Role::Leader) else {
                 continue;
             };
-            // Send the result to the client. Only the leader gets here; a client that sent its
-            // request to an earlier leader will retry with the current one.
+            // Send the result to the client. Only the leader reaches this point. If the client sent
+            // its request to an earlier leader, it will retry with the current one.
             match applied {
                 Some(Applied::Fresh(outcome)) => self.out.answer(command.call, outcome),
                 Some(Applied::Duplicate(outcome)) => {
@@ -37,8 +37,10 @@ impl Step<'_> {
         }
     }
 
-    /// Handles `Learn`. If this node accepted the slot in the same ballot, it already has the
-    /// value, because a leader proposes only one value per slot and ballot.
+    /// Handles `Learn`, the leader's announcement that its proposal for `slot` in `ballot` was
+    /// chosen. The message carries no value, so the slot is marked as chosen only if this node
+    /// accepted it in the same ballot. A leader proposes one value per slot and ballot, so the
+    /// accepted value is the chosen one.
     pub(super) fn learn(&mut self, ballot: Ballot, slot: u64) {
         if self.state.log.get(&slot).is_some_and(|entry| entry.ballot == ballot) {
             self.mark_chosen(slot);
@@ -97,9 +99,9 @@ impl Step<'_> {
         }
     }
 
-    /// Stores decided entries received from another node and marks them as chosen, ignoring any
-    /// after slot `upto`. Also promises each entry's ballot, so that a proposal with a lower ballot
-    /// cannot overwrite the entry.
+    /// Stores the decided `entries` received from another node, up to slot `upto`, and marks them
+    /// as chosen. Also raises this node's promised ballot to each entry's ballot, so that a
+    /// proposal with a lower ballot cannot overwrite the entry.
     pub(super) fn learn_decided(&mut self, entries: &Entries, upto: u64) {
         for (slot, entry) in entries.as_slice() {
             if *slot > self.state.decided && *slot <= upto && !self.state.chosen.contains(slot) {

@@ -14,11 +14,11 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 const FLIPPABLE_BITS: u64 = 24;
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any. The forgery depends on
-/// `lie_kind`.
+/// `lie_kind`:
 ///
-/// With `Value` or `Contrary`, the node puts a fabricated value into every proposal. A `Contrary`
-/// forgery goes to only some recipients. With `Denial`, an acceptor hides the proposal that it
-/// accepted, and answers with `Promise` when it should refuse.
+/// - `Value`: puts a fabricated value into every proposal.
+/// - `Contrary`: the same forgery, but only some recipients get it.
+/// - `Denial`: hides the accepted proposal, and replies `Promise` instead of `Refusal`.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     if lie_kind == LieKind::Denial {
         return match *msg {

@@ -81,8 +81,9 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
     }
 
-    /// Ignores a response that arrives after its round has ended. If this node has since promised a
-    /// higher ballot, records the rejection in the trace.
+    /// Handles a response to a round that has already ended. The response is ignored. If this node
+    /// has since promised a ballot above `ballot`, the trace records that the ballot check rejected
+    /// the response.
     fn on_late_response(&mut self, from: u16, ballot: Ballot) {
         if ballot < self.state.promised {
             self.report_containment("ballot check", from);
@@ -174,9 +175,8 @@ impl Step<'_> {
         self.send_to_others(Message::Prepare { ballot });
         let (promises, highest) = (Voters::default(), None);
         self.state.round = Some(Round { ballot, phase: Phase::Prepare { promises, highest } });
-        // Count this node's own promise without waiting for the disk. This is safe because
-        // `Prepare` is sent only after the write, so no other promise can arrive before this one is
-        // durable.
+        // Count this node's own promise now, although it may not be on disk yet. This is safe:
+        // `Prepare` is held back until the promise is on disk, so no peer can reply before then.
         let (me, accepted) = (self.state.me, self.state.accepted);
         self.on_promise(me, ballot, accepted);
     }
@@ -218,8 +218,8 @@ impl Step<'_> {
         self.propose(Proposal { ballot, value });
     }
 
-    /// Ends a round which found that no value has been chosen, and responds with "no value" to the
-    /// reads that arrived before the round began.
+    /// Ends a round whose phase 1 showed that no value has been chosen. Responds with "no value" to
+    /// the reads that arrived before the round began.
     fn answer_empty_reads(&mut self) {
         self.end_round();
         let out = &mut *self.out;
@@ -238,8 +238,8 @@ impl Step<'_> {
     fn propose(&mut self, proposal: Proposal) {
         self.send_to_others(Message::Accept(proposal));
         self.accept(proposal);
-        // Persist this node's own acceptance and keep the write's ID. If the acceptance is already
-        // on disk, `own` is the default ID, which means that there is no write to wait for.
+        // Persist this node's own acceptance, and keep the ID of the disk write in `own`. If the
+        // acceptance is already on disk, nothing is written and `own` is `WriteId::default()`.
         let own = self.save().unwrap_or_default();
         let accepted = Voters::default();
         let phase = Phase::Accept { value: proposal.value, accepted, own };

@@ -49,8 +49,8 @@ pub const PATIENCE_DOUBLINGS_MAX: u8 = 2;
 #[serde(default, deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
 pub struct PaxosSpec {
-    /// How long a proposer waits for a quorum before retrying with a higher ballot. With
-    /// `back_off`, it doubles after each of the first two failed rounds.
+    /// How long a proposer waits for a quorum before retrying with a higher ballot. If `back_off`
+    /// is set, this timeout doubles after each failed round, at most twice.
     pub timeout: SpanRange,
     /// The backoff before a preempted proposer retries. It doubles with each consecutive failure.
     pub wait: SpanRange,
@@ -170,7 +170,8 @@ impl Paxos {
         exponential_range(&self.spec.wait, failures.min(DOUBLINGS_MAX))
     }
 
-    /// Returns the quorum timeout range after `failures` consecutive failed rounds.
+    /// Returns the range of time that a proposer waits for a quorum after `failures` consecutive
+    /// failed rounds.
     fn quorum_timeout(&self, failures: u8) -> RangeInclusive<Span> {
         let doublings = if self.spec.back_off { failures.min(PATIENCE_DOUBLINGS_MAX) } else { 0 };
         exponential_range(&self.spec.timeout, doublings)

@@ -56,9 +56,9 @@ pub struct Waiting {
     pub call: CallId,
     /// The read or write that the client requested.
     pub op: Op,
-    /// Whether the request arrived before the current round sent its `Prepare`. If a round finds
-    /// that no value was chosen, it may tell only such reads so. For a later read, that result
-    /// could be stale.
+    /// Whether the request arrived before the current round sent its `Prepare`. If the round finds
+    /// that no value was chosen, only reads with this flag get the response "no value". For a read
+    /// that arrived later, that finding may already be stale.
     pub before_round: bool,
 }
 

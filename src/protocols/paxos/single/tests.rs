@@ -94,8 +94,8 @@ fn acceptor_honors_its_promise_and_reports_its_accepted_proposal() {
     let refusal = Message::Refusal { ballot: Ballot(5), promised: Ballot(6) };
     assert_eq!(node.sent(), [(Address::Node(2), refusal)]);
     assert_eq!((node.state.promised, node.state.accepted), (Ballot(6), last));
-    // An acceptor refuses only lower ballots. It must still process an `Accept` or `Prepare` for
-    // the ballot that it has promised.
+    // An acceptor refuses only ballots below the one that it promised. It promised ballot 6, so it
+    // must still process an `Accept` or `Prepare` for ballot 6.
     node.deliver(3, Message::Accept(proposal(6, 3)));
     assert_eq!(node.state.accepted, Some(proposal(6, 3)));
     node.deliver(3, prepare(6));
