@@ -122,9 +122,8 @@ impl Characteristics {
                 (it.quorum, it.on_silence) =
                     (None, Some(TimeoutReaction::Retreat(*spec.round.0.end())));
             }
-            // Two-phase and three-phase commit both need every node's vote to commit a transaction.
-            // If a vote is missing, three-phase commit can still finish the transaction, but only
-            // by aborting it.
+            // Two-phase and three-phase commit need every node's vote to commit a transaction. If a
+            // vote is missing, three-phase commit can still finish, but only by aborting.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
                 it.quorum = Some(((1..=nodes).map(Address::Node).collect(), usize::from(nodes)));
                 it.quorum_rule = QuorumRule::Unanimous;
