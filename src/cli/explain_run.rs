@@ -24,12 +24,12 @@ const CHAINS_MAX: usize = 16;
 /// largest are chosen.
 const EPISODES_PER_HARM_MAX: usize = 4;
 
-/// In a run with more events than this, only half of `EPISODES_PER_HARM_MAX` episodes are
-/// explained.
+/// A run with more events than this is slow to rerun, so the number of episodes (groups of related
+/// findings) to explain is halved.
 const LONG_RUN_EVENTS: u64 = 100_000;
 
-/// Failed requests that no fault caused get their own cause chain only if there are at least this
-/// many.
+/// Minimum number of failed requests that get a cause chain of their own when no fault caused them.
+/// Fewer are treated as background noise.
 const BACKGROUND_MIN: usize = 10;
 
 /// If a cause chain explains only some of an outage's failures, the rest are analysed again, at
@@ -68,8 +68,8 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
         for _ in 0..FOLLOW_UPS_MAX {
             let Some(other) = rest.take() else { break };
             let (next, more) = explain(CauseAnalysis::of_rest(session, &other));
-            // Any run has a few failed requests. If no fault caused the remaining failures and they
-            // are few, do not give them a cause chain.
+            // A few requests can fail in any run. If this follow-up analysis blames no fault and
+            // covers only a few failures, treat them as noise and drop its cause chain.
             let is_few =
                 other.also.len() < BACKGROUND_MIN && other.finding.subject != Subject::World;
             if next.chain.faults.is_empty() && is_few {
@@ -95,9 +95,9 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
         !is_error(explained) || !faults.any(|named| failed.contains(&named.fault))
     });
     let named = faults(&chains).collect();
-    // Also add cause chains for contained faults: those that no chain names yet, and whose removal
-    // saves no requests in a rerun. Skip this if some failures were not analysed, since any fault
-    // may have caused those.
+    // Also explain contained faults: faults that are in no cause chain yet, and without which a
+    // rerun has about as many failures. Do this only if every failure was analysed (`is_complete`),
+    // since otherwise any fault may have caused one of the remaining failures.
     let candidates = if is_complete { contained(session, &named) } else { Vec::new() };
     let pinned = if candidates.is_empty() { Vec::new() } else { pinned(session) };
     let is_contained = |episode: &Episode| {
@@ -115,9 +115,9 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
             probability: None,
         };
         let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
-        // Skip this cause chain in three cases: the analysis blames none of the episode's faults,
-        // the same faults already have a chain, or the mechanism that contained the error also
-        // triggers routinely without faults.
+        // Skip this cause chain if it blames none of the episode's faults, or if the same faults
+        // already have a chain. Also skip it if the mechanism that contained the error triggers
+        // routinely even without faults.
         let is_redundant = faults.is_disjoint(&stopped) || reported.contains(&faults);
         if !is_redundant && !analysis.is_of_every_day() {
             reported.push(faults);
@@ -151,8 +151,8 @@ fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
     (all, is_complete)
 }
 
-/// Merges cause chains that have the same kind of finding and the same faults. Reruns can show that
-/// failures far apart share a cause even if the trace does not.
+/// Merges cause chains that have the same kind of finding and the same faults. Failures that are
+/// far apart in time are analysed separately, but can turn out to have the same cause.
 fn merge_similar_chains(chains: &mut Vec<ExplainedChain>) {
     let faults = |chain: &Chain| chain.faults.iter().map(|n| n.fault).collect::<BTreeSet<_>>();
     let mut reported: Vec<ExplainedChain> = Vec::new();
@@ -171,8 +171,8 @@ fn merge_similar_chains(chains: &mut Vec<ExplainedChain>) {
     *chains = reported;
 }
 
-/// Returns the faults named in the cause chains. Also includes any configuration fault that enabled
-/// a mechanism, if that mechanism stopped an error from spreading.
+/// Returns the faults named in the cause chains, plus any configuration fault that helped. A
+/// configuration fault helped if it turned on a mechanism that stopped an error from spreading.
 pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet<FaultId> {
     let held = chains.iter().flat_map(|explained| &explained.chain.containment);
     let held: BTreeSet<&str> = held.map(|containment| containment.by).collect();

@@ -105,8 +105,9 @@ pub fn keep(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), 
         .iter()
         .filter(|merged_files| **merged_files != path)
         .for_each(|merged_files| files::remove(merged_files));
-    // Pass on a warning about a damaged file only if the main progress file was written. If a
-    // fallback file was written, the user already saw the warning when the lesson was opened.
+    // The progress is saved, but `notice` may warn of a damaged file. Return that warning only if
+    // the main progress file was written. If a fallback file was written instead, the user already
+    // saw the warning when the lesson was opened.
     notice.filter(|_| path.ends_with(PROGRESS_FILE)).map_or(Ok(()), Err)
 }
 

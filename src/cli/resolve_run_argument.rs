@@ -78,9 +78,9 @@ pub(super) fn current_or_former<T, E>(
     })
 }
 
-/// Applies comma-separated `NAME=VALUE` settings to a scenario. If no scenario field accepts
-/// `NAME=true` or `NAME=false`, the setting turns the mechanism switch `NAME` on or off from the
-/// start of the run.
+/// Applies comma-separated `NAME=VALUE` settings to a scenario. A setting can also turn a mechanism
+/// switch on or off from the start of the run, as `NAME=true` or `NAME=false`. A scenario field
+/// that accepts the same setting takes precedence.
 pub fn with_settings(
     scenario: &Scenario,
     settings: &str,

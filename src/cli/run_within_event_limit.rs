@@ -10,11 +10,11 @@ use crate::sim::{Instant, Span};
 /// Number of events simulated between updates of the progress line and of the predicted time at
 /// which the event limit is reached.
 const EVENTS_PER_STEP: u64 = 200_000;
-/// Safety factor: a run is rejected early only if it is predicted to need this many times the event
-/// limit.
+/// Safety margin for rejecting a run early: its predicted number of events must exceed the event
+/// limit by this factor.
 const SAFETY_FACTOR: f64 = 1.1;
-/// Number of predictions of when the run reaches the event limit that must agree, within
-/// `STEADY_FACTOR`, before the run is rejected early.
+/// A run is rejected early only after this many predictions that it will reach the event limit. The
+/// predicted times must differ by no more than a factor of `STEADY_FACTOR`.
 const AGREEING_PREDICTIONS: usize = 3;
 const STEADY_FACTOR: f64 = 1.1;
 const ADVICE: &str = "shorten the run with --until, or lower the request rate or the node count";
@@ -35,7 +35,8 @@ pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Resu
             return Ok(None);
         }
         set_task(&format!("Simulating: {} of {until}", session.clock()));
-        // Skip the first batch of events, because cluster start-up distorts the event rate.
+        // Predict when the run will reach the event limit, from the event rate in this batch. Skip
+        // the first batch (`step` 0), because cluster start-up distorts the rate.
         if (1..=AGREEING_PREDICTIONS).contains(&(step as usize)) {
             predictions.extend(predicted_end(session, before, until));
         }
@@ -49,17 +50,18 @@ pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Resu
     Ok(Some(format!("`{name}` reached {limit} at {}; {ADVICE}", session.clock())))
 }
 
-/// Returns the latest of several predictions of when the run reaches the event limit. Returns
-/// `None` if there are too few or they disagree, since a run whose event rate is still changing may
-/// yet stay within the limit.
+/// Given several predictions of when the run will reach the event limit, returns the largest.
+/// Returns `None` if there are too few or they disagree. Disagreement means that the event rate is
+/// still changing, so the run may yet stay within the limit.
 fn agreed_prediction(predictions: &[Instant]) -> Option<Instant> {
     let (first, last) = (predictions.iter().min()?, predictions.iter().max()?);
     let is_steady = last.0 as f64 <= first.0 as f64 * STEADY_FACTOR;
     (predictions.len() == AGREEING_PREDICTIONS && is_steady).then_some(*last)
 }
 
-/// Extrapolates the event rate from `since` to now to predict when the run reaches the event limit.
-/// Returns `None` if the run ends first, or if a fault or switch may change the rate before then.
+/// Predicts when the run will reach the event limit, from the event rate since the time `since`.
+/// Returns `None` if the run ends before that, or if a scheduled fault or mechanism switch may
+/// change the rate first.
 fn predicted_end(session: &Session, since: Instant, until: Instant) -> Option<Instant> {
     let per_event = session.clock().since(since).0 as f64 / EVENTS_PER_STEP as f64;
     let end = per_event * MOVES_MAX as f64;

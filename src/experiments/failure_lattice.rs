@@ -65,12 +65,12 @@ impl Model {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Claim {
-    /// Failure class `by` can simulate class `of`: only the faulty node can tell them apart.
+    /// The first failure class can simulate the second: only the faulty node can tell them apart.
     Imitates,
-    /// Failure class `by` can violate the same property as class `of`.
+    /// The first failure class can violate the same property as the second.
     Harms,
-    /// Failure class `by` cannot simulate class `of`, because `of` violates a property that `by`
-    /// never violates.
+    /// The first failure class cannot simulate the second, because the second violates a property
+    /// that the first never violates.
     CannotImitate,
 }
 
@@ -88,9 +88,9 @@ impl Claim {
 /// An edge of the hierarchy: a claim that one class can or cannot simulate another.
 #[derive(Debug)]
 pub struct Arrow {
-    /// The failure class that is claimed to be able, or unable, to simulate the class `of`.
+    /// The first failure class of the claim: omission in "omission can simulate crash".
     pub by: Model,
-    /// The failure class to be simulated.
+    /// The second failure class of the claim: crash in "omission can simulate crash".
     pub of: Model,
     /// A one-sentence explanation of the claim.
     pub says: &'static str,
@@ -102,34 +102,35 @@ pub struct Arrow {
 /// How a claim is tested.
 #[derive(Debug)]
 enum Proof {
-    /// Runs the faults of both classes with the same seeds. The runs must be indistinguishable to
-    /// all but the faulty node.
+    /// Shows that one failure class can simulate another, by injecting each with the same seeds.
+    /// The runs must look identical to everyone except the faulty node.
     Indistinguishable {
-        /// The faults to be simulated by those in `by`, in scenario file syntax.
+        /// In a test of "A can simulate B", the faults of class B, in scenario file syntax.
         simulated_faults: &'static str,
-        /// The faults that must be indistinguishable from those in `of`, in scenario file syntax.
+        /// In a test of "A can simulate B", the faults of class A, in scenario file syntax.
         simulating_faults: &'static str,
-        /// Whether the test scenario includes clients. Must be `false` if a fault affects only
-        /// traffic between nodes, because a client could then tell the faults `of` and `by` apart.
+        /// Whether the test scenario includes clients. Must be `false` if only one of the two
+        /// compared faults affects client traffic, because a client could then tell them apart.
         has_clients: bool,
     },
-    /// Shows that `by` cannot simulate `of`: a scenario of failure class `of` violates a property,
-    /// and random faults of class `by` never do.
+    /// Shows that failure class A cannot simulate class B: a scenario with a B fault violates a
+    /// property that random A faults never violate.
     Separation {
-        /// Name of a built-in scenario with a fault of the class that cannot be simulated.
+        /// In a test of "A cannot simulate B", the name of a built-in scenario with a B fault.
         scenario: &'static str,
         /// The property that `scenario` violates.
         property: &'static str,
-        /// The failure class of the random faults that must not violate `property`.
+        /// In a test of "A cannot simulate B", the name of class A. Random faults of this class
+        /// must never violate `property`.
         random_class: &'static str,
     },
     /// Shows that two failure classes can violate the same property, with one scenario for each.
     SameViolation {
-        /// Name of a built-in scenario in which a fault of the claim's class `of` violates
-        /// `property`.
+        /// Name of a built-in scenario in which the second of the two compared failure classes
+        /// violates `property`.
         of_scenario: &'static str,
-        /// Name of a built-in scenario in which a fault of the claim's class `by` violates
-        /// `property`.
+        /// Name of a built-in scenario in which the first of the two compared failure classes
+        /// violates `property`.
         by_scenario: &'static str,
         /// The property that both scenarios violate.
         property: &'static str,
@@ -321,11 +322,11 @@ pub static ARROWS: &[Arrow] = &[
 /// The result of testing a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Proved {
-    /// The failure class that is claimed to be able, or unable, to simulate the class `of`.
+    /// The first failure class of the claim: omission in "omission can simulate crash".
     pub by: Model,
-    /// The claimed relation between `by` and `of`.
+    /// The relation that is claimed between the two failure classes, such as "can simulate".
     pub claim: Claim,
-    /// The failure class to be simulated.
+    /// The second failure class of the claim: crash in "omission can simulate crash".
     pub of: Model,
     /// Whether the runs support the claim.
     pub holds: bool,
@@ -342,7 +343,8 @@ pub struct Proved {
 }
 
 impl Arrow {
-    /// Returns the claimed relation between the failure classes `by` and `of`.
+    /// Returns the relation that is claimed between the two failure classes, such as "can
+    /// simulate".
     pub const fn claim(&self) -> Claim {
         match self.proof {
             Proof::Indistinguishable { .. } => Claim::Imitates,
@@ -511,8 +513,8 @@ pub struct Bound {
     pub partial: &'static str,
 }
 
-/// Bounds by failure model and timing model, from Dwork, Lynch and Stockmeyer 1988, table I
-/// (partially synchronous communication).
+/// The minimum number of nodes needed for consensus under each failure model and timing model. From
+/// Dwork, Lynch and Stockmeyer 1988, table I (partially synchronous communication).
 pub static BOUNDS: [Bound; 4] = [
     Bound { fault: "fail-stop", synchronous: "t", asynchronous: "none", partial: "2t+1" },
     Bound { fault: "omission", synchronous: "t", asynchronous: "none", partial: "2t+1" },

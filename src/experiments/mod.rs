@@ -10,7 +10,7 @@
 //! counts what happens. Formulas are shown for comparison and never feed into a measurement.
 //!
 //! To add an experiment, create a file in `studies/` and list it in `EXPERIMENTS`. Put reference
-//! figures and their source in `published/`.
+//! figures and their source in `published_figures/`.
 
 #[cfg(feature = "terminal")]
 pub(crate) mod audit;

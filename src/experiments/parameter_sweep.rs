@@ -87,7 +87,8 @@ impl Sweep {
             let (setting_path, text) =
                 overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
             // First try to apply the setting as a single value, and sweep it only if that fails.
-            // For a setting that takes a range of durations, `a..b` is one value.
+            // The syntax alone cannot tell: `a..b` is a single value if the setting takes a range
+            // of durations.
             let alone = overrides::set(&fixed, &setting);
             let several = text.contains("..") || overrides::settings(text).count() > 1;
             match alone {
@@ -124,8 +125,8 @@ impl Sweep {
     /// in which the success rate changes most sharply.
     pub fn run(mut self, trials: &Trials) -> SweepResults {
         let mut points = self.run_points(&self.values, trials);
-        // Bisection may show that a sharp change is really a gradual slope. Remember the last
-        // interval whose change reached `CLIFF_PERCENT`, so that it can still be reported.
+        // `steepest` holds the last interval in which the success rate changed by `CLIFF_PERCENT`
+        // or more. It is reported even if further bisection splits that change into smaller ones.
         let mut steepest = None;
         for left in (0..=BISECTIONS_MAX).rev() {
             let Some(before) = cliff(&points) else { break };
@@ -269,7 +270,8 @@ mod tests {
         Ok(sweep.run(&Trials { count: 1, seed: 1, threads: 2 }))
     }
 
-    /// By Little's law, 25 calls per second per instance at 512 ms each need 12.8 connections.
+    /// By Little's law, an instance that makes 25 calls per second, each taking 512 ms, needs 12.8
+    /// connections. The success rate should drop sharply for a smaller pool.
     #[test]
     fn pool_size_cliff_matches_littles_law() {
         let swept = swept("api.db.pool = 5..40 step 35").expect("it can be swept");

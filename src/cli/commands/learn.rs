@@ -29,8 +29,8 @@ pub struct Args {
     pub look: launch_tui::DisplayOptions,
 }
 
-/// Returns a list that holds the user's lesson directory `named`, or an empty list if none was
-/// given. Fails if the directory contains no lessons.
+/// Checks the lesson directory that the user gave, if any, and returns it as a list of zero or one
+/// paths. Fails if the directory contains no lessons.
 pub fn folders(named: Option<PathBuf>) -> Result<Vec<PathBuf>> {
     let folders: Vec<PathBuf> = named.into_iter().collect();
     for folder in &folders {
@@ -86,8 +86,8 @@ pub fn read_own(paths: &[PathBuf]) -> Vec<OwnLesson> {
     for place in paths {
         let listed = files::by_name(place, EXTENSION);
         let in_folder = listed.is_ok();
-        // Read only regular files. Lessons are read again when they are reloaded, and reading a
-        // pipe a second time would block forever.
+        // `place` is a directory of lessons or a single file. Skip anything but regular files: a
+        // reload reads each lesson again, and reading a pipe a second time would block forever.
         let files = listed.unwrap_or_else(|_| vec![place.clone()]);
         for file in files.into_iter().filter(|file| file.is_file()) {
             let name = absolute_name(&file);

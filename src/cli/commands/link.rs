@@ -37,8 +37,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Returns the URL fragment: the name of a built-in lesson or scenario if that is sufficient, or
-/// else a replay token.
+/// Returns the part of the link after `#`. It is the name of a built-in lesson or scenario if the
+/// name alone identifies what to open, and a replay token otherwise.
 fn url_fragment(what: &str, args: &Args) -> Result<String> {
     let refuse = |message: String| Err(CliError::from(message));
     if LESSONS.iter().any(|(name, _)| *name == what) {

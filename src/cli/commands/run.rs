@@ -34,10 +34,10 @@ const TOKEN_CHARS_MAX: usize = 200;
 
 const SEEDS_MAX: u64 = 10_000;
 
-/// Approximate number of reruns that cause analysis needs, in addition to one per fault.
+/// Approximate fixed cost of cause analysis, in reruns. Each fault adds one more rerun.
 const RERUNS_MIN: u64 = 30;
-/// Estimated number of rerun events above which cause analysis counts as slow, so that the verdict
-/// is printed before it starts.
+/// If cause analysis is estimated to simulate more events than this, it will be slow, so the
+/// verdict is printed before it starts.
 const QUICK_EVENTS_MAX: u64 = 4_000_000;
 
 /// The arguments of `run`.
@@ -300,9 +300,9 @@ fn print_warnings(args: &Args, run_source: &RunSource) {
     let in_file = read_scenario(&args.what, &text)
         .map(|written| warnings(&written, &text))
         .unwrap_or_default();
-    // `warnings` flags an ineffective `idempotency: true` only if it appears in the scenario text.
-    // A value from `--set` is not in the file, so in that case pass the text from `to_ron`, which
-    // includes every field.
+    // `warnings` reports an ineffective `idempotency: true` only if it appears in the text that it
+    // is given. A value from `--set` is not in the scenario file. In that case, pass the overridden
+    // scenario serialised as RON, which includes every field.
     let sets_idempotency = args.set.iter().any(|setting| setting.contains("idempotency"));
     let explicit = if sets_idempotency { &overridden.scenario.to_ron() } else { &text };
     for problem in warnings(&overridden.scenario, explicit) {
@@ -399,7 +399,8 @@ fn run_replay(
     }
     let clock = session.clock();
     session.seek(Seek::End);
-    // Process all events that are due at the final instant.
+    // The replay's end may fall between two events with the same timestamp. Process the rest of
+    // them.
     session.advance_to(session.clock().max(clock), MOVES_MAX);
     Ok((session, parted))
 }

@@ -89,8 +89,8 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<NamedTempFile> {
         #[cfg(unix)]
         {
             use std::os::unix::fs::{MetadataExt, fchown};
-            // Keep the owner of the file being replaced. Only root may do so; on failure, the
-            // current user owns the new file.
+            // Give the temporary file the owner of the file that it replaces. Only root may change
+            // a file's owner, so ignore a failure: the current user then owns the new file.
             let _ = fchown(temporary.as_file(), Some(before.uid()), Some(before.gid()));
         }
         temporary.as_file().set_permissions(before.permissions())?;

@@ -63,8 +63,8 @@ fn decode_legacy(bytes: &[u8]) -> (String, Option<&'static str>) {
         detector.feed(&if is_mixed { invalid.concat() } else { bytes.to_vec() }, true);
         detector.guess(None, Utf8Detection::Deny)
     } else {
-        // Bare CR line endings indicate Excel's "CSV (Macintosh)" format, whose code page the
-        // encoding detector cannot recognise.
+        // The file has CR line endings and no LF, as Excel's "CSV (Macintosh)" format does. The
+        // encoding detector cannot recognise that format's code page, so select it directly.
         MACINTOSH
     };
     let text = lines().map(|line| match str::from_utf8(line) {

@@ -121,8 +121,9 @@ pub(super) fn is_name(text: &str) -> bool {
         && spreadsheet_header_words::classify_heading(text).is_none()
 }
 
-/// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. `is_above`
-/// means that the row precedes the first submission, where more texts count as titles.
+/// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. Set
+/// `is_above` if the row precedes the first submission. Titles are likelier there, so one title
+/// word or a number can be enough.
 pub(super) fn is_title(text: &str, is_above: bool, names_have_digits: bool) -> bool {
     let is_numbered = has_digit(text) && text.contains(' ') && !names_have_digits;
     let has_keyword = spreadsheet_header_words::is_title(text);

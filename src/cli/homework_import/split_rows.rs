@@ -29,7 +29,7 @@ pub(super) struct PositionedToken {
     pub(super) text: String,
     /// Index of the cell that contains the token.
     pub(super) cell: usize,
-    /// Number of other token placeholders that precede this token in its cell.
+    /// The 0-based position of this token among the replay tokens in the same cell.
     pub(super) index_in_cell: usize,
 }
 
@@ -100,8 +100,9 @@ impl Row {
         self.tokens.is_empty() && self.non_empty_cells().next().is_none()
     }
 
-    /// Returns whether the row is a comment, which starts with `#`. An ID such as `#1024` is not a
-    /// comment. If `has_hash_ids` says that submissions start with `#`, neither is `#ada`.
+    /// Returns whether the row is a comment, which starts with `#`. A numeric ID such as `#1024` is
+    /// not a comment. Set `has_hash_ids` if the file's submissions start with IDs such as `#ada`;
+    /// those are then not comments either.
     pub(super) fn is_comment(&self, has_hash_ids: bool) -> bool {
         let comment = self.cell(0).strip_prefix('#').filter(|_| self.tokens.is_empty());
         comment.is_some_and(|text| {
@@ -111,9 +112,9 @@ impl Row {
         })
     }
 
-    /// Returns whether the row could be a table header. It must have no replay token, and either
-    /// several known headings or a name heading. Any other single heading counts only if no cell
-    /// looks like a person's name, so `Eve,link` and `Link,Tom` are student rows.
+    /// Returns whether the row could be a table header. A header has no replay token and at least
+    /// one known column heading. If its only known heading is not a name heading, no cell may look
+    /// like a person's name. So `Eve,link` and `Link,Tom` are student rows.
     pub(super) fn is_header(&self) -> bool {
         let columns: Vec<Column> =
             self.non_empty_cells().filter_map(spreadsheet_header_words::classify_heading).collect();

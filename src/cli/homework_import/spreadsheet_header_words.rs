@@ -101,7 +101,8 @@ pub(super) fn classify_heading(heading: &str) -> Option<Column> {
     };
     Some(match column {
         Column::FirstName if has(Column::LastName) => Column::Name,
-        // Headings such as `Last modified` and `First submission` do not mark name columns.
+        // `First` or `Last` does not mean a name if the heading also has a keyword of another
+        // column, as in `Last modified` or `First submission`.
         Column::FirstName | Column::LastName if has(Column::Other) => Column::Other,
         Column::FirstName | Column::LastName if has(Column::Token) => Column::Token,
         column => column,

@@ -40,8 +40,8 @@ impl StudentColumns {
         };
         let [first, last, name] =
             [Column::FirstName, Column::LastName, Column::Name].map(|column| all(column).next());
-        // A plain `Name` column holds the last name if there is a `First name` column, and the
-        // first name if there is only a `Last name` column.
+        // Find the columns with the first and the last name. If only one of them is labelled, a
+        // plain `Name` column supplies the other.
         let parts = match (first, last) {
             (Some(first), last) => Some(first).zip(last.or(name)),
             (None, last) => name.zip(last),
@@ -82,8 +82,8 @@ impl StudentColumns {
         let id_columns: Vec<usize> = emails.chain(numbers).collect();
         let mut names: Vec<usize> =
             columns().filter(|at| mostly(*at, &name_detection::could_be_name)).collect();
-        // If the table has a header, these columns have unknown headings. Keep only those with
-        // capitalised names, since lower-case text is more likely a comment.
+        // If the table has a header, `names` holds only columns with unrecognised headings. Keep
+        // those with capitalised names, since lower-case text is more likely a comment.
         names.retain(|at| header.is_none() || mostly(*at, &name_detection::is_name));
         // Rank constant columns last: the same text in every row is more likely a course title than
         // a name.
@@ -131,9 +131,9 @@ fn typical_rows(rows: &[Row]) -> Vec<&Row> {
     groups.rev().max_by_key(|group| group.len()).unwrap_or_default().to_vec()
 }
 
-/// Returns whether `row` looks like a header in an unknown language. It must have words in two
-/// places: in the column of replay tokens, and in a column whose `typical` rows all hold numbers or
-/// email addresses.
+/// Returns whether `row` looks like a header in an unknown language, by comparing it with the
+/// `typical` submission rows. It must have a word above their replay tokens, and another word above
+/// a column of numbers or email addresses.
 fn is_foreign_header(row: &Row, typical: &[&Row]) -> bool {
     let is_data = |cell: &str| name_detection::has_digit(cell) || cell.contains('@');
     let is_heading = |column: usize| name_detection::could_be_name(row.cell(column));
@@ -191,8 +191,8 @@ impl<'a> Table<'a> {
         }
         let is_alone = self.rows[index].non_empty_cells().count() == 1;
         let is_above = self.header.is_none() && index < self.first_token_row && is_alone;
-        // Treat a row as a title if an empty row follows it, unless empty rows also separate the
-        // students.
+        // A lone value above the first submission is a title if an empty row follows it. This does
+        // not apply if the students' rows are also separated by empty rows.
         let is_spacer = |row: &Row| row.is_blank() && row.cells.len() > 1;
         let next = self.rows.get(index + 1).unwrap_or(&self.rows[index]);
         let is_set_apart = is_above
@@ -201,8 +201,8 @@ impl<'a> Table<'a> {
             && self.rows.get(self.first_token_row + 1).is_none_or(|second| {
                 !is_spacer(second) && second.line == self.rows[self.first_token_row].line + 1
             });
-        // A row with a single cell, or a lone value above the first submission, may be prose around
-        // the table, such as an email greeting.
+        // `is_loose` marks a row that may be prose around the table, such as an email greeting: a
+        // row with a single cell, or a lone value above the first submission.
         let is_loose = self.rows[index].cells.len() == 1 || is_above;
         let is_other_text = name.is_empty()
             || is_set_apart

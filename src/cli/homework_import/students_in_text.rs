@@ -62,8 +62,8 @@ fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
     // Detect the layout in which each student's name is on the line below their token.
     let is_name_below = lines.chunks(2).all(|it| matches!(it, [a, b] if is_bare(a) && is_label(b)));
     let mut rest = lines;
-    // Treat the first line as a title, and skip it, if a blank line follows it while the next two
-    // lines have no blank line between them.
+    // Skip the first line if it looks like a title: a blank line sets it apart, whereas the next
+    // two lines are adjacent.
     if let [title, a, b, ..] = lines
         && title.tokens.is_empty()
         && title.cells[0].contains(' ')

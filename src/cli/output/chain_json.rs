@@ -47,14 +47,14 @@ struct RemedyJson {
     switch: Option<&'static str>,
     on: Option<bool>,
     outcome: &'static str,
-    /// Number of the causal chain's failures that still occur with this remedy. The field `of`
-    /// holds the number without it.
+    /// Number of the causal chain's failures that still occur in a rerun with this remedy. The next
+    /// field, `of`, is the number of failures in the original run.
     left: u32,
     of: u32,
     /// Guarantees that held in the original run but are violated in the rerun with this change.
     breaks: Vec<&'static str>,
-    /// A score for the failures that remain in the rerun with this remedy; lower is better. A
-    /// request without a response counts as four failures.
+    /// A weighted count of the failures that remain in the rerun with this remedy; lower is better.
+    /// A request without a response counts as four failures.
     price: u32,
     /// Replay token of the rerun with this remedy applied.
     token: String,
@@ -70,11 +70,11 @@ struct ErrorJson {
 
 #[derive(Debug, Serialize)]
 struct FailureProbabilityJson {
-    /// The sample time that ends the largest rise in failure probability; null if no rise reaches
-    /// one third.
+    /// When the failure became likely: the end of the sampling interval in which its probability
+    /// rose most. Null if the probability never rose by at least one third in one interval.
     at_us: Option<u64>,
-    /// For each sampled time, how many reruns that continue from that time with other random seeds
-    /// also fail.
+    /// The samples of the failure probability. For each, the run is continued from one point in
+    /// time with several other seeds, and the reruns that fail are counted.
     odds: Vec<ProbabilitySampleJson>,
     text: String,
 }

@@ -14,8 +14,8 @@ const STYLE: &str = include_str!("../../../assets/handout.css");
 pub(crate) fn escape(text: &str) -> String {
     let words = text.split(|c: char| c.is_whitespace() || c.is_control());
     let line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
-    // Escape list markers and horizontal rules only at the start of the line, where they are
-    // markup.
+    // Find the characters that could form a list marker or a horizontal rule, as in `- item` or `1.
+    // item`. They need escaping only at the start of the line.
     let digits = line.len() - line.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let continues = line[digits..].chars().nth(1).is_some_and(|c| c != ' ');
     let markers = match digits {

@@ -196,7 +196,8 @@ impl Display for Summary<'_> {
             write!(f, "\n{}", self.objectives_table())?;
         }
         write!(f, "\n{}", definitions(0, &lines))?;
-        // A command is never wrapped, so that it can be pasted.
+        // Print the command that reproduces the worst run without wrapping, so that it can be
+        // pasted into a shell.
         self.reproduce_command()
             .map_or(Ok(()), |it| write!(f, "\nExplain the worst run with:\n{it}\n"))
     }

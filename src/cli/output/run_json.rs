@@ -36,7 +36,7 @@ pub struct Outcome {
     /// Results of the scenario's `what_if` reruns.
     what_if: Vec<WhatIfJson>,
     token: String,
-    /// The time by which a replay had diverged from the recorded run; null if it did not diverge.
+    /// If a replay diverged from the recorded run, an upper bound on when it did; otherwise null.
     parted_by_us: Option<u64>,
 }
 

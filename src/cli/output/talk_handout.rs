@@ -166,8 +166,8 @@ impl Handout<'_> {
             let texts = rows.iter().map(|row| row.iter().map(|(_, text)| text.clone()).collect());
             return format!("{}\n\n{caption}", table(&texts.collect::<Vec<_>>()));
         }
-        // The verdict describes a single run, so show it only if this step does not compare several
-        // runs side by side.
+        // `step.beside` lists other runs that are shown side by side for comparison. The verdict
+        // describes a single run, so print it only if there are no others.
         if step.beside.is_empty() {
             format!("*{}*: {caption}", escape(&shown.verdict))
         } else {

@@ -19,7 +19,8 @@ pub fn wrap_hanging(prefix: &str, text: &str) -> String {
 fn wrap(prefix: &str, indent: usize, text: &str) -> String {
     let (mut out, mut column, mut is_first) = (prefix.to_owned(), prefix.width(), true);
     for word in &unbreakable_chunks(text) {
-        // A replay token, URL or path stays whole so that it can be copied. The terminal wraps it.
+        // Split a word that is wider than the line only if it is non-ASCII and has no slash. A
+        // replay token, URL or path thus stays whole, so that it can be copied.
         let room = WIDTH.saturating_sub(indent);
         let is_split = word.width() > room && !word.is_ascii() && !word.contains(['/', '\\']);
         let pieces = if is_split { fragments(word, room) } else { vec![word.as_str()] };

@@ -57,7 +57,8 @@ pub struct Measured {
     pub faults: BTreeMap<FaultId, ActivePeriod>,
     pub slo: Span,
     pub end: Instant,
-    /// The attempts that got no response or a late one, each with its end time and its caller.
+    /// The request attempts that got no response or a late one, each with its end time and its
+    /// caller.
     pub bad_attempts: Vec<(Instant, Address, Sample)>,
     pub has_decision: bool,
     pub has_crash: bool,
@@ -115,8 +116,8 @@ impl Measured {
         });
         run.in_flight = run.history.open().copied().collect();
         run.verdicts = trial.oracles().verdicts(end);
-        // A violation caused only by the passage of time raises no signal during the run, so take
-        // it from the final verdicts.
+        // Some violations arise only because time passes, so no event reports them during the run.
+        // Add those from the final verdicts.
         for first in run.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {
             let is_known = run.violations.iter().any(|known| known.property == first.property);
             if first.grade != Severity::Deviation && !is_known {
@@ -201,8 +202,8 @@ impl Measured {
         }
     }
 
-    /// Records the acknowledged writes that a failover lost: those newer than the new primary's
-    /// value for their key.
+    /// Records the acknowledged writes that a failover lost. A write is lost if it is newer than
+    /// the value that the new primary holds for the same key.
     fn count_failover_loss(&mut self, record: &Record) {
         let EventKind::Noted(ProtocolEvent::Found(copies)) = &record.what else { return };
         let acknowledged =
@@ -238,8 +239,8 @@ impl Measured {
             let lost = missing.filter_map(|(_, decision)| CallId::of_key(decision.entry.value));
             self.lost_in_failover.insert(*event, lost.collect());
         }
-        // Record the writes in the last leader's log. A write that an earlier leader lacked may be
-        // there, in which case it was not lost permanently.
+        // If a leader was elected without some acknowledged writes, record the writes in the final
+        // leader's log. Any missing write that reappears there was not lost permanently.
         if !self.lossy_elections.is_empty() {
             trial.run(self.end, |_, _| ControlFlow::Continue(()));
             let truth = trial.oracles().truth();

@@ -23,7 +23,7 @@ pub enum ImpactUnit {
     WrongRead,
     StaleRead,
     StaleResponse,
-    /// A violation of a safety property that has no more specific unit.
+    /// A safety violation that none of the other variants, such as `LostWrite`, describes.
     SafetyViolation,
     FailedRequest,
     /// A violation of a liveness property such as progress or convergence.
@@ -71,8 +71,8 @@ pub fn impacts<'a>(
         these.sort_by_key(|finding| finding.at);
         impacts.extend(property_impacts(run, &these, period));
     }
-    // Sort the most serious `ImpactUnit` first. Within a unit, failures that clients saw precede
-    // invariant violations, and specific stalls precede a general lack of progress.
+    // Sort by kind of harm, most serious first. For the same kind, failures that clients saw come
+    // before invariant violations, and a specific stall comes before a general lack of progress.
     impacts.sort_by_key(|impact| {
         let first = impact.first;
         (impact.unit, first.grade == Severity::Breach, impact.is_no_progress(), first.at)
@@ -121,8 +121,8 @@ fn property_impacts<'a>(
             counted(ImpactUnit::SlowRequest, findings.len())
         });
     } else if first.grade == Severity::Failure && !calls.is_empty() {
-        // Any remaining failure that names a specific request is a lost write. Count each write
-        // once, even if several findings name it.
+        // The branches above handle the other client-visible failures, so findings that name a
+        // request here are lost writes. Count each write once, even if several findings name it.
         let lost = findings.iter().flat_map(|finding| run.lost_writes(finding)).chain(calls);
         let lost: BTreeSet<_> = lost.collect();
         let permanently_lost =
@@ -159,8 +159,9 @@ fn bad_window_requests<'a>(
     let property = findings.first()?.property;
     let is_slowdown = property == SLOWDOWN_KIND.property;
     let (_, unit, bad) = kinds.into_iter().find(|(name, ..)| *name == property)?;
-    // Count requests from the end of the previous violation, not just from the last window. At low
-    // request rates, the bad requests behind a violation can span more than one window.
+    // Count the bad requests since this property last recovered, or since the run began. One
+    // sliding window is not enough: at low request rates, the bad requests behind a violation can
+    // span several windows.
     let (first, last) = (findings.first()?, findings.last()?);
     let earlier = run.violations.iter().filter(|it| it.property == property && it.at < first.at);
     let begin = earlier.filter_map(|it| run.recovered_at(it)).filter(|at| *at <= first.at).max();
@@ -188,8 +189,8 @@ impl Impact<'_> {
         self.first.property == consensus_progress::KIND.property
     }
 
-    /// Returns the name of the failure class that clients observe. If the property has none,
-    /// returns its category instead, such as `safety violation`.
+    /// Returns the failure class that clients observe when this property is violated. If no class
+    /// corresponds to the property, returns the kind of violation, such as `safety violation`.
     pub fn class(&self) -> String {
         let names = self.names();
         let unobserved = || format!("{} violation", names.category().title());

@@ -123,8 +123,8 @@ impl<'a> Injected<'a> {
         if let Some(ended) = self.activity.and_then(|activity| activity.ended) {
             let _ = write!(text, ", until {ended}");
         }
-        // For the kinds of fault below, the heading is a complete description. Other kinds get
-        // their parameters appended.
+        // The fault's name and nodes, already in `text`, fully describe the kinds of fault listed
+        // here. For any other kind, append its parameters.
         let is_plain = matches!(
             self.fault.spec.inner(),
             FaultSpec::CrashStop { .. }

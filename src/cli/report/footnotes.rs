@@ -104,8 +104,9 @@ impl ReportContext<'_> {
         self.health_disagreement(gray_failure::KIND.property, Cell::Gray).is_some()
     }
 
-    /// Returns the nodes whose health the clients and the health checks judged differently, and the
-    /// longest duration of such a disagreement. `cell` selects gray failures or false alarms.
+    /// Returns the nodes on whose health the clients and the health checks disagreed, and the
+    /// length of the longest disagreement. The `cell` argument selects the kind of disagreement:
+    /// gray failures or false alarms.
     fn health_disagreement(&self, property: &str, cell: Cell) -> Option<(Vec<Address>, Span)> {
         let truth = self.session.panel().truth();
         let found = self.session.signals().filter_map(oracles::Signal::raised);

@@ -25,7 +25,8 @@ fn reformat_time(word: &str) -> Option<String> {
 
 fn reformat_surge_id(word: &str) -> Option<String> {
     let (client, rest) = word.split_once('#').filter(|(client, _)| !client.is_empty())?;
-    // Split off the `.attempt` suffix of a transaction ID, so that the serial number can be parsed.
+    // A transaction ID may end in an attempt number, such as `.2`. Split that off, so that the
+    // serial number before it can be parsed.
     let (serial, attempt) = rest.split_at(rest.find('.').unwrap_or(rest.len()));
     let number = serial.parse::<u32>().ok()?.checked_sub(CallId::SERIES)?;
     Some(format!("{client}#s{number}{attempt}"))

@@ -46,8 +46,9 @@ fn period(chain: &Chain) -> (Instant, Instant) {
 
 /// Returns whether the causal chain `lesser` belongs to the same incident as the chain `worst`.
 ///
-/// It does if both blame the same faults. If `lesser` blames only some of the faults of `worst`,
-/// the chains must also overlap in time, unless `worst` is a safety violation, whose effects last.
+/// It does if both blame the same faults. It also does if `lesser` blames a subset of those faults
+/// and the two chains overlap in time. If `worst` is a safety violation, its effects last, so no
+/// overlap is needed.
 fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
     let overlap = period(lesser).0 <= period(worst).1 && period(worst).0 <= period(lesser).1;
     let (own, all) = (faults(lesser), faults(worst));
@@ -95,8 +96,9 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<ViolationGr
     incidents
 }
 
-/// Assigns each violation to the incident whose causal chains list it. An unlisted violation joins
-/// the latest eligible incident, preferably one about the same property, or else starts a new one.
+/// Assigns each violation to the incident whose causal chains list it. A violation that is in no
+/// chain joins the latest incident that could explain it, preferably one about the same property.
+/// If there is none, it starts a new incident.
 fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
     let key = |finding: &Finding| (finding.property, finding.subject, finding.event);
     let listed = |group: &Group| group.chains.iter().flat_map(|c| findings(c)).map(key).collect();
@@ -109,8 +111,8 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
             ranks.max()
         };
         let nearest = || {
-            // This violation is in no causal chain. Let it join an existing incident only in the
-            // cases below, so that it is not blamed on the cause of an unrelated failure.
+            // No causal chain lists this violation, so its cause is unknown. `may_join` restricts
+            // the incidents that it can join, to avoid blaming it on an unrelated fault.
             let may_join = |group: &Group| {
                 let is_like = |chain: &&Chain| chain.finding.property == finding.property;
                 finding.grade == Severity::Stall && !run.was_reported_live(finding)

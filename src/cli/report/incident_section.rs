@@ -166,9 +166,9 @@ impl ReportContext<'_> {
             step.example = Some(format!("{label}{}", first.text));
             if matches!(impact.unit, ImpactUnit::StaleRead | ImpactUnit::WrongRead) {
                 step.history = self.witnesses(first);
-                // The linearizability checker explains a violation as a cycle in the request order,
-                // which is hard to read. Show a sentence that introduces the list of requests
-                // instead.
+                // The linearizability checker describes a violation as a cycle of requests, which
+                // is hard to read. Replace its text with a plain sentence that introduces the
+                // requests listed below it.
                 if self.session.evidence(first).bad_read().is_none() && step.history.len() > 2 {
                     step.example = Some(
                         "no single order of these requests explains what they returned:".to_owned(),

@@ -35,8 +35,8 @@ pub fn bad_reads(run: &Measured) -> BadReads<'_> {
         let Some((key, value)) = key_and_value_read(request) else { continue };
         let of_key = writes.range((key, 0)..=(key, u64::MAX));
         let visible = match value {
-            // Skip a read that found no value if its key was ever deleted. Any of several deletes
-            // could explain the result, so it cannot be judged stale.
+            // The read found no value, and its key was deleted at some point. Skip it: it is
+            // unknown which delete the read saw, so it cannot be judged stale.
             None if writes.contains_key(&(key, DELETED)) => continue,
             None => Some(Instant::ZERO),
             Some(value) if !writes.contains_key(&(key, value)) => {

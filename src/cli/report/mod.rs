@@ -184,8 +184,8 @@ impl Report {
     }
 }
 
-/// Builds a causal chain for the oldest overdue request, if no other chain explains a liveness
-/// violation.
+/// Builds a causal chain for the oldest overdue request (still in flight, past the SLO). Returns
+/// `None` if the run already has a chain for a liveness violation.
 fn overdue_request_chain(source: &Source, run: &Measured) -> Option<Chain> {
     let is_liveness = |chain: &&Chain| {
         chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)

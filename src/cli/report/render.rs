@@ -74,7 +74,7 @@ impl Report {
             self.write_wrapped(f, &format!("  {:width$}  ", note.label), &note.text)?;
         }
         for fix in &block.fixes {
-            // A setting is never wrapped, so that it can be pasted.
+            // Print the fix's setting without wrapping, so that it can be pasted into a shell.
             let setting = format!("  {:width$}  {}", fix.label, fix.setting);
             if setting.width() + 3 + fix.effect.width() <= WIDTH {
                 writeln!(f, "{setting}   {}", fix.effect)?;

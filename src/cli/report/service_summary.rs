@@ -21,7 +21,7 @@ pub struct Services {
     pub slo: Vec<ObjectiveResult>,
 }
 
-/// Selects the requests that a summary sentence counts: a period (such as during the fault) and a
+/// Selects the requests that a summary sentence counts, by period (such as during the fault) and by
 /// symptom (such as failure).
 #[derive(Clone, Copy)]
 struct RequestFilter {
@@ -96,9 +96,12 @@ impl Services {
         })
     }
 
-    /// Selects the symptom for the summary line. In order of preference: an outage, the violated
-    /// guarantee's symptom (`violated`), the worst symptom that a fault made more frequent, and the
-    /// worst that occurred at all.
+    /// Selects the symptom for the summary line, taking the first of these that applies:
+    ///
+    /// 1. Failed requests, if there was an outage.
+    /// 2. `violated`, the symptom of the guarantee that was violated.
+    /// 3. The worst symptom that a fault made more frequent.
+    /// 4. The worst symptom that occurred at all.
     pub fn symptom(&self, violated: Option<ImpactUnit>) -> Option<ImpactUnit> {
         let total = self.levels.overall().whole_run;
         let candidates = [
@@ -113,8 +116,8 @@ impl Services {
         candidates.into_iter().find_map(|(applies, unit)| unit.filter(|_| applies))
     }
 
-    /// Returns alternative sentences that quantify a symptom, longest first. Empty if the symptom
-    /// is not measured.
+    /// Returns several wordings of a sentence that says how many requests had `symptom`, or how
+    /// slow they were, longest first. Empty unless the symptom is failed, partial or slow requests.
     pub fn effect_sentences(&self, symptom: ImpactUnit) -> Vec<String> {
         let (scope, verb) = match symptom {
             ImpactUnit::FailedRequest => (self.scope(Stats::failed), "failed"),
@@ -133,8 +136,9 @@ impl Services {
         ]
     }
 
-    /// Returns the request type or traffic source that accounts for nearly all affected requests,
-    /// at a much higher rate than average. Falls back to all requests.
+    /// Returns the request type or traffic source in which the bad requests are concentrated. It
+    /// must have at least 90% of them, and over 1.5 times the overall rate of bad requests. If
+    /// there is no such group, returns the service level of all requests.
     fn worst_affected(&self, scope: RequestFilter) -> &GroupServiceLevel {
         let all = self.levels.overall();
         let stands_out = |level: &&GroupServiceLevel| {

@@ -27,13 +27,15 @@ impl<'a> FixSelector<'a> {
         FixSelector { remedies, settable, suggested: BTreeSet::new() }
     }
 
-    /// Returns the latent condition that let an incident happen, if any, and the fixes, best first.
+    /// Returns two things for an incident: a note on the latent condition that let it happen, if
+    /// any, and the suggested fixes, best first.
     pub fn fixes(&mut self, incident: &ViolationGroup) -> (Option<Note>, Vec<Fix>) {
         let (remedies, scenario) = (self.remedies, self.remedies.scenario());
         let worst = incident.chains.first().filter(|_| incident.is_safety());
         let latent = worst.and_then(|chain| remedies.dormant(chain, &remedies.of(chain)).pop());
         // Suggest the best fix of every causal chain first, then the second best of each, and so
-        // on. Skip chains about lesser harms: a fix for slow requests does not fix an outage.
+        // on. Skip a chain about a milder request symptom than the incident's worst: a fix for slow
+        // requests does not fix an outage.
         let worst = incident.chains.first().and_then(|chain| Harm::of(&chain.finding));
         let matters = |chain: &&&Chain| {
             Harm::of(&chain.finding).is_some_and(|it| !it.is_per_request() || Some(it) == worst)

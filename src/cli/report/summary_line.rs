@@ -114,10 +114,11 @@ impl ReportContext<'_> {
         lines.iter().find(fits).or(lines.last()).cloned().unwrap_or_default()
     }
 
-    /// Returns alternative sentences that describe the worst impact, longest first.
+    /// Returns several wordings of a sentence about the worst impact, longest first, so that the
+    /// caller can pick one that fits the line.
     fn effect_sentences(&self, worst: &Impact) -> Vec<String> {
         let (full, short) = (worst.sentence(Some(self.run.total())), worst.sentence(None));
-        // If the worst impact is no worse than slow requests, also mention any rejected requests.
+        // If the worst impact is only slow or overdue requests, also mention any rejected ones.
         // Rejections violate no guarantee, but they matter more to clients than latency does.
         if let Some(rejected) = self.rejections().filter(|_| worst.unit >= ImpactUnit::SlowRequest)
         {
@@ -147,8 +148,8 @@ impl ReportContext<'_> {
 
     /// Returns alternative sentences that name the cause of the worst impact, longest first.
     fn cause_sentences(&self, incidents: &[ViolationGroup], worst: &Impact) -> Vec<String> {
-        // `worst` counts violations over the whole run, so name the faults of every incident that
-        // violated the same property.
+        // The summary's figure (`worst`) counts one property's violations over the whole run. To
+        // match it, name the faults of every incident that violated that property.
         let adds = |incident: &&ViolationGroup| {
             incident.impacts.iter().any(|impact| impact.first.property == worst.first.property)
         };
@@ -202,8 +203,9 @@ impl ReportContext<'_> {
         })
     }
 
-    /// Counts the slow requests if the run had a gray failure, and otherwise returns 0. Service
-    /// graphs need this count, because their slow responses are not reported as violations.
+    /// Counts the slow requests if the run had a gray failure, and otherwise returns 0. They are
+    /// counted from the requests themselves, because a service graph does not report slow responses
+    /// as violations.
     fn slow_count(&self) -> u64 {
         if !self.has_gray_failure() {
             return 0;

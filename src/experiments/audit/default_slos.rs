@@ -1,4 +1,5 @@
-//! The objectives of an audit: the default ones, and what counts as missing one.
+//! The default service level objectives (SLOs) of an audit, and the rules for when a run misses an
+//! objective.
 
 use super::configured_request_rates::time_for;
 use super::round_up;
@@ -18,8 +19,9 @@ const DEFAULT_P99_MIN: Span = Span::secs(1);
 const DEFAULT_P99_FACTOR: u64 = 3;
 pub(super) const DEFAULT_RECOVERY: Span = Span::secs(30);
 
-/// Returns the default SLO for a scenario that declares none. It covers all requests, and each
-/// request type and traffic source with enough requests during a fault.
+/// Returns the default SLO for a scenario that declares none. It sets objectives for all requests
+/// together. A request type or traffic source also gets its own objectives if it makes at least
+/// `REQUESTS_MIN` requests in `duration`, the length of a fault.
 pub(super) fn default_slo(layout: &ServiceGraph, healthy: &ServiceLevels, duration: Span) -> Slo {
     let is_frequent = |level: &&GroupServiceLevel| {
         time_for(layout, level.group, REQUESTS_MIN).is_some_and(|time| time <= duration)
@@ -42,8 +44,8 @@ pub(super) fn default_slo(layout: &ServiceGraph, healthy: &ServiceLevels, durati
     Named(levels.filter(is_unique).map(entry).collect())
 }
 
-/// Lists the objectives that a run missed. An objective with too few responses to judge also counts
-/// as missed if enough requests were sent, since those requests went unanswered.
+/// Lists the objectives that a run missed. This includes an objective for which enough requests
+/// were sent, but too few got a response to evaluate it.
 pub(super) fn missed_objectives(levels: &ServiceLevels, slo: &Slo) -> Vec<ObjectiveResult> {
     let is_missed = |it: &ObjectiveResult| match it.status {
         Status::Met => false,
@@ -56,8 +58,8 @@ pub(super) fn missed_objectives(levels: &ServiceLevels, slo: &Slo) -> Vec<Object
 }
 
 /// Returns whether an unfinished run already has more bad requests than the SLO allows (its error
-/// budget). The budget assumes as many requests as the complete fault-free run `healthy`, which is
-/// an upper bound.
+/// budget). The run's final request count is not known yet, so the count of the complete fault-free
+/// run, `healthy`, is used as an upper bound.
 pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, slo: &Slo) -> bool {
     so_far.levels.iter().zip(&healthy.levels).any(|(level, whole)| {
         let Some(objectives) = slo.get(&level.name) else { return false };
@@ -66,7 +68,8 @@ pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, 
             let allowed = target.map(|it| u64::from(Rate::ALWAYS.as_ppm() - it.as_ppm()));
             allowed.is_some_and(|ppm| bad * 1_000_000 > ppm * whole.whole_run.started())
         };
-        // `failed()` includes overdue requests. Subtract them, since they may still get a response.
+        // Do not count overdue requests as failed, although `failed()` does. The run is unfinished,
+        // so they may still get a response.
         let failed = level.during.failed() - overdue;
         let is_median_slow = objectives.p99.is_some_and(|target| p50 > Some(target));
         exceeds(failed, objectives.success)

@@ -51,8 +51,8 @@ impl Schedule {
         let sampling = groups.filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED));
         let needed = sampling.fold(longest(reaction_time) + timeout, Span::max);
         let duration = chosen.unwrap_or(ceil(needed.clamp(DURATION_MIN, DURATION_MAX), 10));
-        // Run for at least a quarter of the fault's duration before and after the fault, so that
-        // rare request types have enough samples to detect recovery.
+        // Make the warm-up and the recovery period each at least a quarter as long as the fault.
+        // Rare request types need that long to collect enough samples to detect recovery.
         let margin = Span(duration.0 / 4);
         let start = margin.max(WARM_UP_MIN + longest(scaling_time));
         let recovery = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);

@@ -6,9 +6,9 @@ use crate::sim::{Rate, Span};
 
 /// Lower bound of the default delay that a slowdown adds to each request.
 const SLOWDOWN_MIN: Span = Span::millis(500);
-/// Default fraction of requests that an `Errors` fault fails: 15%. With 10%, two or three attempts
-/// would succeed exactly 99% or 99.9% of the time. Those are common SLOs, so chance would decide
-/// the verdict.
+/// Default fraction of requests that fail under an `Errors` fault: 15%. A rate of 10% is avoided
+/// because a call would then succeed exactly 99% of the time with two attempts, and 99.9% with
+/// three. Those are common SLOs, so chance would decide the verdict.
 const ERROR_RATE: Rate = Rate::ppm(150_000);
 
 /// A way in which a service fails.

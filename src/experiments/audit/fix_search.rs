@@ -23,7 +23,7 @@ const CHECKPOINTS: u64 = 16;
 pub(crate) struct Fix {
     pub fault: Fault,
     pub settings: Vec<Setting>,
-    /// The outcomes of all requests during the fault, with the change.
+    /// The outcomes of all requests during the fault, measured with this fix applied.
     pub stats_during_fault: Stats,
 }
 

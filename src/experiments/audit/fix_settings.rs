@@ -119,7 +119,8 @@ impl Setting {
         matches!(self, Setting::Call(_, CallValue::Optional))
     }
 
-    /// Returns whether the setting can make a dependency receive a call more than once.
+    /// Returns whether the setting enables retries or hedging, so that a dependency may receive the
+    /// same call more than once.
     pub const fn repeats_calls(self) -> bool {
         matches!(self, Setting::Call(_, CallValue::Attempts(2..) | CallValue::Hedge(_)))
     }
@@ -135,8 +136,9 @@ impl Setting {
                 let (caller, part) = &spec.parts.0[caller];
                 let (callee, value) = (&part.needs.0[dependency_index].0, value.text());
                 let short = format!("{caller}.{callee}.{value}");
-                // Prefer the short path `web.db.timeout`. If it does not have the intended effect,
-                // as when a dependency is named like the field `queue`, spell out `depends_on`.
+                // Prefer the short form `web.db.timeout` to `web.depends_on.db.timeout`. Use it
+                // only if it applies this same setting. It may not if the dependency shares its
+                // name with a service field, such as `queue`.
                 if overrides::set(scenario, &short).ok() == with_settings(scenario, &[self]) {
                     short
                 } else {

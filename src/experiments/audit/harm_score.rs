@@ -1,4 +1,4 @@
-//! What a fault or a change costs users, compared with the healthy system.
+//! Scores the harm that a fault or a candidate fix does to users, compared with the healthy system.
 
 use crate::lab::service_levels::{GroupServiceLevel, ServiceLevels, Stats};
 use crate::sim::Span;
@@ -13,7 +13,8 @@ pub(super) struct Harm {
     /// of the worst-hit request type or traffic source. Adding the latter keeps an outage of a rare
     /// request type from vanishing in the total.
     failed_score: u64,
-    /// The score for partial responses, computed in the same way as `failed_score`.
+    /// A score for partial responses, in thousandths: their overall rate plus their rate in the
+    /// worst-hit request type or traffic source.
     partial_score: u64,
     /// The largest rise in p99 latency of any request type or traffic source.
     p99_increase: Span,
@@ -53,7 +54,8 @@ fn excess_fraction(
 fn excess_bad_requests(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
     let expected = (count(usual) * stats.requests) as f64 / usual.requests.max(1) as f64;
     let excess = count(stats) as f64 - expected;
-    // Treat an excess within three standard deviations of a Poisson count as noise.
+    // Ignore an excess that chance can explain: up to three standard deviations. The count is
+    // modelled as Poisson, so its standard deviation is `sqrt(expected)`.
     if excess > 3.0 * libm::sqrt(expected) { excess } else { 0.0 }
 }
 

@@ -151,8 +151,8 @@ impl Audit {
         })
     }
 
-    /// Names the request kinds and traffic sources that make too few requests during a fault for
-    /// their objectives to be judged.
+    /// Returns the names of the request types and traffic sources that are too rare to check
+    /// against an objective: they make fewer than `REQUESTS_MIN` requests during a fault.
     pub fn rare_groups(&self) -> Vec<&str> {
         let is_rare = |group: RequestGroup| {
             let time = configured_request_rates::time_for(&self.layout, group, REQUESTS_MIN);
@@ -219,8 +219,9 @@ impl Audit {
         let results = parallel_map(rows.len(), threads, |index| {
             let fault = rows[index].fault;
             let (found, events) = fix_search::search(self, fault, events_max);
-            // Hanging a single-instance service is equivalent to losing that instance, so also
-            // search for a fix that adds a replica.
+            // A hang of a single-instance service is equivalent to losing that instance. If the
+            // search found no fix, or only one that makes a dependency optional, also search for a
+            // fix that adds a replica.
             let is_single_point = fault.kind == FaultKind::Hang
                 && self.layout.parts[fault.service].min_instances == 1
                 && found.fix().is_none_or(Fix::is_product_decision);

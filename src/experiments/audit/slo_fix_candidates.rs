@@ -13,8 +13,8 @@ use crate::sim::{Rate, Span};
 /// A candidate fix: the settings that are changed together.
 pub(super) type Change = Vec<Setting>;
 
-/// Lower bounds for the timeouts that a fix proposes. Shorter ones would trip in production on
-/// scheduling and GC pauses, which are not simulated.
+/// Lower bounds for the timeouts that a fix proposes. In production, scheduling delays and GC
+/// pauses would trigger shorter timeouts, but the audit does not simulate those.
 const TIMEOUT_MIN: Span = Span::millis(50);
 const TIGHT_TIMEOUT_MIN: Span = Span::millis(10);
 const RETRY_BUDGET: Rate = Rate::ppm(100_000);
@@ -87,8 +87,8 @@ impl Candidates<'_> {
     pub fn list(&self) -> Vec<Change> {
         let is_loss = self.fault.kind == FaultKind::ReplicaLoss;
         let is_single_instance = is_loss && self.service().min_instances == 1;
-        // Nothing helps a service that loses its only instance unless it gets a replica. In that
-        // case every candidate includes `OneMoreReplica`, so do not also try it separately.
+        // If a service loses its only instance, no fix works without a second instance. Every
+        // candidate then includes `OneMoreReplica`, so leave it out of the remedies to combine.
         let is_tried = |remedy: &Remedy| {
             remedy.suits(self.fault.kind)
                 && !(is_single_instance && *remedy == Remedy::OneMoreReplica)

@@ -187,7 +187,8 @@ fn the_schedule_suits_rare_kinds_slow_checks_and_heavy_graphs() {
         let layout = scenario.service_graph().expect("it is one");
         Schedule::new(&scenario, &layout, None, events_per_second)
     };
-    // The fault must last for 50 requests of the rare type. At 0.25 per second, that takes 200 s.
+    // The fault must last long enough to cover 50 requests of type `rare`. They arrive at 0.25 per
+    // second (1% of 25/s), so that takes 200 s.
     assert_eq!(schedule(r#"rate: "25/s", mix: {"rare": 0.01}"#, "", 100).duration, Span::secs(200));
     // The fault must outlast failure detection: three health checks 30 s apart, plus the check's
     // timeout and the user's timeout. Rounded up, that is 100 s.

@@ -41,8 +41,8 @@ impl Value {
     pub fn between(&self, other: &Value, fits: impl Fn(&Value) -> bool) -> Option<Value> {
         let (low, high) = (self.amount.min(other.amount), self.amount.max(other.amount));
         let middle = low + (high - low) / 2;
-        // Prefer a value with few significant digits: round the midpoint to the largest power of
-        // ten that is at most a quarter of the interval.
+        // Prefer a value with few significant digits. Round the midpoint to a multiple of a power
+        // of ten, trying the largest first, up to a quarter of `high - low`.
         let round = |step: i64| self.with_amount((middle + step / 2) / step * step);
         let steps = (0..=12).rev().map(|power| 10_i64.pow(power));
         let values = steps.filter(|step| *step * 4 <= (high - low).max(4)).map(round);
@@ -120,8 +120,9 @@ fn parse_range(text: &str, fits: impl Fn(&str) -> bool) -> Option<Result<Vec<Val
         let rounds = (0..=12).flat_map(|power| [1, 2, 5].map(|k| k * 10_i64.pow(power)));
         let mut rounds = rounds.filter(|step| width <= step * DEFAULT_STEPS_MAX);
         let whole = |step: &i64| fits(&low.with_amount(low.amount + step).to_string());
-        // Use the smallest step that yields a value the setting accepts. If there is none, use the
-        // smallest step anyway; applying the values then reports the error.
+        // The user gave no step. Use the smallest round step for which the setting accepts `low +
+        // step`. If there is none, use the smallest anyway; the error is reported when the values
+        // are applied.
         let first = rounds.next()?;
         if whole(&first) { first } else { rounds.find(whole).unwrap_or(first) }
     };

@@ -128,7 +128,8 @@ pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -
     while lines.len() < cells.len() {
         let first = lines.len();
         let group = &cells[first..][..(RUNS_AT_ONCE / seeds.max(1)).clamp(1, cells.len() - first)];
-        // Schedule the runs of all cells together, so that one slow run does not leave cores idle.
+        // Put the runs of all cells in this batch into one parallel job list, so that cores do not
+        // sit idle waiting for one cell's slowest run.
         let found = parallel_map(group.len() * seeds, trials.threads, |run| {
             let (cell, number) = (run / seeds, run % seeds);
             if number == 0 {

@@ -1,7 +1,8 @@
 //! Randomised variations of a scenario in the matrix of protocols and failure classes.
 //!
-//! A variation runs the same fault script with another seed and a random delay, unless the script
-//! starts at time zero. If the cell requests it, random faults of its class are added.
+//! A variation runs the scenario with another seed, and delays all its faults by a random time.
+//! There is no delay if a fault starts at time zero. A scenario can also ask for extra random
+//! faults of its failure class.
 
 use crate::faults::random_schedule::{FaultMix, storm};
 use crate::faults::{Target, class};
@@ -12,16 +13,16 @@ use crate::sim::{Address, Span};
 
 /// Upper bound on the random delay that a variation adds to all of the scenario's faults.
 const DELAY_MAX: Span = Span::millis(500);
-/// Random faults must end within this many tenths of the run's length, so that liveness can be
-/// checked in the rest of the run.
+/// Random faults are confined to the first part of a run, given here in tenths: 5 is the first
+/// half. Liveness is checked in the rest of the run.
 const RANDOM_FAULT_TENTHS: u64 = 5;
 
 /// Returns a copy of `scenario` randomised by `seed`: its faults are delayed, and random faults are
 /// added if its `cell` field asks for them.
 pub fn randomise(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
-    // Delay all faults by the same random time, unless one starts at time zero. Such a fault sets
-    // up the initial state and must not move.
+    // Delay all faults by the same random time. If any fault starts at time zero, delay none of
+    // them: such a fault sets up the initial state and must not move.
     let has_initial_faults = scenario.faults.iter().any(|fault| fault.at == Span::ZERO);
     let later_max = if has_initial_faults { Span::ZERO } else { DELAY_MAX };
     let later = KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=later_max));

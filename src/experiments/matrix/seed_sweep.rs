@@ -33,7 +33,7 @@ pub struct Sweep {
     pub telling: Option<Counterexample>,
 }
 
-/// A representative failing run of a sweep.
+/// One failing run, reported as an example after a scenario was run with many seeds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counterexample {
     pub seed: u64,
@@ -60,9 +60,10 @@ pub(super) fn run_variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
     (seed, judge_soon(&randomise(&cell.scenario, seed), seed))
 }
 
-/// Picks one failing run to report as an example, and shrinks it. Prefers the earliest unexpected
-/// failure; if the protocol must tolerate the faults, every failure is unexpected. Otherwise picks
-/// the earliest failure that meets all of the scenario's expectations.
+/// Picks one failing run to report as an example, and shrinks it to the faults that it needs.
+/// Prefers the earliest unexpected failure. (If the protocol must tolerate the faults, every
+/// failure is unexpected.) If all failures are expected, picks the earliest that meets all of the
+/// scenario's expectations.
 fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Counterexample> {
     let mut failures: Vec<_> =
         found.iter().filter(|(_, found)| found.state != State::Held).collect();

@@ -90,9 +90,9 @@ pub fn judge_soon(scenario: &Scenario, seed: u64) -> Judgement {
     judgement(scenario, &trial.oracles().verdicts(now))
 }
 
-/// Returns whether the scenario expects `property` to be violated. Always `false` for the
-/// properties in `NEVER_GUARANTEED`, whose violation may be only the first symptom of a stall that
-/// is detected later.
+/// Returns whether the scenario expects `property` to be violated, so that a run can stop at that
+/// violation. Always `false` for the properties in `NEVER_GUARANTEED`: their violation may be only
+/// the first symptom of a stall that is detected later.
 fn is_expected_violation(scenario: &Scenario, property: &str) -> bool {
     let violated = |expected: &Expectation| matches!(expected, Expectation::Violated(_));
     !NEVER_GUARANTEED.contains(&property)
@@ -108,8 +108,8 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     let worst = verdicts.iter().filter(|verdict| affects_verdict(scenario, verdict)).min_by_key(
         |verdict| {
             let rank = match verdict.state {
-                // Failed or late requests are often just a symptom of a stall, so report the stall
-                // in preference to them. The lowest rank wins.
+                // The property with the lowest rank is reported. Rank failed or late requests after
+                // a stall, because they are often just its symptom.
                 State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
                 State::Violated => 0,
                 State::Stalled => 1,

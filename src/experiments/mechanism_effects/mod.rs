@@ -55,15 +55,15 @@ pub enum Effect {
     Worsens,
 }
 
-/// The impact of one failure class with and without a mechanism, as a score summed over all seeds.
-/// Higher is worse; a request without a response adds four.
+/// The harm that one failure class does with and without a mechanism, as a failure score summed
+/// over all seeds. Higher is worse. A request without a response counts as four failures.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Cell {
     /// Name of the failure class.
     pub class: &'static str,
-    /// The score with the mechanism enabled.
+    /// The failure score with the mechanism enabled, summed over all seeds. Higher is worse.
     pub with: u64,
-    /// The score with the mechanism disabled.
+    /// The failure score with the mechanism disabled, summed over all seeds. Higher is worse.
     pub without: u64,
     /// The overall effect of the mechanism.
     pub effect: Effect,
@@ -121,7 +121,7 @@ impl Played {
     }
 }
 
-/// The runs that make up one protocol's table, numbered from 0.
+/// All runs needed to measure the effects of one protocol's mechanisms, numbered from 0.
 ///
 /// Each seed has one group of runs without a fault and one group per failure class. A group
 /// consists of a run with the default switches and one run with each mechanism toggled.
@@ -153,8 +153,8 @@ impl Runs {
         let scene = begun.world().scene();
         let leads = scene.nodes.iter().any(|node| node.glance.role.leads());
         let target = if leads { Target::Leader } else { Target::Node(Address::Node(1)) };
-        // Runs that inject overload add request queues to the nodes, and the queues have their own
-        // mechanism switches. Add those switches to the base scenario's.
+        // Overload runs give the nodes request queues, which have mechanism switches of their own.
+        // Build such a run to find those switches, and add them to the list.
         let queued = Trial::new(&with_queues(base.clone()), trials.seed, TraceLevel::Nothing);
         let mut switches = scene.switches.clone();
         for switch in queued.world().scene().switches {

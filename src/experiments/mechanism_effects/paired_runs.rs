@@ -13,11 +13,11 @@ const REQUEST_NOISE: u64 = 3;
 /// Minimum number of pairs of runs (with and without a mechanism) that must show the same effect
 /// before it is reported.
 const AGREEING_PAIRS_MIN: usize = 3;
-/// Each pair of runs that contradicts a mechanism's effect raises the required number of agreeing
-/// pairs (`AGREEING_PAIRS_MIN`) by this much.
+/// Number of extra pairs of runs that must show a mechanism's effect, beyond `AGREEING_PAIRS_MIN`,
+/// for each pair that shows the opposite effect.
 const PAIRS_PER_CONTRADICTION: usize = 4;
 
-/// A quantity measured in each run, from most to least serious.
+/// A quantity measured in each run. The variants are ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Metric {
@@ -111,9 +111,9 @@ impl Difference {
         let worse = pairs.iter().filter(|pair| raises(pair, 25)).count();
         let with = pairs.iter().map(|pair| values(pair).0).sum();
         let without = pairs.iter().map(|pair| values(pair).1).sum();
-        // A mechanism may affect only one kind of fault in a failure class, so that too few pairs
-        // of runs agree overall. Still accept the effect if that kind has at least two pairs, and
-        // the runs in each of them differ by over 75%.
+        // A mechanism may help or hurt under only one variant of a failure class. Too few pairs of
+        // runs would then show the effect overall. So also accept the effect if one variant has at
+        // least two pairs, and each of its pairs shows a change of over 75%.
         let in_one_variant = |differs: &dyn Fn(&Pair, u64) -> bool| {
             pairs.iter().any(|first| {
                 let mut same = pairs.iter().filter(|pair| pair.variant == first.variant);
@@ -173,8 +173,8 @@ impl Comparison {
         let Some(finding) = self.main_difference() else {
             return if self.is_harmless() { Effect::Harmless } else { Effect::None };
         };
-        // Add up failed and slow requests, so that a mechanism that only turns failed requests into
-        // slow ones is rated `Helps`, not `Contains`.
+        // Add up failed and slow requests. A mechanism that only turns failures into slow requests
+        // is then rated as reducing the harm (`Helps`), not removing it (`Contains`).
         let [.., failed, slow] = &self.differences;
         let (with, without) = match finding.metric {
             Metric::UnsafeRuns => (finding.with, finding.without),

@@ -37,8 +37,8 @@ pub fn unavailability(servers: u16, unavailable: f64, beta: f64) -> f64 {
     let (common, own) = (unavailable * beta, unavailable * (1.0 - beta));
     let lost = u64::from(servers / 2 + 1);
     let tolerated = u64::from(servers) - lost;
-    // Sum the probabilities that exactly `k` servers fail independently, over every `k` that leaves
-    // no majority.
+    // Compute the probability that independent failures alone leave no majority: the sum of the
+    // binomial probabilities of `k` failures, for each `k` above `tolerated`.
     let few = (tolerated + 1..=u64::from(servers)).map(|k| binomial(u64::from(servers), k, own));
     common + (1.0 - common) * few.sum::<f64>()
 }

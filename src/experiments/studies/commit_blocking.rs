@@ -73,7 +73,8 @@ struct LockPeriod {
 /// Counts of blocked transactions and lock hold times in one run.
 #[derive(Clone, Debug, Default)]
 struct Tally {
-    /// Transactions with a participant in doubt at the coordinator's crash or restart.
+    /// Number of transactions in which a participant was in doubt (had voted YES but did not know
+    /// the outcome) when the coordinator crashed or restarted.
     in_doubt: u64,
     /// Transactions with a participant still in doubt when the coordinator restarted.
     blocked: u64,

@@ -50,9 +50,9 @@ const PARAMETERS: &[Parameter] = &[
 
 /// Deadline for the first response. Long enough for several elections.
 const RESPONSE_DEADLINE: Span = Span::secs(10);
-/// Key of the random draw that decides whether a common-cause failure occurs. Each server's own
-/// draw is keyed by its number, so this key is larger than any of them to keep the draws
-/// independent.
+/// RNG key for the draw that decides whether a common-cause failure occurs. Each server uses its
+/// own number as the key for its independent failure. This key is above every server number, so
+/// that no two draws share a key.
 const COMMON_CAUSE_KEY: u64 = 64;
 
 #[expect(clippy::unnecessary_wraps, reason = "what every experiment returns")]

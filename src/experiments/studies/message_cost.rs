@@ -111,9 +111,9 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
             ProtocolSpec::ThreePhaseCommit(ThreePhaseCommitSpec { acks, ..spec.clone() })
         }),
         ProtocolSpec::Generals(spec) => {
-            // Use the shortest round duration that this network allows. With 16 generals the
-            // protocol takes 15 rounds, and if they were longer the client would retry before the
-            // end.
+            // Use the shortest round that the network latency allows. With 16 generals the protocol
+            // takes 15 rounds. Longer rounds would make the client time out and retry before the
+            // protocol finishes.
             let spec = GeneralsSpec { round: SpanRange::millis(12, 12), ..spec };
             let signed = GeneralsSpec { signatures: true, ..spec.clone() };
             vec![

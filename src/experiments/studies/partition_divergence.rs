@@ -66,7 +66,8 @@ struct Divergence {
 }
 
 impl Divergence {
-    /// Returns the number of divergent writes. Zero if the minority is merely behind.
+    /// Returns the number of writes that only one side of the partition has. Returns 0 if the
+    /// minority side has no writes of its own: it is then behind, but has not diverged.
     fn diverged(self) -> u64 {
         if self.minority == 0 { 0 } else { self.minority + self.majority }
     }
@@ -139,8 +140,8 @@ struct WriteStatus {
     majority: bool,
 }
 
-/// Runs until the partition ends and counts the writes that only one side has. Ignores writes
-/// issued before the partition, because a side may lack one only because it was overwritten.
+/// Runs until the partition ends and counts the writes that only one side has. Writes issued before
+/// the partition are ignored: if a side lacks one, it may simply have overwritten it.
 fn run_trial(scenario: &Scenario, end: Span, seed: u64) -> Divergence {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let mut writes: BTreeMap<u64, WriteStatus> = BTreeMap::new();

@@ -101,8 +101,8 @@ const DETECTORS: [(&str, Detector); 3] =
     [("normal", Detector::Normal), ("akka", Detector::Akka), ("cassandra", Detector::Cassandra)];
 /// Warm-up time in which the sampling window fills and false suspicions are not counted.
 const WARM_UP: Span = Span::secs(5);
-/// A trial continues for this many heartbeat intervals after the crash, plus twice the acceptable
-/// heartbeat pause, so that the detector has time to notice the crash.
+/// Number of heartbeat intervals for which a trial continues after the crash, so that the detector
+/// has time to notice it. Twice the detector's acceptable heartbeat pause is added on top.
 const INTERVALS_MAX: u64 = 1_000;
 
 /// The monitoring node. `MONITORED` is the node that it monitors.
@@ -198,8 +198,8 @@ fn run_trial(scenario: &Scenario, seed: u64) -> Detection {
             (EventKind::Life(ProcessState::Down), Some(MONITORED)) => crashed = Some(record.at),
             _ => {}
         }
-        // Measure the detection time to the last suspicion. A heartbeat sent before the crash can
-        // still arrive and clear an earlier suspicion.
+        // The detection time runs from the crash to the suspicion that is never withdrawn. Reset it
+        // if a suspicion is cleared, as when a heartbeat sent before the crash arrives late.
         match crashed {
             Some(at) if suspected && seen.detection_time.is_none() => {
                 seen.detection_time = Some(record.at.since(at));

@@ -261,9 +261,10 @@ impl Trial<'_> {
         }
     }
 
-    /// Elects the first server as the initial leader. With identical election timeouts no election
-    /// would ever succeed, so the other servers are kept down until the first becomes a candidate.
-    /// They restart in time to vote, and its log is complete enough to win.
+    /// Elects the first server as the initial leader. If all servers have the same election
+    /// timeout, every vote splits. The other servers are therefore kept down until the first one
+    /// times out, and restart just in time to vote. The first server's log is complete enough to
+    /// win.
     fn elect(&mut self) -> Option<Address> {
         let others: Vec<Address> = self.nodes().skip(1).collect();
         let down =

@@ -72,7 +72,7 @@ struct Election {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Tally {
     split: bool,
-    /// When the first server became a candidate, relative to the minimum timeout.
+    /// The time at which the first server became a candidate, minus the minimum election timeout.
     first_candidacy: Span,
 }
 

@@ -63,7 +63,8 @@ const PARAMETERS: &[Parameter] = &[
 const PERIOD: Span = Span::millis(200);
 /// One-way message latency. Short enough that every probe completes within its period.
 const LATENCY: Span = Span::millis(5);
-/// Maximum number of periods to wait for detection: two passes over the largest member list.
+/// Maximum number of protocol periods to wait for the crash to be detected. Enough for a member of
+/// the largest group to probe every other member twice.
 const PERIODS_MAX: u64 = 2_000;
 
 /// The SWIM group's size, protocol settings and message loss rate for a trial.
@@ -198,8 +199,8 @@ impl Group {
         let plan = Plan { steps: vec![(StartCondition::NOW, primitive)], ..Plan::default() };
         world.apply(crash, &Input::Inject(FaultId(1), plan), &mut sink);
         for period in 1..=PERIODS_MAX {
-            // First detection is the first period in which any member probes the crashed member.
-            // Suspicions from before the crash do not count.
+            // Run to the end of this period, then check whether any member is probing the crashed
+            // one. The first such period is the first detection; earlier suspicions do not count.
             run_to(&mut world, &mut sink, crash + Span(period * PERIOD.0));
             let probes = |k| world.state(Address::Node(k)).probe.map(|probe| probe.target);
             if tally.first_detection == 0

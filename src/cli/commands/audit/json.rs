@@ -39,8 +39,8 @@ fn row(audit: &Audit, row: &FaultResult, rank: usize) -> Value {
         SearchResult::Exhausted => "exhausted",
         SearchResult::Unfinished => "unfinished",
     });
-    // The session is needed only for its replay token, so do not run it. A token saved at time zero
-    // replays the whole run.
+    // Create a session only to get a replay token for this fault. There is no need to run it,
+    // because a token saved at time zero replays the whole run.
     let session = Session::new(audit.with_fault(&audit.scenario, row.fault), audit.seed);
     let mut object = json!({
         "row": rank,

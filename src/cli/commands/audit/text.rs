@@ -148,7 +148,8 @@ fn cells(audit: &Audit, row: &FaultResult, rank: usize) -> [String; 7] {
         FaultKind::Errors(rate) => format!("{rate} errors"),
         kind => kind.id().replace('-', " "),
     };
-    // Format the p99 with enough digits to distinguish it from an SLO limit that it just exceeds.
+    // If the p99 latency is just above an SLO limit, print enough digits that the two do not look
+    // equal.
     let latency = |p99: Span| {
         let limits = audit.scenario.slo.iter().filter_map(|(_, objectives)| objectives.p99);
         format_over_bound(p99, limits.filter(|limit| *limit < p99).max().unwrap_or_default())
@@ -176,8 +177,8 @@ fn notes(row: &FaultResult) -> String {
     {
         notes.push(format!("lost: {}", describe_losses(row)));
     }
-    // Add a note on the worst missed objective, unless the row already shows it, as the `lost`
-    // column does for the success rate.
+    // Add a note on the worst missed objective, unless the table row already shows it. For example,
+    // a missed success rate is visible in the `lost` column.
     let is_hidden = |it: &&ObjectiveResult| match it.indicator {
         Indicator::Success => overall.failed() == 0,
         Indicator::Complete | Indicator::P50 | Indicator::P99 => true,

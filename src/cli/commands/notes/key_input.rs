@@ -28,7 +28,8 @@ pub(super) struct Controls {
     counts_error: Option<String>,
     /// Commands that have not been sent yet.
     pending: VecDeque<String>,
-    /// The last time that a command was sent to the talk or the queue was empty.
+    /// The time from which `SEND_TIMEOUT` is measured. It is reset when a command is sent to the
+    /// talk, and whenever no command is waiting.
     last_sent: Instant,
     pub(super) quit: bool,
     pub(super) suspend: bool,
@@ -63,8 +64,8 @@ impl Controls {
             InputItem::Event(Event::Paste(text)) if answers > 0 => return self.paste(&text),
             InputItem::Burst(text) if answers > 0 => {
                 self.paste(&text);
-                // A script sends the vote counts and Enter as one burst of text, so treat a
-                // trailing newline as Enter and submit the counts.
+                // When a script types the vote counts, they arrive together with Enter as one burst
+                // of text. Treat a trailing newline as Enter, and submit the counts.
                 if text.ends_with('\n') {
                     self.submit_counts(answers);
                 }
@@ -132,8 +133,8 @@ impl Controls {
     }
 
     /// Queues an action for the talk, first submitting any vote counts that were typed. If the
-    /// counts are invalid, shows the error instead, and a second key press discards them. The
-    /// talk's own window behaves the same way.
+    /// counts are invalid, shows an error and does not queue the action. Pressing the key again
+    /// discards the counts. The talk's own window behaves the same way.
     fn perform(&mut self, action: TalkAction, answers: usize) {
         let Some(command) = notes_window_commands::command_for(action) else {
             self.counts.get_or_insert_default();

@@ -55,7 +55,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if let Some((file, text)) =
         launch_tui::options(Vec::new(), launch_tui::DisplayOptions::default()).keys
     {
-        // Ignore invalid key bindings here, since the talk's own window reports them.
+        // Load the user's key bindings. Ignore errors, since the talk's own window reports them.
         keymap.take(&file, &text);
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

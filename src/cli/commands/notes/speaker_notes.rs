@@ -18,8 +18,8 @@ pub(super) struct Notes {
 }
 
 impl Notes {
-    /// Reads the state of the running talk, if there is one. Reuses the talk of `previous` if it is
-    /// still running.
+    /// Reads the state of the running talk, if there is one. If `previous` holds the notes for the
+    /// same talk, reuses its parsed talk instead of loading it again.
     pub(super) fn read(previous: Option<Notes>) -> Result<Option<Notes>> {
         let Some(state) = present::kept().filter(|state| !state.is_over) else { return Ok(None) };
         let talk = match previous.filter(|previous| previous.state.talk == state.talk) {

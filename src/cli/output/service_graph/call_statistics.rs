@@ -22,7 +22,7 @@ const SECOND: Span = Span::secs(1);
 struct Dependency {
     from: String,
     to: String,
-    /// Attempts sent per second before the first fault.
+    /// Call attempts sent per second before the first fault.
     #[serde(rename = "usual")]
     baseline: f64,
     /// Call attempts per second in the busiest sliding window of length `WINDOW`.

@@ -95,8 +95,8 @@ fn column_duration(end: Instant) -> Span {
     Span(steps.find(|step| end.0.div_ceil(*step) <= COLUMNS_MAX).expect("the steps are unbounded"))
 }
 
-/// Draws one bar for each value. The lowest bar is reserved for zero and the highest for `max`, so
-/// that values close to either remain distinguishable from them.
+/// Draws one bar for each value. Only zero gets the lowest bar and only `max` gets the highest, so
+/// that 99% does not look like 100%.
 fn bars(values: impl Iterator<Item = Option<u64>>, max: u64) -> String {
     let between = BARS.len() as u64 - 2;
     let bar = |value: u64| if value == 0 { 0 } else { 1 + value * between / max };

@@ -40,7 +40,8 @@ pub(crate) fn phases_table(levels: &ServiceLevels) -> String {
         _ => all.into_iter().filter(|(_, of)| of(levels.overall()).requests > 0).collect(),
     };
     let column = |heading: [String; 2], cell: &dyn Fn(&GroupServiceLevel) -> String| {
-        // Without faults, omit the second heading line (before, during, after).
+        // The heading's second line names the phases: before, during and after the faults. Omit
+        // that line if the run had no faults.
         let heading = heading.into_iter().take(if levels.faults.is_empty() { 1 } else { 2 });
         heading.chain(rows(levels).map(cell)).collect::<Vec<_>>()
     };

@@ -40,8 +40,8 @@ pub(super) struct RandomScheduler {
     timer_one_in: usize,
 }
 
-/// The mean number of steps between two timers of the random scheduler is this value times the
-/// cluster size. A larger cluster needs more steps to finish a round of messages before a timer
+/// The random scheduler fires a timer once every `TIMER_STEPS_PER_NODE × nodes` steps on average.
+/// The interval grows with the cluster, so that a round of messages can finish before a timer
 /// starts the next round.
 const TIMER_STEPS_PER_NODE: usize = 7;
 

@@ -13,7 +13,8 @@ use crate::sim::{
     Address, CallId, Effect, Event, Instant, Op, Outbox, Protocol, ProtocolEvent, Slot, WriteId,
 };
 
-/// A protocol that can run in a stepped cluster, with the hints that the adversary needs.
+/// A protocol that the FLP experiment can run one step at a time. Its methods tell the adversarial
+/// scheduler how to prevent a decision.
 pub(super) trait SteppedProtocol: Protocol<State: Debug> {
     /// The protocol's name in the catalogue.
     const NAME: &'static str;
@@ -223,8 +224,9 @@ impl SteppedProtocol for Raft {
         false
     }
 
-    /// Returns the election timer of a node that is behind the newest term. Firing it before a
-    /// `RequestVote` arrives makes every node vote for itself, so no candidate wins.
+    /// Returns the election timer of a node whose term is behind the highest term. Firing it makes
+    /// the node vote for itself before a `RequestVote` arrives. Every node ends up doing so, and no
+    /// candidate wins.
     fn urgent(cluster: &SteppedCluster<Raft>) -> Option<(u16, Timer)> {
         let newest = cluster.states().map(|(_, state)| state.term).max()?;
         let mut behind = cluster.states().filter(|(_, state)| state.term < newest);

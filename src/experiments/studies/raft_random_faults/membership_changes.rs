@@ -89,8 +89,8 @@ const TARGETED_NODES_MIN: u16 = 5;
 /// 3. As soon as a new leader is elected, a node on the other side of the partition crashes.
 /// 4. That node restarts on the member's side of the next partition.
 fn replacement_schedule(storm: &Scenario, drawn: u64) -> (Configurations, Vec<PlannedFault>) {
-    // Start with an even number of members. Only then can a configuration with one member added and
-    // another with one member removed have disjoint majorities.
+    // Start with an even number of members. The bug under test needs two disjoint majorities: one
+    // after adding a member, and one after removing a member. An odd size cannot produce them.
     let members: Vec<u16> = (1..=(storm.nodes - 1) / 2 * 2).collect();
     let joins = storm.nodes;
     let mut configurations = vec![(Span::ZERO, addresses(members.iter().copied()))];
