@@ -99,8 +99,8 @@ impl ProtocolSpec {
         )
     }
 
-    /// Returns the protocol's optional settings. Each is a pair of the setting with its default
-    /// value, such as `semi_sync: false`, and a description.
+    /// Returns the protocol's optional settings as (default, description) pairs. The default is
+    /// written as in a scenario file, such as `semi_sync: false`.
     pub const fn further(&self) -> &'static [(&'static str, &'static str)] {
         match self {
             ProtocolSpec::Raft(_) => raft::OMITTED_SETTINGS,

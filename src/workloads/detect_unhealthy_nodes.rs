@@ -1,9 +1,11 @@
 //! Anomaly detection: compares recent client traffic to each node with a baseline.
 //!
-//! Errors and latency are combined: an attempt is bad if it failed or took far longer than the
-//! baseline's 99th percentile. A node is anomalous while its share of bad attempts is far above
-//! the baseline share. The baseline uses only samples from nodes considered healthy, so a lasting
-//! failure does not become the norm. A failure that is present from the start does.
+//! A request attempt counts as bad if it failed or took far longer than the baseline's 99th
+//! percentile. A node is anomalous while its share of bad attempts is far above the baseline share.
+//!
+//! The baseline uses only samples from nodes considered healthy, so a lasting failure is not
+//! mistaken for normal behaviour. However, a failure that is present from the start of the run
+//! enters the baseline and can go undetected.
 
 use std::collections::VecDeque;
 
@@ -148,8 +150,8 @@ mod tests {
     use super::*;
     use crate::sim::Address;
 
-    /// Feeds one sample per node every 50 ms. `of_first` returns n1's latency in ms and whether it
-    /// responded.
+    /// Gives the detector one request sample per node every 50 ms. For node n1, the closure
+    /// `of_first` supplies each sample's latency in ms, and whether n1 responded.
     fn feed(
         anomaly: &mut Anomaly,
         ms: std::ops::Range<u64>,

@@ -27,10 +27,11 @@ pub enum EndpointPolicy {
 pub struct Rotation {
     node_count: u16,
     policy: EndpointPolicy,
-    /// The preferred node, or the next one in round-robin order.
+    /// The node for the next attempt: with sticky routing the node currently in use, and otherwise
+    /// the next node in round-robin order.
     next: Address,
-    /// The node that the client last selected by itself, ignoring redirects. If the preferred node
-    /// fails, the client tries the node after this one.
+    /// The node that the client last chose without being redirected to it. If the client's current
+    /// node fails, the client tries the node numbered after `search_position`.
     search_position: Address,
     ejects_unhealthy: bool,
     /// Nodes reported as unhealthy, with the time at which each report expires.
@@ -96,11 +97,12 @@ impl Rotation {
         }
     }
 
-    /// Stops preferring `node` after it failed to respond. Does nothing unless routing is sticky.
+    /// Makes the client move on from `node`, which failed to respond. Does nothing unless routing
+    /// is sticky (the client keeps using one node).
     ///
-    /// If a redirect led to `node`, the client does not go back to the node that sent the redirect,
-    /// because partitioned nodes keep redirecting to their old leader. If several requests fail at
-    /// one node, only the first failure changes the preferred node.
+    /// If another node redirected the client to `node`, the client does not return to that other
+    /// node. It may be partitioned, and would then keep redirecting to its old leader. If several
+    /// requests fail at `node`, only the first failure moves the client on.
     pub fn leave(&mut self, node: Address) {
         if self.policy == EndpointPolicy::Favourite && self.next == node {
             self.begin(next_node(self.search_position, self.node_count));

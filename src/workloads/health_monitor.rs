@@ -23,10 +23,11 @@ pub const MONITORS_MAX: usize = 16;
 pub const RESERVED_KEYS: u64 = crate::sim::kernel::faults::stale_or_wrong_reads::CHECKED_KEYS;
 /// Number of keys reserved for each monitor's probes: one per possible node.
 const KEYS_PER_MONITOR: u64 = 10_000;
-/// A monitor generates the values that its probes write as if it were a client, whose number is the
-/// monitor's number plus this offset. Its values then never equal those of a real client.
+/// Added to a monitor's number to give it a client number that no real client has. Written values
+/// are derived from the client number, so a probe never writes the same value as a client.
 const WRITER_ID_OFFSET: u16 = 900;
-/// Number of probe intervals for which a health report is valid, so that one report can be lost.
+/// Number of probe intervals for which a health report stays valid. The monitor repeats the report
+/// every interval, so it stays in force even if one repeat is lost.
 const REPORT_TTL_INTERVALS: u64 = 3;
 
 /// How a monitor checks a node's health.
@@ -198,8 +199,8 @@ impl Monitor {
     }
 
     fn send_probe(&mut self, index: usize, out: &mut ClientOutbox) {
-        // Serial numbers stay unique: a run ends long before 2^32 trace records, so this counter
-        // never saturates.
+        // A run ends long before 2^32 probes, so the counter never saturates and serial numbers
+        // stay unique.
         self.serial = self.serial.saturating_add(1);
         let (serial, to) = (self.serial, node_address(index));
         let expected = match self.probe_kind() {
@@ -327,8 +328,8 @@ impl Monitor {
         if std::mem::replace(&mut self.nodes[index].reported_unhealthy, is_unhealthy)
             != is_unhealthy
         {
-            // Choose the probe type that the trace names as the source of this health report. An
-            // anomaly monitor also sends pings, so name `Ping` if those are what failed.
+            // `by` is the probe type that the trace credits with this health change. A monitor that
+            // uses anomaly detection also sends pings, so credit `Ping` if the pings failed.
             let by = match self.probe_kind() {
                 Probe::Anomaly if self.nodes[index].fails_probes => Probe::Ping,
                 probe => probe,

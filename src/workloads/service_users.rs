@@ -5,8 +5,9 @@
 //! process).
 //!
 //! A request calls its dependencies in sequence, each at an instance that passes the load
-//! balancer's health check. The client records both what users observed at an instance and the
-//! result of its health check. A mismatch is a gray failure or a false alarm.
+//! balancer's health check. For each instance, the client records both the results of user requests
+//! and the results of health checks. If only the requests fail, that is a gray failure. If only the
+//! checks fail, it is a false alarm.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,7 @@ use crate::sim::{
     ClientTimer, HealthMessage, Instant, Op, Outcome, Sample, Span,
 };
 
-/// Maximum number of open requests. Further arrivals are dropped.
+/// Maximum number of user requests in progress at once. Further requests are dropped.
 pub const OPEN_MAX: usize = 100_000;
 /// Time after which a call attempt fails if the dependency has no instance to send it to.
 const NO_INSTANCE_DELAY: Span = Span::millis(1);
@@ -69,8 +70,8 @@ struct OpenRequest {
     timeout_failure: Option<CallFailure>,
     /// The deadline of the current call.
     deadline: Option<Instant>,
-    /// The outcome to report if the request completes. It starts as `Written`, which stands for
-    /// full success. Each degraded or stale response from a service replaces it.
+    /// The outcome to report if the request completes. It starts as `Outcome::Written`, which here
+    /// means full success. It changes if a service's response is degraded or stale.
     outcome: Outcome,
     op: Op,
 }
@@ -317,8 +318,8 @@ impl Client for Users {
             self.dependencies.iter().map(|dependency| dependency.within).max().unwrap_or_default();
         out.note(ClientReport::Watches { probe: HEALTH_CHECK_NAME, within });
         for dependency in &self.dependencies {
-            // Wait twice the usual time for each instance's first health report before taking the
-            // instance out of rotation, because that report may arrive a whole interval late.
+            // An instance is taken out of rotation if it sends no health report for `within`. Allow
+            // twice that for its first report, which may come a whole check interval late.
             let first = Span(dependency.within.0 * 2);
             for serial in dependency.copies.all().filter_map(Address::node).map(u32::from) {
                 out.arm(ClientTimer::Probe { serial }, first..=first);

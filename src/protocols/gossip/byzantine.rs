@@ -42,15 +42,16 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     }
 }
 
-/// Forges an update whose version is high enough to override the real one. The forged update has a
-/// fabricated value. With `LieKind::Contrary`, it deletes a key that has a value.
+/// Forges an update whose version is high enough to override the real one. The forged update
+/// normally has a made-up value. With `LieKind::Contrary`, it is a delete instead, unless the real
+/// update is already a delete.
 fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     let Claim { version, value } = update.claim;
     let contrary = signer.lie_kind() == LieKind::Contrary && value != DELETED;
     let value = if contrary { DELETED } else { value % FORGED_VALUE_OFFSET + FORGED_VALUE_OFFSET };
     let by = signer.me().node().unwrap_or(version.by);
-    // Move the timestamp ahead so that the forged update wins. A timestamp of at least
-    // `FORGED_VERSION_OFFSET` was already forged once, so leave it as it is.
+    // Move the timestamp ahead so that the forged update wins. Real timestamps are below
+    // `FORGED_VERSION_OFFSET`, so a larger one is already forged and is left as it is.
     let stamp = if version.stamp < FORGED_VERSION_OFFSET.0 {
         version.stamp + FORGED_VERSION_OFFSET.0
     } else {

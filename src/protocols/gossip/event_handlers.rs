@@ -11,17 +11,17 @@ pub(super) struct Step<'a> {
     pub gossip: &'a Gossip,
     pub state: &'a mut State,
     pub out: &'a mut Outbox<Gossip>,
-    /// A peer that sent an old value for a deleted key during this step, which a tombstone then
-    /// blocked. The trace event for this is written last, because an earlier one would change the
-    /// random latencies of the messages that the step sends.
+    /// The peer, if any, that sent an old value for a deleted key while this event was handled. It
+    /// is reported in the trace only at the end. A message's random latency depends on its position
+    /// among the handler's outputs, so an earlier report would change that latency.
     pub stale_sender: Option<Address>,
 }
 
 /// The result of merging a received update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MergeResult {
-    /// The update was new to this node. In synchronous mode, this includes an update that first
-    /// arrived earlier in the current round.
+    /// The update was new to this node. If nodes gossip in synchronous rounds, an update counts as
+    /// new for the whole round in which it first arrived.
     New,
     /// The node already had this update or a newer one.
     Known,
@@ -95,8 +95,8 @@ impl<'a> Step<'a> {
         self.store(&Update { key, claim: Claim { version, value }, seal });
     }
 
-    /// Returns a version higher than the stored one for `key`. Uses the local clock unless it is
-    /// behind.
+    /// Returns the version for a new write to `key`. Its timestamp is the local time, raised if
+    /// needed to exceed the timestamp of the stored value.
     fn next_version(&self, key: u64) -> Version {
         let stored = self.state.items.get(&key).map_or(0, |item| item.claim.version.stamp);
         Version { stamp: self.out.now().0.max(stored.saturating_add(1)), by: self.state.me }
@@ -132,10 +132,11 @@ impl<'a> Step<'a> {
         self.gossip.spec.death_certificates && age <= self.gossip.spec.certificate_life
     }
 
-    /// Returns whether to report that the tombstone `item` kept a peer's older `version` of `key`
-    /// from being resurrected. Returns `false` while this node is still spreading the delete,
-    /// because peers are then expected to have older values. Also returns `false` if rumours are
-    /// disabled.
+    /// Returns whether the trace should report a prevented resurrection: `item` is a tombstone for
+    /// `key`, and a peer still has the older `version`.
+    ///
+    /// Returns `false` while this node is still spreading the delete as a rumour, because peers are
+    /// then expected to have older values. Also returns `false` if rumours are disabled.
     pub fn blocks_resurrection(&self, item: &Item, key: u64, version: Version) -> bool {
         item.claim.is_certificate()
             && version < item.claim.version
@@ -217,9 +218,9 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Returns whether an update received at time `learnt` arrived in the current gossip round, in
-    /// which case it still counts as unknown to this node. Always `false` unless rounds are
-    /// synchronous.
+    /// Returns whether the time `learnt`, at which this node received an update, falls in the
+    /// current gossip round. Such an update still counts as new to this node. Always `false` unless
+    /// the `synchronous` setting is on.
     pub fn arrived_this_round(&self, learnt: Instant) -> bool {
         let spec = &self.gossip.spec;
         let cycle = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };
@@ -239,7 +240,8 @@ impl<'a> Step<'a> {
         Some(Address::Node(if drawn >= self.state.me { drawn + 1 } else { drawn }))
     }
 
-    /// Arms `timer` for the next multiple of `period`, offset by this node's phase.
+    /// Arms `timer` to fire at the next multiple of `period`, plus this node's own timer offset
+    /// (`phase`).
     pub fn arm_periodic(&mut self, timer: Timer, period: Span) {
         let since = self.out.now().0.wrapping_sub(self.state.phase % period.0);
         let since = since.wrapping_add(period.0) % period.0;

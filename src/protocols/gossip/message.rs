@@ -106,7 +106,7 @@ pub enum Message {
     },
     /// Requests the rumours that the receiver is actively spreading.
     Ask,
-    /// Reports which rumours the sender already knew.
+    /// The reply to `Rumours`: reports which of the rumours the replying node already knew.
     Feedback {
         /// For each rumour received, whether the sender of this feedback already knew it.
         heard: SmallVec<[RumourFeedback; 1]>,

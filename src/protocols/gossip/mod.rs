@@ -145,8 +145,9 @@ pub struct GossipSpec {
     /// to such a recipient counts as redundant; without it, every send does. A node stops spreading
     /// a rumour after about `k` redundant sends.
     pub feedback: bool,
-    /// Whether a node stops spreading a rumour after exactly `k` redundant sends. If false, each
-    /// redundant send makes it stop with probability 1/k.
+    /// How a node decides to stop spreading a rumour. If true, it stops after exactly `k` redundant
+    /// sends (sends that told the recipient nothing new). If false, it stops after each redundant
+    /// send with probability 1/k.
     pub counter: bool,
     /// Number of redundant sends after which a node stops spreading a rumour, from 1 to 100. The
     /// number is exact if `counter` is on, and an average otherwise.

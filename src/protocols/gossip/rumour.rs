@@ -52,8 +52,10 @@ impl Step<'_> {
         }
     }
 
-    /// Stops spreading the rumours that peers too often knew already. Each gossip period counts as
-    /// at most one redundant send of a rumour, and as none if any recipient found the rumour new.
+    /// Stops spreading a rumour once it has been sent redundantly too often.
+    ///
+    /// Redundant sends are counted per gossip period. A period adds at most one to a rumour's
+    /// count, and adds nothing if any recipient found the rumour new.
     fn lose_interest(&mut self) {
         let count_before = self.state.hot.len();
         let spec = &self.gossip.spec;

@@ -92,7 +92,7 @@ pub struct State {
     /// the same moment. It is zero in synchronous mode.
     pub phase: u64,
 
-    // The next two fields hold the data that is also written to disk.
+    // `items` and `certificates` hold the data that survives a crash, because it is also on disk.
     /// The stored value and version of each key.
     pub items: OrdMap<u64, Item>,
     /// Index of the death certificates in `items`, oldest first.

@@ -92,8 +92,8 @@ fn higher_version_wins_regardless_of_arrival_order() {
     harness.deliver_rumour(3, 62, older);
     harness.deliver_rumour(2, 63, newer);
     assert_eq!((harness.read(3, 7), harness.read(2, 7)), (Some(100), Some(100)));
-    // n3's clock (10) is behind the timestamp that it stores for the key. Its new write must still
-    // get a higher version.
+    // n3 writes at local time 10, which is earlier than the timestamp of the value that it holds.
+    // The new write must still get a higher version.
     harness.write(3, 10, 7, 300);
     assert!(harness.update(3, 7).claim.version > newer.claim.version);
 }
@@ -182,8 +182,8 @@ fn a_large_store_is_compared_piece_by_piece() {
     for key in 1..=keys {
         harness.write(1, 50, key, key + 1_000);
     }
-    // Run several anti-entropy exchanges. One cannot copy the whole store, because a digest covers
-    // only one key range and its reply requests at most `UPDATES_MAX` keys.
+    // Run several anti-entropy exchanges. A single exchange cannot copy the whole store: it
+    // compares only one key range, and transfers at most `UPDATES_MAX` keys.
     for round in 0..8 {
         let now = 100 + round;
         let mut queue = harness.step(1, now, Event::Timeout(Timer::Exchange));

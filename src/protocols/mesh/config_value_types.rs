@@ -215,7 +215,7 @@ pub(crate) const SERVICE_TIME_SYNTAX: &str =
 /// A request rate, such as `"100/s"`, `"6/m"` or `"0.5/s"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PerTime {
-    /// Number of requests per period `per`, multiplied by 1,000.
+    /// Number of requests per `period`, multiplied by 1,000.
     thousandths: u64,
     /// The time unit of the rate: a second, a minute or an hour.
     period: Span,
@@ -280,8 +280,8 @@ impl<'de> Deserialize<'de> for PerTime {
     }
 }
 
-/// The mean number of calls per request, in millionths. The fractional part is the probability of
-/// one extra call.
+/// The mean number of calls that one request makes to a dependency, stored in millionths. A mean of
+/// 2.5 is two calls, plus a third with probability 0.5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Times(u32);
 
@@ -295,7 +295,8 @@ impl Times {
         Times(times * 1_000_000)
     }
 
-    /// Returns the whole number of calls, and the probability of one more in parts per million.
+    /// Splits the mean number of calls into (guaranteed calls, probability of one extra call in
+    /// parts per million). For example, 2.5 becomes `(2, 500_000)`.
     pub const fn split(self) -> (u32, u32) {
         (self.0 / 1_000_000, self.0 % 1_000_000)
     }

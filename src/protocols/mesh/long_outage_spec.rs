@@ -54,8 +54,9 @@ impl Default for ReplicaSpec {
 pub struct ReleaseSpec {
     /// The time at which the update is published.
     pub at: Span,
-    /// The stages of the rollout, each as the cumulative fraction of subscribers that may download
-    /// the update. A stage begins once all subscribers in the previous one have loaded the update.
+    /// The stages of the rollout. For example, `[0.1, 0.5]` first offers the update to 10% of the
+    /// subscribers, and then to 50%. A stage begins once all subscribers in the previous one have
+    /// loaded the update.
     #[serde(default)]
     pub stages: Vec<Rate>,
 }

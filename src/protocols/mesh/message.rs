@@ -42,11 +42,11 @@ pub enum Message {
     },
     /// A health report: the sender passed its health check and can receive requests.
     Well,
-    /// The sender's process is ending, so it is no longer an endpoint and its connections close.
+    /// The sender is shutting down. Receivers stop sending it requests and close its connections.
     Leaving,
     /// The sender's metrics, for the autoscaler.
     Load {
-        /// Mean number of busy workers in the last interval, in thousandths.
+        /// Mean number of busy workers in the last scaling interval, multiplied by 1,000.
         busy: u64,
         /// Whether the sender is running or starting, as opposed to scaled down by the autoscaler.
         is_active: bool,
@@ -62,8 +62,9 @@ pub enum Message {
     },
     /// Commands an instance to stop.
     Stop {
-        /// The instance resumes by itself after this long, as if the operator had failed to confirm
-        /// the command. Zero means that it stays stopped.
+        /// Time after which the stopped instance resumes automatically. This models a command that
+        /// is rolled back because no operator confirms it. Zero means that the instance stays
+        /// stopped.
         confirm: Span,
     },
     /// Commands a stopped instance to resume.

@@ -330,8 +330,8 @@ impl Protocol for Mesh {
     fn aside(msg: &Message) -> Option<HealthMessage> {
         match msg {
             Message::Well => Some(HealthMessage::Pong(0)),
-            // Tell the client that the sending instance is gone. `Node(1)` is a placeholder,
-            // because the client takes the instance's address from the message's sender.
+            // Tell the client that the sending instance is gone. The client ignores the address in
+            // `Ill` and uses the message's sender, so `Node(1)` is only a placeholder.
             Message::Leaving => Some(HealthMessage::Ill(Address::Node(1), Span::ZERO)),
             _ => None,
         }

@@ -33,7 +33,8 @@ const RENAMED: [(&str, &str, &str); 25] = [
     ("Command", "replicas", "copies"),
 ];
 
-/// Returns whether `field` is a former name in the struct that serde calls `owner`.
+/// Returns whether `field` is the former name of a renamed field. `owner` is the serde name of the
+/// struct that contains the field.
 pub(crate) fn is_former_name(owner: &str, field: &str) -> bool {
     RENAMED.iter().any(|(of, _, former)| (*of, *former) == (owner, field))
 }

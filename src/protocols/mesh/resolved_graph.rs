@@ -14,12 +14,13 @@ use crate::sim::{Address, Op, Span};
 #[derive(Clone, Debug)]
 pub struct ResolvedService {
     pub name: String,
-    /// The service's configuration, with `copies` raised to the maximum of its autoscaler.
+    /// The service's configuration. If the service is autoscaled, its instance count (`copies`) is
+    /// set to the autoscaler's maximum.
     pub spec: PartSpec,
     /// The node number of the service's first instance, or its client number if it is a traffic
     /// source.
     pub first: u16,
-    /// Indices of the services that this one depends on, in call order.
+    /// Indices of the services that this one depends on, in the order in which the file lists them.
     pub needs: Vec<usize>,
     /// All instances of the services that depend on this one. They receive its health reports.
     pub callers: Vec<Address>,
@@ -129,7 +130,7 @@ impl Kind {
 }
 
 impl ServiceGraph {
-    /// Builds the layout from a validated `spec`.
+    /// Resolves a validated `spec`, assigning addresses to the instances of each service.
     pub fn new(spec: &MeshSpec) -> ServiceGraph {
         let (mut nodes, mut clients) = (0, 0);
         let mut parts: Vec<ResolvedService> = Vec::new();

@@ -3,9 +3,9 @@
 //! Defaults represent an unconfigured system and are not recommendations. `docs/mesh.md` compares
 //! them with those of common products.
 //!
-//! Replays store a hash of the serialised scenario. A field is therefore always written under the
-//! name that it was released with (see `field_names`), and a later field is omitted while it has
-//! its default value.
+//! Replays store a hash of the serialised scenario, so that text must not change between releases.
+//! A renamed field is therefore still written under its original name (see `renamed_fields`). A
+//! field added in a later release is omitted while it has its default value.
 
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -129,7 +129,8 @@ pub struct PartSpec {
     /// later.
     #[serde(skip_serializing_if = "is_default")]
     pub message_queue: Option<QueueSpec>,
-    /// If set, instances are added and removed with the load, and `copies` is the minimum.
+    /// Autoscaling settings. If set, the number of instances follows the load, and the service's
+    /// configured instance count (`copies`) is the minimum.
     #[serde(skip_serializing_if = "is_default")]
     pub autoscale: Option<AutoscaleSpec>,
     /// A lease that each instance needs in order to serve requests.
@@ -213,8 +214,8 @@ pub struct NeedSpec {
     /// Maximum number of attempts, including the first.
     #[serde(rename(deserialize = "attempts"), alias = "tries")]
     pub tries: u16,
-    /// Delay before the first retry. With `backoff`, the maximum delay doubles for each further
-    /// retry.
+    /// Delay before the first retry. With `backoff`, each delay is random, and this is its upper
+    /// bound, which doubles for each further retry.
     #[serde(rename(deserialize = "retry_delay"), alias = "wait")]
     pub wait: Span,
     /// Whether to use exponential backoff with full jitter instead of a fixed delay.
@@ -327,7 +328,7 @@ pub struct KeepsSpec {
     /// Hit rate when the cache is full.
     #[serde(rename(deserialize = "hit_rate"), alias = "hits")]
     pub hits: Rate,
-    /// Number of entries needed to fill the cache. It is empty after a restart.
+    /// Number of entries in a full cache. After a restart, the cache is empty and must refill.
     pub keys: u32,
     /// The TTL: how long entries stay fresh after the last response from the dependencies.
     #[serde(rename(deserialize = "ttl"), alias = "fresh")]
@@ -455,8 +456,10 @@ pub struct QueueSpec {
     pub visibility_timeout: Span,
     /// Number of deliveries after which a message is dead-lettered. Unlimited if `None`.
     pub max_deliveries: Option<u16>,
-    /// Maximum number of messages that are delivered but not yet acknowledged. If `None`, the limit
-    /// is the first consumer's number of workers, and failed deliveries do not count towards it.
+    /// Maximum number of messages that are delivered but not yet acknowledged.
+    ///
+    /// If `None`, the limit is the total number of workers of the first consumer service, divided
+    /// among the queue's instances. Failed deliveries do not count towards that default limit.
     pub max_in_flight: Option<u32>,
     /// Number of messages that one instance stores. Further messages are rejected.
     pub capacity: u32,
@@ -521,11 +524,12 @@ pub struct CommandSpec {
     /// Number of instances to stop. Zero means all.
     #[serde(rename(deserialize = "replicas"), alias = "copies")]
     pub copies: u16,
-    /// Time after which a stopped instance restarts automatically because the command was not
-    /// confirmed. Zero means never. This models `commit confirmed` in Junos and others, which
-    /// defaults to 10 minutes.
+    /// Time after which the command is rolled back and the stopped instances resume. Zero means
+    /// never. This models `commit confirmed` in Junos, which undoes a change unless an operator
+    /// confirms it, by default within 10 minutes.
     pub confirm: Span,
-    /// Whether the instances keep running and only take their network links down.
+    /// Whether the command only takes the target instances' network links down, instead of stopping
+    /// them.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub disconnects: bool,
 }
@@ -534,8 +538,8 @@ pub struct CommandSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Repairs")]
 pub struct RepairsSpec {
-    /// The dependency that the operators probe at each check to detect an outage. Defaults to the
-    /// first.
+    /// The dependency that the operators monitor in order to detect an outage. Defaults to their
+    /// first dependency.
     pub watches: Option<String>,
     /// Time that the operators need to diagnose an outage. They then try their repair tools, which
     /// are modelled as the services that the operators depend on.

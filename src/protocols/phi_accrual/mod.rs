@@ -213,7 +213,8 @@ impl PhiSpec {
         self.monitors.is_empty() || self.monitors.contains(&node)
     }
 
-    /// Returns the initial estimate of the heartbeat interval: the midpoint of the range.
+    /// Returns the initial estimate of the heartbeat interval: the midpoint of the configured
+    /// `heartbeat` range.
     fn expected_interval(&self) -> Span {
         let (low, high) = (*self.heartbeat.0.start(), *self.heartbeat.0.end());
         Span(low.0 + (high - low).0 / 2)
@@ -229,11 +230,12 @@ pub struct PhiAccrual {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Heartbeat {
-    /// Sequence number within the sender's incarnation, from 1. Used to detect duplicated and
-    /// reordered heartbeats.
+    /// The heartbeat's sequence number, which starts at 1 each time the sender boots. Used to
+    /// detect duplicated and reordered heartbeats.
     pub number: u64,
-    /// The sender's incarnation: its clock reading at boot. It is only compared for equality, so
-    /// clock offset does not matter.
+    /// Identifies the sender's current boot, so that receivers can detect a restart. It is the
+    /// sender's clock reading at boot, but is only compared for equality, so clock offsets do not
+    /// matter.
     pub life: u64,
 }
 
@@ -290,8 +292,7 @@ pub struct State {
     // The failure detector's state for each node. The entry for this node is `None`, and so are all
     // entries if this node does not monitor its peers.
     peers: Vec<Option<Peer>>,
-    // The data of this node's key-value service. Heartbeats say nothing about that service's
-    // health.
+    // The data of the key-value service that runs on this node alongside the failure detector.
     store: OrdMap<u64, u64>,
 }
 
@@ -327,8 +328,8 @@ impl PhiAccrual {
         out.arm(Timer::Beat, self.spec.heartbeat.0.clone());
     }
 
-    /// Recomputes the suspicion level φ of every peer, and schedules the next poll. Because of this
-    /// polling, a clock jump affects suspicion without waiting for a peer's timeout.
+    /// Recomputes the suspicion level φ of every peer, and schedules the next poll. Polling lets
+    /// the detector react to a clock jump before a peer's silence timer fires.
     fn poll_peers(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
         out.arm(Timer::Look, self.spec.look..=self.spec.look);
         for node in 1..=self.nodes {

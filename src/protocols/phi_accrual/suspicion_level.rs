@@ -15,9 +15,10 @@ use crate::sim::Span;
 pub struct Level(u32);
 
 impl Level {
-    /// The maximum level. Beyond it, the tail probability is too small to represent.
+    /// The maximum suspicion level, φ = 1,000. Beyond it, the probability that φ stands for (10^-φ)
+    /// is too small to represent.
     pub const HIGHEST: Level = Level(1_000_000);
-    /// The lowest valid threshold.
+    /// The lowest suspicion level that may be set as the threshold: φ = 0.001.
     pub const LOWEST: Level = Level(1);
 
     /// Creates a level from thousandths, capped at [`Level::HIGHEST`].
@@ -114,7 +115,8 @@ pub struct Judge {
 /// A peer that is silent for this long is always suspected.
 const SILENCE_MAX: Span = Span::secs(24 * 3_600);
 
-/// Maximum number of secant iterations for the initial timeout estimate.
+/// Maximum number of iterations of the secant method, which `estimate_timeout` uses to estimate
+/// when φ reaches the threshold.
 const SECANT_ITERATIONS_MAX: usize = 8;
 
 impl Judge {
@@ -202,7 +204,8 @@ impl Judge {
         let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
         match (deviation > 0.0, beyond > 0.0) {
             (true, _) => beyond / deviation,
-            // The intervals have no variance, so even the slightest delay makes a failure certain.
+            // The heartbeat intervals have no variance, so any delay is infinitely many standard
+            // deviations above the mean.
             (false, true) => f64::INFINITY,
             (false, false) => f64::NEG_INFINITY,
         }

@@ -21,9 +21,9 @@ impl Step<'_> {
     /// Handles a lease request: grants the lease unless another node holds it.
     ///
     /// The current holder also sends this request if it missed the grant or stepped down. It then
-    /// gets a new epoch, because it may already have acted as primary in the old one and forgotten
-    /// how far it got. The epoch is persisted before it is sent, so that epochs keep increasing
-    /// across restarts.
+    /// gets a new epoch. Reusing the old epoch would be unsafe, because the holder may have
+    /// forgotten which writes it made in it. The epoch is persisted before it is sent, so that
+    /// epochs keep increasing across restarts.
     pub(super) fn on_acquire(&mut self, from: Address, at: Instant) {
         if self.state.holder.is_some_and(|holder| holder != from) || self.state.waits {
             return self.deny(from);

@@ -124,21 +124,21 @@ pub struct PrimaryBackupSpec {
     #[serde(skip_serializing_if = "is_on")]
     #[serde(alias = "synchronous_replication")]
     pub copy_first: bool,
-    /// Whether a write still waits for one backup when `copy_first` is off.
+    /// Semi-synchronous replication: whether a write is acknowledged only once one backup has it.
+    /// Applies only if synchronous replication (`copy_first`) is off.
     #[serde(skip_serializing_if = "is_off")]
     pub semi_sync: bool,
 }
 
-/// The optional primary-backup settings. Each is a pair of the setting with its default value, as
-/// written in a scenario file, and a description. They are not serialized while they have their
-/// defaults.
+/// The optional primary-backup settings, as (default, description) pairs. The default is written as
+/// in a scenario file. A setting that has its default value is not serialized.
 pub(super) const OPTIONAL_SETTINGS: &[(&str, &str)] = &[
     ("copy_first: true", "replicate each write before acknowledging it (synchronous replication)"),
     ("semi_sync: false", "with asynchronous replication, still wait for one backup"),
 ];
 
-// `is_on` and `is_off` are for serde's `skip_serializing_if`. They omit a setting that has its
-// default value, so that existing scenarios serialize unchanged.
+// Serde calls `is_on` and `is_off` to omit a boolean setting that has its default value. A scenario
+// that does not use the setting then serializes as if the setting did not exist.
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
 const fn is_on(switch: &bool) -> bool {

@@ -27,8 +27,8 @@ pub struct WaitingRead {
     /// The ID of the client's read request.
     pub call: CallId,
     pub key: u64,
-    /// The read may be served once a majority has answered the `Confirm` request with this sequence
-    /// number, or a later one.
+    /// Sequence number of the `Confirm` request that this read waits for. The read is served once a
+    /// majority has answered that request or a later one.
     pub round: u64,
 }
 
@@ -42,14 +42,15 @@ pub struct PrimaryState {
     /// The data and version received from each other replica while this new primary catches up.
     /// `None` once catch-up is done.
     pub copies: Option<BTreeMap<u16, (Version, Store)>>,
-    /// Whether the primary accepts client requests. With catch-up, it does so only once the data
-    /// that it recovered is committed; without catch-up, at once.
+    /// Whether the primary accepts client requests yet. A new primary that catches up from other
+    /// replicas waits until the recovered data is committed. If `catch_up` is off, it accepts
+    /// requests at once.
     pub serves: bool,
     /// Sequence number of the latest snapshot of the data that this primary has produced.
     pub last: u64,
-    /// Highest sequence number acknowledged by each replica.
+    /// For each replica, the sequence number of the latest data snapshot that it has acknowledged.
     pub acked: BTreeMap<u16, u64>,
-    /// Local disk writes in progress, as (write ID, sequence number).
+    /// Local disk writes in progress, as (write ID, sequence number of the snapshot being written).
     pub saves: VecDeque<(WriteId, u64)>,
     /// Snapshots of the data that are not yet committed, oldest first.
     pub pending: VecDeque<Pending>,
@@ -72,8 +73,8 @@ impl Step<'_> {
             lead.until = lead.until.max(until);
             return self.arm_lease_timer();
         }
-        // Ignore the grant if this node has already seen its epoch or a higher one, or if the lease
-        // expired while the grant was in transit.
+        // Ignore a stale grant: one whose epoch is no higher than this node has already seen, or
+        // whose lease expired in transit (`late`).
         let late = self.protocol.spec.check_lease && self.out.now() >= until;
         if epoch <= self.state.fence || late {
             return;
@@ -201,8 +202,8 @@ impl Step<'_> {
         self.send_to_others(&Message::Update { version, store });
     }
 
-    /// Serves a client request if the lease is still valid. This check alone is not safe: the
-    /// process can pause after it and write when the lease has expired.
+    /// Serves a client request if the lease is still valid. Checking the lease is not enough for
+    /// safety: the process can pause after the check, and then write after the lease has expired.
     pub(super) fn serve(&mut self, call: CallId, op: Op) {
         let Some(lead) = &self.state.lead else { return };
         if self.protocol.spec.check_lease && self.out.now() >= lead.until {
@@ -346,8 +347,8 @@ impl Step<'_> {
     }
 }
 
-/// Returns the value of rank `needed` in `numbers`, where rank 1 is the highest. Returns 0 if there
-/// are fewer than `needed` numbers, and `default` if `needed` is 0.
+/// Returns the `needed`-th highest of `numbers`: the highest for 1, the second highest for 2, and
+/// so on. Returns 0 if there are too few numbers, and `default` if `needed` is 0.
 fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, default: u64) -> u64 {
     let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));

@@ -78,9 +78,8 @@ impl Step<'_> {
         if newer {
             self.install_snapshot(version, store);
         }
-        // Acknowledge the version that this replica now holds, which may be newer than the update.
-        // That also acknowledges the update, because a version includes all older ones of its
-        // epoch.
+        // Acknowledge the version that this replica now holds, even if it is newer than the update.
+        // An ack for one version also covers all older versions of the same epoch.
         if self.state.version.epoch == version.epoch {
             self.out.send(from, Message::Ack { version: self.state.version });
         }

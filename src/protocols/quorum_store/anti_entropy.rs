@@ -20,8 +20,8 @@ impl Step<'_> {
         let from = self.state.next_key;
         let run: Vec<(u64, VersionedValue)> =
             self.state.store.from(from).take(DIGEST_MAX + 1).collect();
-        // A digest holds at most `DIGEST_MAX` keys. `next` is the first key that does not fit, if
-        // any. This digest's range ends just before that key, and the following range starts at it.
+        // `next` is the first key that does not fit in this digest of at most `DIGEST_MAX` keys.
+        // The digest's key range ends just before `next`, and the following range starts at it.
         let next = run.get(DIGEST_MAX).map(|(key, _)| *key);
         let to = next.map_or(u64::MAX, |key| key - 1);
         // Move on to the next key range once a digest of the current range has gone to every peer.

@@ -12,9 +12,11 @@ pub(super) struct Step<'a> {
     pub store: &'a QuorumStore,
     pub state: &'a mut State,
     pub out: &'a mut Outbox<QuorumStore>,
-    /// Faults that a mechanism (such as the sloppy quorum) masked while handling this event, as
-    /// (mechanism name, node at fault). They are written to the trace only at the end, because an
-    /// earlier trace event would change the random latency of the messages sent after it.
+    /// Faults masked while handling this event, as (masking mechanism, faulty node), such as
+    /// `("sloppy quorum", n2)`.
+    ///
+    /// They are reported in the trace only at the end. A message's random latency depends on its
+    /// position among the handler's outputs, so an earlier report would change that latency.
     pub masked_faults: Vec<(&'static str, Address)>,
 }
 
@@ -88,8 +90,8 @@ impl Step<'_> {
                     let by = if waits { "write-back" } else { "read repair" };
                     self.out.note(ProtocolEvent::Contained { by, from: sender });
                 }
-                // Ack even if nothing was stored, because the replica then already has this version
-                // or a newer one.
+                // Ack even if the value was not stored. That normally means that the replica
+                // already has this version or a newer one.
                 self.out.send(sender, Message::Kept { call, version: versioned.version });
             }
             Message::Kept { call, version } => self.on_put_ack(from, call, version),
@@ -141,9 +143,9 @@ impl Step<'_> {
         }
     }
 
-    /// Continues the request `call` once a read quorum of replicas has reported its versions of the
-    /// key. A write is then sent to the replicas. A read is answered, after a write-back if
-    /// `wait_for_repair` is on.
+    /// Continues request `call` if a read quorum of replicas has replied with their versions of the
+    /// key. For a write, sends the new value to the replicas. For a read, responds to the client,
+    /// but first writes the result back to the replicas if `wait_for_repair` is on.
     fn continue_if_read_quorum(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
         if pending.replies.len() < self.store.read_quorum() {
@@ -169,9 +171,9 @@ impl Step<'_> {
     /// Generates the version for a write. Two writes to a key from one node get different versions,
     /// even within one clock tick.
     ///
-    /// With `ask_first`, the new version is higher than `reported`, the newest that the replicas
-    /// returned. It is also higher than the locally stored version, which a concurrent write on
-    /// this coordinator may have raised since the replicas were asked.
+    /// With the `ask_first` setting, the coordinator first asks the replicas for their versions,
+    /// and `reported` is the newest reply. The new version exceeds both that reply and the locally
+    /// stored version, which a concurrent write may have raised in the meantime.
     fn next_version(&mut self, key: u64, reported: Option<VersionedValue>) -> Version {
         let held = self.state.store.get(key);
         let above = |stamp: u64| stamp.saturating_add(1);
@@ -197,8 +199,8 @@ impl Step<'_> {
         pending.phase = Phase::Storing(versioned);
         pending.acked.insert(me);
         let is_read = matches!(pending.op, Op::Read { .. });
-        // If this is a read that writes its result back, skip the replicas that already reported
-        // this version or a newer one: count them as acked and send them no `Put`.
+        // `has` tests whether a replica reported this version or a newer one. When a read writes
+        // its result back, such replicas count as having acked, and are sent no `Put`.
         let has = |reported: &Option<VersionedValue>| {
             reported.is_some_and(|held| held.version >= versioned.version)
         };

@@ -257,10 +257,11 @@ pub struct Pending {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     me: u16,
-    // `store` holds the replica's values, and `writes_stored` counts the writes stored in it.
+    // This replica's key-value data, and the number of writes that it has applied to that data.
     store: ReplicaStore,
     writes_stored: u64,
-    // The next three fields are used when this node coordinates client requests.
+    // Coordinator state: the highest timestamp seen, the client requests in progress, and the
+    // number of responses sent without a full quorum.
     highest_stamp: u64,
     pending: BTreeMap<CallId, Pending>,
     sloppy_responses: u64,
@@ -390,9 +391,11 @@ impl Protocol for QuorumStore {
         ]
     }
 
-    /// Forges a message according to the signer's `LieKind`. `Value` sends a value that no client
-    /// wrote, with a higher version. `Contrary` sends such a value with the real version, so that
-    /// comparing versions cannot detect it. `Denial` claims to have no data.
+    /// Returns the message that a Byzantine replica sends instead of `msg`, by `LieKind`:
+    ///
+    /// - `Value` sends a made-up value with a higher version.
+    /// - `Contrary` sends a made-up value with the real version, so version checks miss it.
+    /// - `Denial` claims to have no data.
     fn forge(
         &self,
         _: &State,

@@ -5,16 +5,17 @@ use super::state::State;
 use super::{NEWS_MAX, Swim};
 use crate::sim::{Address, ByzantineSigner, Flip, LieKind};
 
-/// An incarnation number too high to refute.
+/// The incarnation number used in a forged claim that a member is dead. To refute a claim, the
+/// member needs a higher number, and there is none.
 const IRREFUTABLE_INCARNATION: u64 = u64::MAX;
 /// Number of low bits of an incarnation number that can be flipped.
 const FLIPPABLE_BITS: u64 = 40;
 
 /// Returns `msg` with its membership updates forged according to the signer's `LieKind`:
 ///
-/// - `Value` declares the member numbered after the sender dead, with an irrefutable incarnation.
-/// - `Contrary` suspects the member numbered after the receiver, so receivers get different claims.
-/// - `Denial` removes all updates that report a member as suspect or dead.
+/// - `Value`: sender `n2` declares the next member, `n3`, dead, with an irrefutable incarnation.
+/// - `Contrary`: receiver `n2` is told that `n3` is suspect, `n3` is told that `n4` is, and so on.
+/// - `Denial`: all updates that report a member as suspect or dead are removed.
 pub(super) fn forge(
     swim: &Swim,
     state: &State,
@@ -42,8 +43,8 @@ pub(super) fn forge(
     if of == me {
         return None;
     }
-    // A claim must be signed by `of`, the member that it is about. A Byzantine member cannot forge
-    // a correct member's signature, so it falls back on the last one that it saw.
+    // A claim needs the signature of the member that it is about (`of`). A Byzantine member cannot
+    // forge a correct member's signature, so it reuses the last one seen from `of`.
     let seal = signer.sign(Address::Node(of), claim.incarnation);
     let seal = seal.or_else(|| state.member(of).seal);
     forged.news.retain(|update| update.of != of);

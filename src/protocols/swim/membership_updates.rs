@@ -111,8 +111,8 @@ impl Step<'_> {
             if over > self.state.period {
                 return;
             }
-            // Remove the entry here instead of relying on `update_member`, which may ignore the
-            // update. Otherwise the loop could keep finding the same entry.
+            // Remove the member from `suspects` here, because `update_member` below may ignore the
+            // update and leave it there. The loop would then never end.
             self.state.suspects.remove(&(over, of));
             let Member { claim, seal, .. } = self.state.member(of);
             self.update_member(of, Claim { health: Health::Dead, ..claim }, seal);

@@ -84,10 +84,11 @@ use crate::sim::{
 
 /// Maximum number of updates piggybacked on one message.
 pub const NEWS_MAX: usize = 6;
-/// Mean number of periods between pings to a dead member, which may in fact be alive.
+/// Mean number of protocol periods between pings to members that were declared dead. Such a member
+/// may in fact be alive.
 pub const RECONNECT_PERIODS: u64 = 4;
-/// During this many final periods of a suspicion timeout, every member that holds the suspicion
-/// pings the suspect, giving it a last chance to refute.
+/// Number of protocol periods, at the end of a suspicion timeout, during which the suspected member
+/// is pinged. The pings give it a last chance to refute the suspicion.
 pub const LAST_PERIODS: u64 = 3;
 
 /// Configuration of a SWIM group.
@@ -104,7 +105,8 @@ pub struct SwimSpec {
     pub helpers: u16,
     /// Whether an unresponsive member is suspected before it is declared dead.
     pub suspicion: bool,
-    /// Suspicion timeout multiplier, 1 to 100. The timeout is this many times log2(n) periods.
+    /// Multiplier for the suspicion timeout, 1 to 100. With n members, the timeout is
+    /// `suspicion_rounds` × log2(n) protocol periods.
     pub suspicion_rounds: u16,
     /// Gossip multiplier λ, 1 to 20. Each update is sent λ × log2(n) times.
     pub lambda: u16,
@@ -138,7 +140,8 @@ impl Default for SwimSpec {
 }
 
 impl SwimSpec {
-    /// Validates the settings. A period must fit a direct probe and an indirect one.
+    /// Validates the settings. A protocol period must be long enough for a direct probe followed by
+    /// an indirect one.
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `period` is less than three times `ping_timeout`.

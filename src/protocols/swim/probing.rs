@@ -18,9 +18,9 @@ pub(super) struct Step<'a> {
     pub swim: &'a Swim,
     pub state: &'a mut State,
     pub out: &'a mut Outbox<Swim>,
-    /// Suspected members found to be alive while handling this event. Their trace events are
-    /// emitted only at the end, because an earlier trace event would change the random latency of
-    /// the messages sent after it.
+    /// Suspected members found to be alive while handling this event. They are reported in the
+    /// trace only at the end. A message's random latency depends on its position among the
+    /// handler's outputs, so an earlier report would change that latency.
     pub refuted_suspects: SmallVec<[Address; 1]>,
 }
 
@@ -29,8 +29,8 @@ impl<'a> Step<'a> {
         Step { swim, state, out, refuted_suspects: SmallVec::new() }
     }
 
-    /// Boots the member. After a restart it increments its incarnation, to override claims made
-    /// while it was down.
+    /// Boots the member. After a restart, the member increments its incarnation number, which
+    /// overrides any gossip that it is suspect or dead.
     pub fn boot(&mut self, disk: Option<&Stable>) {
         let period = self.swim.spec.period;
         let first = if self.swim.spec.synchronous { period } else { Span(1) };

@@ -31,8 +31,8 @@ pub struct Probe {
     pub answered: bool,
 }
 
-/// Persistent state: the incarnation, so that a restarted member can override claims about its
-/// previous one.
+/// A member's persistent state, which is only its incarnation number. After a restart, the member
+/// uses a higher number to override gossip that it is suspect or dead.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// The highest incarnation used.

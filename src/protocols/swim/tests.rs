@@ -74,7 +74,8 @@ fn claims_are_ordered_by_incarnation_then_status() {
         ((2, Alive), (1, Dead), false),
         ((1, Dead), (1, Suspect), false),
         ((1, Dead), (1, Alive), false),
-        // `Alive` with a higher incarnation overrides `Dead`. In the SWIM paper, death is final.
+        // `Alive` with a higher incarnation overrides `Dead`. This departs from the SWIM paper, in
+        // which death is final.
         ((1, Dead), (2, Alive), true),
     ];
     for ((old, was), (new, claimed), overrides) in rows {

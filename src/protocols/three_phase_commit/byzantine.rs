@@ -8,7 +8,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
-        // `Contrary` inverts the outcome, the vote or the phase that the message reports.
+        // A Byzantine node of kind `Contrary` reports the opposite outcome, vote or phase.
         (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
         (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),
         (LieKind::Contrary, Message::StateReply(t, ballot, condition)) => {
@@ -23,8 +23,8 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
             write.value += FALSE_VALUE;
             Message::Prepare(t, write)
         }
-        // `Denial` turns a NO vote into YES. It also makes a participant report its state as
-        // "voted", even if it is pre-committed or recovering.
+        // A Byzantine participant of kind `Denial` turns its NO vote into YES. It also reports its
+        // state as "voted", even if it is pre-committed or recovering.
         (LieKind::Denial, Message::Vote(t, false)) => Message::Vote(t, true),
         (LieKind::Denial, Message::StateReply(t, ballot, _)) => {
             Message::StateReply(t, ballot, Condition::Operational(Phase::Voted))

@@ -26,9 +26,9 @@ impl Step<'_> {
                 KnownOutcome::Forgotten | KnownOutcome::Nothing => {}
             };
         }
-        // Ignore a retry while another attempt of the same request is undecided. Attempts from
-        // before this coordinator restarted (`recovering`) count too, because the participants may
-        // have committed them in its absence.
+        // Ignore a retry while another attempt of the same request is undecided. This includes
+        // attempts from before a restart (in `recovering`), because the participants may have
+        // committed them while this coordinator was down.
         let attempts = CallId { attempt: 0, ..call }..=CallId { attempt: u16::MAX, ..call };
         let open = self.state.drives.range(attempts.clone()).next().is_some()
             || self.state.recovering.range(attempts).next().is_some();
@@ -38,9 +38,9 @@ impl Step<'_> {
         self.begin(call, Write { key, value });
     }
 
-    /// Logs the start of transaction `t`, then begins phase one by sending `Prepare`. Unlike in
-    /// two-phase commit, participants can decide without the coordinator. The log entry tells a
-    /// restarted coordinator which outcomes it must ask them for.
+    /// Logs the start of transaction `t`, then sends `Prepare` (phase one). The log entry is needed
+    /// because participants can decide while the coordinator is down. After a restart, the
+    /// coordinator asks them for the outcome of each logged transaction that is still undecided.
     fn begin(&mut self, t: CallId, write: Write) {
         self.state.drives.insert(t, CoordinatorState::Voting(BTreeSet::new()));
         self.out.note(ProtocolEvent::TransactionBegan {

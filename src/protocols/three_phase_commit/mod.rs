@@ -249,8 +249,8 @@ pub struct BackupCoordinator {
     pub ballot: Ballot,
     /// The states reported by the other participants.
     pub states: BTreeMap<u16, Condition>,
-    /// Participants that have yet to acknowledge `PreCommit`. `None` while states are being
-    /// collected.
+    /// Participants that have yet to acknowledge this backup coordinator's `PreCommit`. `None`
+    /// while it is still collecting the participants' states.
     pub spread: Option<BTreeSet<u16>>,
 }
 
@@ -287,7 +287,8 @@ pub struct State {
 
     // State used by both the coordinator and participants.
     /// Transactions whose outcome this node must learn from other nodes, for example after a
-    /// restart. Each maps to the phase that every other recovering node has reported for it so far.
+    /// restart. Each has a map of the replies from other restarted nodes: node number to the
+    /// transaction phase in that node's log.
     pub recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.

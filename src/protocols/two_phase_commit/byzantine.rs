@@ -8,7 +8,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner, coordinates: bool) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
-        // `Contrary` inverts the outcome or the vote that the message reports.
+        // A Byzantine node of kind `Contrary` reports the opposite outcome or vote.
         (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
         (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),
         // A Byzantine coordinator asks participants to write a value that the client never sent.
@@ -16,8 +16,8 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner, coordinates: bool) 
             write.value += FALSE_VALUE;
             Message::Prepare(t, write)
         }
-        // `Denial` turns a NO vote into YES. It also makes a participant answer "aborted" when a
-        // peer asks for the outcome, even if the participant is in doubt or has committed.
+        // A Byzantine participant of kind `Denial` turns its NO vote into YES. When a peer asks for
+        // the outcome, it answers "aborted", even if it is in doubt or has committed.
         (LieKind::Denial, Message::Vote(t, false)) => Message::Vote(t, true),
         (LieKind::Denial, Message::Uncertain(t)) => Message::Outcome(t, false),
         (LieKind::Denial, Message::Outcome(t, true)) if !coordinates => Message::Outcome(t, false),

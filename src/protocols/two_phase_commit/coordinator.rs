@@ -24,9 +24,9 @@ impl Step<'_> {
                 return self.resend_response(call, known);
             }
         }
-        // Ignore a retry while an earlier attempt of the request is in progress, since that
-        // attempt's response also answers the retry. Also ignore requests beyond the limits on
-        // undecided transactions and on clients.
+        // Ignore a retry while an earlier attempt is in progress, since that attempt's response
+        // also answers the retry. Also ignore the request if too many transactions are undecided,
+        // or if the client's number is above the supported maximum.
         if self.is_in_progress(call) || self.state.active.len() >= ACTIVE_MAX || !is_served(call) {
             return;
         }
@@ -66,8 +66,8 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Trusts(Address::Node(node)));
         }
         let Some(active) = self.state.active.get_mut(&t) else {
-            // This vote is late: the transaction is already decided, or unknown. A participant that
-            // voted YES is waiting for the outcome, so send it. An unknown one counts as aborted.
+            // This vote is late: the transaction is no longer collecting votes. A participant that
+            // voted YES is waiting for the outcome, so send it (abort, if there is no record).
             if yes {
                 self.on_decision_request(node, t);
             }

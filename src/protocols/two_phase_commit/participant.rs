@@ -77,10 +77,9 @@ impl Step<'_> {
                 (known, commit),
                 (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
             ) {
-                // The received outcome contradicts the one that this participant has already
-                // decided, and a decision is final (property AC2). Only record the conflict, which
-                // the protocol cannot repair. The cause is a heuristic decision, a Byzantine node
-                // or a lost log.
+                // This participant has already decided the opposite outcome, and decisions are
+                // final (atomic commit property AC2), so only record the conflict. It can be caused
+                // by a heuristic decision, a Byzantine node or a lost log.
                 self.out
                     .note(ProtocolEvent::Other("outcomes differ", [t.key(), u64::from(commit)]));
             }

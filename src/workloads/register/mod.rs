@@ -1,9 +1,9 @@
 //! Clients that read and write registers. Every write in a run has a unique value.
 //!
 //! The load is open-loop: a client starts requests at its own rate, regardless of how earlier ones
-//! ended. A closed-loop client would stall with the cluster, so removing a fault from a run would
-//! change its requests. For the same reason, each tick draws its random values before it decides
-//! whether to send, and a skipped tick still consumes a serial number.
+//! ended. Runs with and without a fault therefore issue the same requests, whereas a closed-loop
+//! client would stall with the cluster. To preserve this, a request that is skipped because too
+//! many are open still uses up its random values and its serial number.
 
 use std::ops::RangeInclusive;
 
@@ -39,8 +39,8 @@ pub const EXTRA_SERIALS: u32 = CallId::SERIES;
 /// Size of the block of values that only one client may write, which keeps all written values
 /// unique. A client that uses up its block moves on to another.
 const VALUE_BLOCK_SIZE: u64 = 1_000_000;
-/// Upper bound on client numbers when blocks of unique write values are assigned. A client that
-/// uses up its block continues this many blocks further on.
+/// Upper bound on client numbers. It keeps written values unique: client `c` takes its values from
+/// block `c`, then from block `c + CLIENTS_MAX`, and so on.
 const CLIENTS_MAX: u64 = 1_000;
 
 /// Returns the value that a request writes. It is unique within the run and readable: `c2`'s 17th
@@ -147,14 +147,16 @@ impl RegisterClient {
         self.open.len()
     }
 
-    /// Starts the next scheduled request. The timing and content of requests must not depend on
-    /// earlier responses. So the timer is armed first, and the random values are drawn even if the
-    /// request is then skipped.
+    /// Starts the next scheduled request.
+    ///
+    /// The timing and content of requests must not depend on earlier responses. So even if too many
+    /// requests are open and this one is skipped, the next one is scheduled and the same random
+    /// values are drawn.
     fn on_tick(&mut self, out: &mut ClientOutbox) {
         let Some(gap) = self.mean_interval else { return };
         out.arm(ClientTimer::Next, jittered_interval(gap));
-        // Serial numbers stay unique: a run ends long before 2^32 trace records, so this counter
-        // never saturates.
+        // A run ends long before 2^32 requests, so the counter never saturates and serial numbers
+        // stay unique.
         self.serial = self.serial.saturating_add(1);
         self.start_request(self.serial, out);
     }
@@ -173,8 +175,8 @@ impl RegisterClient {
             return;
         }
         let Address::Client(number) = self.me else { return };
-        // Draw whether this is a delete after drawing the key and the read/write choice, so that
-        // enabling deletes does not change those two.
+        // Randomly decide whether a write is a delete. This draw comes last, so that enabling
+        // deletes does not change the random values of `key` and `reads`.
         let deletes =
             self.deletes_percent > 0 && out.draw(&(1..=100)) <= u64::from(self.deletes_percent);
         let value = if deletes { DELETED } else { value(number, serial) };
@@ -320,14 +322,14 @@ impl RegisterClient {
             out.note(ClientReport::Circuit { call, node, state });
         }
         let Outcome::Redirect(to) = outcome else {
-            // The response is not a redirect. Accept it even if it answers an earlier attempt,
-            // because it shows that the request took effect.
+            // Any response other than a redirect is the request's result. Accept it even if it
+            // answers an earlier attempt, because that attempt took effect.
             let op = open.op;
             if !self.has_matching_responses(from, serial, outcome) {
                 return;
             }
-            // Send later requests to this node, unless the protocol needs several matching
-            // responses. In that case, the last node to respond is no better than the others.
+            // Prefer this node for later requests, but only if one response completes a request. If
+            // several are needed, this node merely happened to respond last.
             if self.call_policy.matching <= 1 {
                 self.rotation.prefer(from);
             }

@@ -48,8 +48,8 @@ impl Step<'_> {
             return self.out.send(from, Message::Answer { call, with: Answer::Failed });
         }
         if is_harmful {
-            // The command is harmful, but a bug in the safety check missed that. Approve it at once
-            // instead of queuing it, so that the trace shows the bug as the cause of the approval.
+            // A bug in the safety check lets this harmful command through. Approve it now, without
+            // queuing, because the trace blames a bug only for effects of the current event.
             return self.out.send(from, Message::Answer { call, with: Answer::Whole });
         }
         self.on_request(WorkOrigin::Instance(from, call, Kind::default()).into());

@@ -1,8 +1,9 @@
 //! Autoscaling, with the formula of the Kubernetes Horizontal Pod Autoscaler.
 //!
-//! The simulator has a fixed set of nodes, so a service has as many as it may ever need, and those
-//! that it does not need are on standby. There is no controller that a fault could stop: every
-//! instance publishes its load to the others, and all of them compute the same decision.
+//! The simulator cannot add nodes during a run. A service therefore starts with its maximum number
+//! of instances, and the unneeded ones wait on standby. There is no central controller that a fault
+//! could stop: every instance publishes its load to the others, and all of them compute the same
+//! decision.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
@@ -24,8 +25,8 @@ pub(crate) struct Autoscaler {
     /// the time `metered_until`.
     busy_time: Span,
     metered_until: Instant,
-    /// The load that each instance reported in this interval: mean busy workers in thousandths, and
-    /// whether it is active (not on standby).
+    /// The load that each instance reported in this scaling interval, as (mean number of busy
+    /// workers × 1,000, whether the instance is active rather than on standby).
     loads: BTreeMap<Address, (u64, bool)>,
     /// The instance counts that the autoscaler computed recently, each with its time. The highest
     /// count is used, which delays scaling down.
@@ -82,8 +83,8 @@ impl Step<'_> {
     }
 
     /// Computes how many instances the service needs, and starts this instance or puts it on
-    /// standby accordingly. Instances that reported no load are not counted, so a crashed one is
-    /// replaced.
+    /// standby accordingly. An instance that sent no load report is treated as crashed, so a
+    /// standby instance replaces it.
     pub(super) fn scale(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
         let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());

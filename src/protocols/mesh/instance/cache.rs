@@ -20,8 +20,8 @@ pub struct CacheState {
     pub accessed_at: Instant,
     /// Whether the cache has been reported as cold (mostly empty) and has not refilled since.
     pub is_cold: bool,
-    /// Whether the trace has reported that the cache serves stale entries, and the cache has not
-    /// been refreshed since.
+    /// Whether the cache is known to be serving stale entries. Set when that is reported in the
+    /// trace, and cleared when the cache is refreshed.
     pub is_stale: bool,
 }
 
@@ -71,8 +71,8 @@ impl Step<'_> {
         let Some(cache) = &self.service.spec.keeps else { return };
         let kept = &mut self.state.kept;
         let now = self.out.monotonic();
-        // If the cache has expired and may not serve stale entries, discard them so that it
-        // refills.
+        // If the entries have expired and the cache may not serve stale ones, discard them all. The
+        // cache then refills from empty.
         if now.since(kept.refreshed_at) > cache.fresh && cache.stale == Stale::Refuse {
             kept.entry_count = 0;
             if cache.keys > 2 && !std::mem::replace(&mut kept.is_cold, true) {

@@ -35,9 +35,10 @@ impl Step<'_> {
         }
     }
 
-    /// Moves job `id` to the dependency at position `first` in its call order. If that dependency
-    /// is parallel, calls it and the parallel ones that directly follow it, all at once. If it is
-    /// sequential, only records how many calls the job must make to it.
+    /// Starts the step at position `first` in the call order of job `id`. If the dependency there
+    /// is marked `parallel`, calls it at once, together with any parallel dependencies that
+    /// directly follow it. Otherwise only records how many sequential calls the job must make to
+    /// it.
     fn begin_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
         let part = self.service;
         let is_parallel = |need: &usize| origin.is_request() && part.need(*need).parallel;
@@ -111,11 +112,11 @@ impl Step<'_> {
     pub(super) fn end_job(&mut self, id: u32) -> Option<Job> {
         let job = self.state.jobs.remove(&id)?;
         if job.calls_in_flight > 0 {
-            // Find this job's call attempts. Jobs and attempts take their IDs from one counter, so
-            // the search can start at the job's own ID.
+            // Find this job's call attempts. Jobs and attempts share one ID counter, so all of them
+            // have IDs above the job's own `id`.
             let own = self.state.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
-            // Cancel the job's call attempts, newest first. Cancelling one frees its connection,
-            // which would otherwise be handed to a newer attempt that is about to be cancelled.
+            // Cancel the newest attempt first. In the other order, a cancelled attempt would pass
+            // its connection to a newer one, which is about to be cancelled too.
             for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
                 self.cancel_attempt(attempt);
             }

@@ -2,7 +2,8 @@
 //!
 //! A caller's pool keeps a connection open after its call has ended, so idle connections use up the
 //! limit too. The pool reuses the most recently used connection, and closes one that has been idle
-//! for its `idle_timeout`. The callee can derive all of this from the calls that it sees.
+//! for its `idle_timeout`. The called instance applies these rules to the calls that it receives,
+//! and so works out which connections are open.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -84,8 +85,8 @@ impl<'a> Step<'a> {
         self.state.connections.idle.remove(&caller);
     }
 
-    /// Notifies each dependency that has a connection limit that this instance's connections are
-    /// closed.
+    /// Tells dependencies that this instance has closed its connections to them. Only dependencies
+    /// that have a connection limit are told.
     pub(super) fn disconnect_from_dependencies(&mut self) {
         for need in 0..self.service.needs.len() {
             let callee = self.callee(need);

@@ -33,9 +33,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Returns the state field that identifies the readiness or liveness probe in progress. While
-    /// the probe waits for a worker, the field holds a temporary ID. After that, it holds the
-    /// probe's job ID.
+    /// Returns the field that holds the ID of the running readiness or liveness probe. The ID is
+    /// temporary while the probe waits for a worker, and is then replaced by the probe's job ID.
     fn running_probe(&mut self, probe: ProbeKind) -> &mut Option<u32> {
         match probe {
             ProbeKind::Readiness => &mut self.state.check,
@@ -48,8 +47,8 @@ impl<'a> Step<'a> {
         let spec = self.probe_spec(probe);
         let timer = if probe == ProbeKind::Readiness { Timer::Beat } else { Timer::Liveness };
         self.arm(timer, spec.interval);
-        // Fail the previous probe if it is still running. `restarts` is saved first, so that the
-        // code below can tell whether that failure restarted the process.
+        // Fail the previous probe if it is still running. That failure can restart the process, so
+        // save the restart count first in order to detect this.
         let restarts = self.state.liveness.restarts;
         self.abort_probe(probe);
         if probe == ProbeKind::Liveness && self.state.phase == Phase::Starting {

@@ -109,7 +109,8 @@ impl Step<'_> {
         }
     }
 
-    /// Removes this instance from the service's endpoints, and closes its connection pools.
+    /// Tells callers to stop sending requests to this instance, and closes its connections to its
+    /// dependencies.
     pub(super) fn announce_leaving(&mut self) {
         for caller in &self.service.callers {
             self.out.send(*caller, Message::Leaving);

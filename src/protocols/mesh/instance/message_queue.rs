@@ -22,8 +22,8 @@ const POLL_INTERVAL: Span = Span::secs(1);
 pub struct QueuedMessage {
     pub(super) id: u64,
     kind: Kind,
-    /// The recursion depth of the producing request. It is passed on to the consumer, so that
-    /// `max_depth` also limits dependency cycles through the queue.
+    /// The recursion depth of the request that enqueued this message. The consumer inherits it, so
+    /// that the `max_depth` setting also limits dependency cycles that pass through the queue.
     depth: u8,
     enqueued_at: Instant,
     deliveries: u16,
@@ -121,8 +121,8 @@ impl Step<'_> {
             let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
             let delivery = Delivery { message, job, is_received: true, has_failed: false };
             self.state.backlog.in_flight.insert(message.id, delivery);
-            // Start the delivery from a zero-delay timer instead of calling it here. A delivery can
-            // finish at once, and would then call `deliver_messages` recursively.
+            // Start the delivery from a zero-delay timer. If it started here and finished at once,
+            // it would call `deliver_messages` recursively.
             self.arm(Timer::Deliver(job), Span::ZERO);
             self.arm(
                 Timer::VisibilityTimeout(message.id),
@@ -138,9 +138,9 @@ impl Step<'_> {
         let Some(delivery) = backlog.in_flight.get_mut(&id) else { return };
         match failure {
             Some(CallFailure::Timeout | CallFailure::Deadline) => {}
-            // The consumer was down or full, so count the message as never received, as it would be
-            // with a real consumer that pulls messages. If a delivery makes several calls, another
-            // call may have received the message, so this arm does not apply.
+            // The consumer was down or full. A real consumer would not have pulled the message, so
+            // mark it as not received and retry soon. This holds only for a delivery of one call:
+            // with several calls, another one may have received the message.
             Some(why)
                 if why != CallFailure::Error && is_one_call(self.service, delivery.message) =>
             {

@@ -6,14 +6,16 @@ use super::state::{Attempt, WorkOrigin};
 use crate::protocols::mesh::{Answer, Kind, Message, Timer};
 use crate::sim::{Address, CallEvent, CallFailure, ProtocolEvent, Span};
 
-/// Delay before a call attempt that cannot be sent fails, for example because no instance is
-/// available.
+/// If a call attempt cannot be sent, for example because no instance is available, it fails after
+/// this delay.
 const FAIL_FAST_DELAY: Span = Span::millis(1);
 
 impl Step<'_> {
     /// Starts a call to the dependency at index `dependency` on behalf of `job` (a request or
-    /// internal task). If `is_optional` is set, the job continues even if the call fails. That is
-    /// the case when the call is the fallback for an optional dependency.
+    /// internal task).
+    ///
+    /// Set `is_optional` to let the job continue after a failure even if this dependency is
+    /// required. This is used when calling the fallback for an optional dependency.
     pub(super) fn start_call(&mut self, job: u32, dependency: usize, is_optional: bool) {
         let settings = self.service.need(dependency);
         let Some(caller) = self.state.jobs.get_mut(&job) else { return };
@@ -30,8 +32,8 @@ impl Step<'_> {
             is_optional: is_optional || settings.optional,
             hedge_partner: None,
         };
-        // With `hold_connection`, consecutive calls to one dependency share a connection. Return
-        // the held connection to the pool, from which the new attempt takes it again at once.
+        // If the job still holds a connection from its previous call to this dependency, reuse it.
+        // To do so, return it to the pool, from which `start_attempt` below takes it again.
         if settings.hold_connection && std::mem::take(&mut caller.reuses_connection) {
             caller.held_connections.pop();
             self.state.lines[dependency].connections_in_use -= 1;
@@ -85,9 +87,8 @@ impl Step<'_> {
         attempt.deadline.map(|deadline| deadline.since(self.out.now()))
     }
 
-    /// Arms the timer of call attempt `id`, which fails the attempt with the error `why` after
-    /// `timeout`. If the call's deadline comes sooner, the attempt fails then with a deadline
-    /// error.
+    /// Arms the timer that fails call attempt `id` with the error `why` after `timeout`. If the
+    /// call's deadline is earlier, the timer fires at the deadline instead, with a deadline error.
     fn start_timer(&mut self, id: u32, timeout: Span, why: CallFailure) {
         let left = self.time_left(self.state.attempts[&id]).filter(|left| *left < timeout);
         let attempt = self.state.attempts.get_mut(&id).expect("it was there just now");
@@ -140,8 +141,8 @@ impl Step<'_> {
             }
             _ => {}
         }
-        // Cap the deadline sent to the callee at this attempt's timeout, since a later response
-        // would be ignored.
+        // The deadline sent to the callee is the call's deadline or the end of this attempt's
+        // timeout, whichever is earlier. The caller would ignore any later response.
         let deadline =
             attempt.deadline.map(|it| it.min(self.out.now() + self.attempt_timeout(attempt)));
         let is_counted = self.service.need(attempt.dependency).max_depth.is_some();

@@ -22,7 +22,8 @@ pub struct Readiness {
     pub is_healthy: bool,
     /// Number of consecutive failed health checks.
     pub failed_checks: u16,
-    /// When the advertised health will change, if the health check currently disagrees with it.
+    /// When the instance will switch its advertised health to match its latest health check. `None`
+    /// if the two already match.
     pub changes_at: Option<Instant>,
     /// Number of consecutive failed user requests.
     pub failed_requests: u32,
@@ -43,16 +44,16 @@ impl Readiness {
 }
 
 impl Step<'_> {
-    /// Handles a health check result. The advertised health follows it immediately or after the
-    /// configured delay.
+    /// Handles a health check result by updating the health that the instance advertises, either at
+    /// once or after the configured delay.
     pub fn on_readiness_result(&mut self, well: bool) {
         let check = &self.service.spec.check;
         let waits = if well { &check.back.0 } else { &check.holds.0 };
         let has_withdraw_delay = *check.holds.0.end() > Span::ZERO;
         let missed = if well { 0 } else { self.state.standing.failed_checks.saturating_add(1) };
         self.state.standing.failed_checks = missed;
-        // If `withdraw_delay` is set, treat a failed health check as passed until `check.misses`
-        // checks have failed in a row. Without it, the callers count the failures instead.
+        // With a `withdraw_delay`, the instance counts its own failed health checks, and stays
+        // healthy until `check.misses` fail in a row. Otherwise its callers do the counting.
         let well = well || (has_withdraw_delay && missed < check.misses);
         if well == self.state.standing.is_healthy {
             self.state.standing.changes_at = None;
@@ -65,8 +66,8 @@ impl Step<'_> {
             self.state.standing.changes_at = Some(due);
             if now >= due {
                 (self.state.standing.is_healthy, self.state.standing.changes_at) = (well, None);
-                // Record the health change in the trace only if `withdraw_delay` is set. Without
-                // that setting, the callers record it when they stop routing to this instance.
+                // With a `withdraw_delay`, the instance records its own health change in the trace.
+                // Otherwise its callers record it when they stop routing to the instance.
                 if has_withdraw_delay {
                     let by = SELF_UNHEALTHY;
                     let note = if well {
@@ -105,8 +106,8 @@ impl Step<'_> {
     pub fn admits_request(&mut self, origin: WorkOrigin) -> bool {
         let (ramp, readiness) = (self.service.spec.ramp.0, &mut self.state.standing);
         let WorkOrigin::User(call, _) = origin else { return true };
-        // `open` is how long the traffic ramp-up has been running. It stays at 0 during an outage,
-        // so only a small fraction of requests is admitted until one succeeds.
+        // `open` is the time since the traffic ramp-up began, and sets the fraction of requests to
+        // admit. During an outage it is 0, which admits the smallest fraction.
         let open = match readiness.ramp_started_at {
             _ if ramp == 0 => return true,
             _ if readiness.failed_requests >= OUTAGE_FAILURES_MIN => 0,

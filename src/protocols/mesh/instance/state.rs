@@ -143,8 +143,8 @@ pub struct Attempt {
     pub number: u16,
     /// Whether the attempt has a connection.
     pub connected: bool,
-    /// The instance that this attempt was sent to. Until the attempt is sent, this is the instance
-    /// that the previous attempt went to.
+    /// The instance that this attempt was sent to. A retry that has not been sent yet still holds
+    /// the previous attempt's target.
     pub target: Option<Address>,
     /// The failure to report if the attempt's timer expires, such as a timeout or an exceeded
     /// deadline.
@@ -162,7 +162,7 @@ impl Attempt {
         self.target.filter(|_| self.connected)
     }
 
-    /// Returns why the attempt fails if its timer expires now.
+    /// Returns the failure to report if this call attempt times out in its current state.
     pub const fn timeout_reason(self) -> CallFailure {
         if self.connected { self.expiry_failure } else { CallFailure::PoolTimeout }
     }
@@ -203,7 +203,7 @@ pub(crate) enum Phase {
     Running,
     /// The process is starting, or waits to be launched, and refuses connections.
     Starting,
-    /// The autoscaler does not need the instance, so it is not an endpoint of its service.
+    /// The autoscaler does not currently need the instance, so callers send it no requests.
     Standby,
 }
 
@@ -222,7 +222,7 @@ pub struct State {
     pub jobs: BTreeMap<u32, Job>,
     /// Attempts waiting for a connection or a response, by ID.
     pub attempts: BTreeMap<u32, Attempt>,
-    /// Client-side state for each dependency, in call order.
+    /// Client-side state for each dependency, in the order of the service's `needs` list.
     pub lines: Vec<DependencyState>,
     /// Whether the instance has reported a full queue or an exhausted connection pool, and has not
     /// yet reported recovery.

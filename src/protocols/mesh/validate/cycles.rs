@@ -1,7 +1,8 @@
 //! Checks that no dependency cycle can make a request recurse forever.
 //!
-//! A cycle ends if one of its dependencies has a `max_depth`, or if each request that enters it
-//! causes on average less than one request to come back (a subcritical branching process).
+//! A cycle is allowed if one of its dependencies has a recursion limit (`max_depth`). It is also
+//! allowed if its traffic dies out: on average, one request to a service leads to less than one
+//! further request to that service (a subcritical branching process).
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,9 @@ const NEGLIGIBLE: f64 = 1e-6;
 
 /// Lists a service's calls to the dependencies that have no recursion limit (`max_depth`). Each
 /// entry is (index in the service's dependency list, index of the called service, mean calls per
-/// request). The mean assumes the worst case, in which every call also uses its fallback.
+/// request).
+///
+/// The mean assumes the worst case: every call fails, so its fallback dependency is called too.
 fn unbounded_calls(
     spec: &MeshSpec,
     service: usize,

@@ -15,11 +15,12 @@ use crate::protocols::InvalidSetting;
 use crate::sim::display_names::{format_thousands, join_with_and};
 use crate::sim::{Address, Span};
 
-/// Maximum length of a name, in characters.
+/// Maximum length of a name in a service graph file, in characters.
 const NAME_CHARS_MAX: usize = 40;
 /// Maximum value of any duration in a service graph file.
 const DURATION_MAX: Span = Span::secs(3_600);
-/// Minimum health check interval and cache TTL, so that simulated time advances.
+/// Minimum health check interval and cache TTL. With shorter ones, timers would fire so often that
+/// simulated time would barely advance.
 const INTERVAL_MIN: Span = Span::millis(10);
 /// Maximum number of named request types (such as `checkout`) in a service graph.
 const KINDS_MAX: usize = 16;
@@ -119,8 +120,8 @@ impl MeshSpec {
             format_thousands(SOURCES_MAX as u64)
         );
         require(sources <= SOURCES_MAX, &[], message, expected)?;
-        // Collect the request types for which some service overrides its number of dependency
-        // calls. Each of them needs a separate check for dependency cycles.
+        // `kinds` lists the request types (such as `checkout`) that have their own call counts in
+        // some service. Each such type needs its own check for dependency cycles.
         let kinds = self.parts.iter().flat_map(|(_, part)| part.kinds.iter());
         let kinds: BTreeSet<&str> =
             kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();
@@ -268,8 +269,8 @@ impl MeshSpec {
         let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
         require(!part.needs.0.is_empty(), &path("repairs")[..1], message, "a `depends_on` field")?;
         check_duration(&path("after"), repairs.after, Span::ZERO)?;
-        // Skip the range check for the default manual repair time, which is deliberately longer
-        // than any run.
+        // Check the range of the manual repair time (`by_hand`) only if it is not the default. The
+        // default is deliberately longer than any run.
         if repairs.by_hand != RepairsSpec::default().by_hand {
             check_duration(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
         }

@@ -1,7 +1,7 @@
 //! A lease that an instance renews in the background, and without which it serves no requests.
 //!
-//! A failed renewal is retried until it succeeds. If late responses are what made it fail, the
-//! retries can keep the granting service overloaded.
+//! A failed renewal is retried until it succeeds. If renewals time out because the service that
+//! grants the lease is overloaded, these retries can keep it overloaded.
 
 use super::RecoveryTimer::{Expiry, Renewal};
 use crate::protocols::mesh::Timer;

@@ -1,8 +1,9 @@
 //! Asynchronous replication with automatic failover.
 //!
-//! Requests carry no data, so a log is a count: every request to a primary is one write. A replica
-//! that is promoted lacks the writes since its last fetch. When the old primary learns of the
-//! promotion, those writes are stranded on it, and it cannot replicate until it is restored.
+//! Requests carry no data, so the replication log is only a counter, and every request to a primary
+//! counts as one write. A promoted replica lacks the writes made since its last fetch, which then
+//! exist only on the old primary. If there are any, the old primary has diverged, and cannot
+//! replicate until operators restore it.
 
 use super::Control;
 use super::RecoveryTimer::{Failover, Replicate};
@@ -70,8 +71,8 @@ impl Step<'_> {
 
     pub(super) fn send_log(&mut self, replica: Address) {
         let is_primary = self.is_primary();
-        // A promoted replica does not fetch the log. So if the fetch comes from a replica that can
-        // be promoted, that replica has stepped down, and the failback to this primary is done.
+        // Check whether failback to this primary is complete. A replica does not fetch the log
+        // while it is promoted, so a fetch from a promotable replica shows that it stepped down.
         let spec = self.mesh.layout.of(replica).and_then(|it| it.spec.replica_of.as_ref());
         if is_primary && spec.is_some_and(|spec| spec.promote_after.is_some()) {
             self.state.recovery.replication.wants_failback = false;
@@ -91,12 +92,12 @@ impl Step<'_> {
         self.arm_failover(spec);
     }
 
-    /// Advances the replica's data towards the time `target`, at no more than the configured
-    /// catch-up speed.
+    /// Applies the primary's log entries up to the time `target`. A replica that lags far behind
+    /// gets only part of the way, because the `catch_up` setting limits its speed.
     fn apply_log(&mut self, spec: &ReplicaSpec, target: Instant) {
         let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
-        // Count at most two fetch intervals as time spent applying the log. A longer gap means that
-        // the replica was disconnected, and it cannot catch up during that time.
+        // `elapsed` is the time that the replica had for applying the log. Cap it at two fetch
+        // intervals: a longer gap means that it was disconnected and could apply nothing.
         let elapsed = now.since(state.applied_at).min(Span(spec.interval.0 * 2));
         let applied = Span((elapsed.0 as f64 * spec.catch_up.mean()) as u64);
         (state.as_of, state.applied_at) =
@@ -118,8 +119,8 @@ impl Step<'_> {
         let (Some(spec), now) = (spec, self.out.monotonic()) else { return };
         let state = &mut self.state.recovery.replication;
         if state.wants_failback && state.successor.is_none() {
-            // This instance has become primary again, but `successor` still announced itself as
-            // primary. Either the announcement is old or `StepDown` was lost, so resend `StepDown`.
+            // This instance has already taken the primary role back, yet the replica `successor`
+            // still claims it. The claim is old or our `StepDown` was lost, so resend `StepDown`.
             return self.out.send(successor, Message::Control(Control::StepDown));
         }
         if state.successor.replace(successor).is_none() {

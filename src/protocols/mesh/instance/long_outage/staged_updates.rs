@@ -1,7 +1,7 @@
-//! An update that one service publishes and the instances of others download.
+//! A software update that one service publishes and other services download.
 //!
 //! An instance with a software bug crashes when it loads the update. The update is on its disk by
-//! then, so it crashes again at every start, even after the release is withdrawn.
+//! then, so it crashes again at every start, even after the publisher withdraws the update.
 
 use std::collections::BTreeSet;
 
