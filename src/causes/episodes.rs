@@ -49,8 +49,8 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     let raised = || session.signals().filter_map(Signal::raised);
     let injections: Vec<Instant> = session.faults().iter().map(|(fault, _)| fault.at).collect();
-    // Oracles raise signals only when a record arrives, so a stall with no later record has no
-    // signal. Take such stalls from the oracles' verdicts.
+    // An oracle can raise a finding only when a trace record arrives, so it misses a stall after
+    // which nothing happens. Get such stalls from the oracles' verdicts instead.
     let verdicts = session.verdicts().into_iter().filter(|verdict| verdict.count == 0);
     let silent = verdicts.filter_map(|verdict| verdict.first);
     let silent: Vec<Finding> =
@@ -60,9 +60,8 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     // time.
     let mut latest: BTreeMap<Option<Harm>, (usize, Instant)> = BTreeMap::new();
     for finding in raised().filter(|it| it.grade != Severity::Deviation).chain(&silent) {
-        // Start a new episode only if this finding comes more than `EPISODE_GAP` after the latest
-        // one ended and a fault was injected in between. Otherwise, add the finding to that
-        // episode.
+        // Add the finding to the latest episode of its class of harm. Start a new episode instead
+        // if that episode ended more than `EPISODE_GAP` ago and a fault has been injected since.
         let continues = |(_, last): &&(usize, Instant)| {
             finding.at.since(*last) <= EPISODE_GAP
                 || !injections.iter().any(|at| at > last && *at <= finding.at)
@@ -117,9 +116,9 @@ pub fn contained(session: &Session, named: &BTreeSet<FaultId>) -> Vec<Episode> {
         .collect()
 }
 
-/// Builds the episode for `fault` from one of the containment events in `stopped`. An event
-/// qualifies if it occurred soon after the fault's first effect, or if the fault caused it
-/// directly.
+/// Builds the episode in which a mechanism contained the effects of `fault`. It uses an event from
+/// `stopped` that the fault caused directly, or one that occurred soon after the fault's first
+/// effect.
 fn contained_episode(
     session: &Session,
     index: &Index,

@@ -58,8 +58,9 @@ impl Harm {
         matches!(self, Harm::Unsafe(_))
     }
 
-    /// Returns whether `other` counts towards the amount of this harm. Failed requests also count
-    /// as slow and as partial, so that failing them never looks like an improvement.
+    /// Returns whether a request that suffered `other` counts towards the amount of this harm. A
+    /// failed request also counts as slow and as partial. Otherwise, turning slow requests into
+    /// failed ones would look like an improvement.
     fn includes(self, other: Harm) -> bool {
         self == other || self.is_per_request() && other == Harm::Failed
     }
@@ -209,15 +210,16 @@ impl HarmLog {
         self.entries_in(harm, period).take(most).count() as u64
     }
 
-    /// Counts the requests in the whole run that suffered `harm` itself; a failed request is not
-    /// also counted as slow. The exception is a late transaction abort, which counts as both, as in
-    /// the `faultlab run` report.
+    /// Counts the requests in the whole run that suffered exactly `harm`, so a failed request does
+    /// not also count as slow. One exception matches the `faultlab run` report: a transaction that
+    /// was aborted late counts as both failed and slow.
     pub fn count(&self, harm: Harm) -> u64 {
         let late_aborts = if harm == Harm::Slow { self.late_aborts } else { 0 };
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts
     }
 
-    /// Returns when the first request that was harmed in a period began, and when the last ended.
+    /// Returns the time span covered by the requests that suffered `harm` in `period`, from the
+    /// earliest start to the latest end.
     pub fn span(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {
         let spans = self.entries_in(harm, period).map(|entry| (entry.began, entry.ended));
         spans.reduce(|all, next| (all.0.min(next.0), all.1.max(next.1)))
@@ -236,7 +238,7 @@ impl HarmLog {
         Some((first, ends.last().unwrap_or(first)))
     }
 
-    /// Returns the kinds of harm that occur.
+    /// Returns the kinds of harm that clients suffered in this run.
     pub fn kinds(&self) -> BTreeSet<Harm> {
         self.entries.iter().map(|entry| entry.harm).collect()
     }

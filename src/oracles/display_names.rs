@@ -64,7 +64,8 @@ pub(crate) struct Property {
     pub(crate) headline: Option<Headline>,
 }
 
-/// When the UI shows a headline, the short status text (such as "STALE READ") for a violation.
+/// Determines when the UI shows a headline. A headline is the short status text for a violation,
+/// such as "STALE READ".
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HeadlineGroup {
     /// For safety violations: the status text, such as `STALE READ`, is shown once one has
@@ -72,7 +73,8 @@ pub(crate) enum HeadlineGroup {
     Safety,
     /// The headline is shown while a liveness violation or an internal error lasts.
     Ongoing,
-    /// The headline is shown while a failure detector is wrong, in a protocol without a leader.
+    /// The headline reports a failure detector's mistake. It is shown while the mistake lasts, and
+    /// only in protocols without a leader.
     Detector,
 }
 
@@ -161,8 +163,8 @@ pub(crate) fn all() -> impl Iterator<Item = PropertyNames> {
 /// fault → error → failure explanation.
 pub(crate) fn error_name(id: &'static str) -> &'static str {
     match id {
-        // Readers would take "gray failure" and "overloaded" for the client-visible failure. Use
-        // names that describe the node's internal error instead.
+        // The ids "gray failure" and "overloaded" sound like client-visible failures. In the
+        // "error" step, use names that describe the node's internal state instead.
         "gray failure" => "undetected errors",
         "overloaded" => "saturation",
         id => for_property(id).violation,

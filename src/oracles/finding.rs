@@ -102,9 +102,9 @@ impl Finding {
         self.property == other.property && self.subject == other.subject
     }
 
-    /// Returns whether an oracle reported this finding. Other findings are created by the cause
-    /// analysis. A finding of severity `Breach` always counts, because it may come from a custom
-    /// oracle that is not in the built-in catalogue.
+    /// Returns whether this finding came from an oracle, as opposed to the cause analysis. Any
+    /// finding of severity `Breach` is assumed to, since its property may belong to a custom oracle
+    /// that the built-in catalogue does not list.
     pub(crate) fn is_from_oracle(&self) -> bool {
         self.grade == Severity::Breach || super::find(self.property).is_some()
     }
@@ -207,8 +207,8 @@ pub struct Verdict {
     pub state: State,
     /// Time of the first violation.
     pub at: Option<Instant>,
-    /// The first violation that the oracle reported. If it reported none, this may be a violation
-    /// that exists only because time has passed, such as an overdue request.
+    /// The first violation that the oracle reported. If there was none, this holds any violation
+    /// that arose only because time passed, such as an overdue request.
     pub first: Option<Finding>,
     /// Total number of findings.
     pub count: u64,

@@ -41,8 +41,8 @@ impl<'a> Evidence<'a> {
         if self.finding.subject == Subject::World {
             return BTreeSet::new();
         }
-        // If one read violated linearizability, exclude the other requests that wrote or read the
-        // value it returned. They behaved correctly.
+        // If a single read is at fault, keep it but exclude the other requests that wrote or read
+        // the same value. Those requests behaved correctly.
         let read = self.bad_read();
         let is_disputed = |record: &&&Record| {
             read.is_none_or(|read| read.id == record.id || value(read) != value(record))
@@ -61,9 +61,9 @@ impl<'a> Evidence<'a> {
         let mut nodes = Vec::new();
         for record in &self.records {
             match record.what {
-                // An earlier commit in the evidence only proves that the entry was committed, so
-                // skip the node that made it. Keep that node if the finding is about conflicting
-                // decisions for a slot.
+                // Skip a node that appears in the evidence only for an earlier commit of the entry:
+                // it did nothing wrong. The exception is a finding about conflicting decisions for
+                // a slot, which concerns both deciding nodes.
                 EventKind::Noted(ProtocolEvent::Decided { .. })
                     if record.id != event && !matches!(subject, Subject::Slot(_)) => {}
                 EventKind::Noted(ProtocolEvent::Voted { candidate, .. }) => nodes.push(candidate),
@@ -92,8 +92,8 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether a client read a value that no client had written.
     pub(crate) fn is_invented_value(&self) -> bool {
-        // Only this kind of violation cites a single record, the read itself. Every other
-        // linearizability violation cites at least two requests.
+        // A read of a never-written value is the only linearizability violation whose evidence is a
+        // single record (the read). All others cite at least two requests.
         self.finding.evidence.len() == 1
     }
 }

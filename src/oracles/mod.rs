@@ -192,7 +192,7 @@ pub struct Kind {
 }
 
 impl Kind {
-    /// Returns a signal that a violation starts at `record`.
+    /// Creates the signal that reports the start of a violation at `record`.
     pub fn raised(
         &self,
         record: &Record,
@@ -218,7 +218,7 @@ impl Kind {
         Finding { property: self.property, grade: self.grade, subject, at, event, evidence, text }
     }
 
-    /// Returns a signal that a violation ends at `record`.
+    /// Creates the signal that reports the end of a violation at `record`.
     pub fn cleared(&self, record: &Record, subject: Subject) -> Signal {
         let property = self.property;
         Signal::Cleared { property, subject, at: record.at, event: record.id }
@@ -251,8 +251,9 @@ pub trait Oracle: Send + Sync + Debug {
         self.stalled(now)
     }
 
-    /// Returns a violation that exists at `now` only because time has passed, such as an overdue
-    /// request, and that has not been reported because no trace record has triggered it.
+    /// Returns a violation that arose by `now` only because time passed, such as an overdue
+    /// request. `observe` runs only when a trace record arrives, so it has not reported this
+    /// violation.
     fn unended(&self, _now: Instant) -> Option<Finding> {
         None
     }

@@ -113,8 +113,8 @@ pub struct OracleSet {
 }
 
 impl OracleSet {
-    /// Creates the oracles for the properties in `judged`, in catalogue order, for a cluster of
-    /// `nodes` nodes.
+    /// Creates an oracle for each property named in `judged`, in catalogue order. `nodes` is the
+    /// size of the cluster.
     pub fn new(bounds: &Bounds, nodes: u16, judged: &[&str]) -> OracleSet {
         for name in judged.iter().filter(|name| crate::oracles::find(name).is_none()) {
             log::warn!("no oracle checks the property `{name}`, so it is ignored");

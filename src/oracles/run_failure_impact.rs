@@ -147,7 +147,8 @@ impl FailureImpact {
         alike.fold((0, 0), |(count, all), failure| (count + 1, all + failure.weight))
     }
 
-    /// Returns the count and total weight of the `findings` that also occur in this run.
+    /// Looks for each of `findings` among this run's failures, and returns the count and total
+    /// weight of the matches.
     pub fn same<'a>(&self, findings: impl Iterator<Item = &'a Finding>) -> (u32, u32) {
         // Match slow and failed requests by request ID alone, ignoring the violated property. A
         // request that is slow in one run may fail outright in another.

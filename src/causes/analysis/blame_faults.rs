@@ -86,8 +86,9 @@ pub(super) fn find_causes(
         return Ok(Some(Causes::new()));
     }
     let scale = HarmScale { with_all_faults, without_faults };
-    // The faults in `proposed` usually include every cause. Check that with two reruns, one without
-    // them and one with only them, to avoid testing each other fault separately.
+    // `proposed` (the faults that the trace points to) usually includes every cause. Confirm that
+    // with two reruns, one without those faults and one with only them. The other faults then need
+    // no individual tests.
     let named: BTreeSet<FaultId> = proposed.iter().copied().collect();
     let others: BTreeSet<FaultId> = all.difference(&named).copied().collect();
     let suffice = !scale.persists(without(&named)?) && scale.persists(without(&others)?);

@@ -72,8 +72,9 @@ impl CauseAnalysis {
                 return false;
             };
             let around = (Instant(failure.at.0.saturating_sub(GRACE.0)), failure.at + GRACE);
-            // The baseline rerun (without the causing faults) stops at `target.until`. It therefore
-            // cannot show whether a later failure of another kind depends on those faults.
+            // The baseline rerun, which omits the faults found to be causes, stops at
+            // `failure_window.until`. It therefore cannot show whether a later failure of another
+            // kind depends on those faults.
             let is_later =
                 failure.at > self.failure_window.until && Some(harm) != Harm::of(&self.finding);
             let is_own = failure.same(&self.finding) || is_later && self.is_aftermath(failure);
@@ -161,9 +162,9 @@ impl CauseAnalysis {
             &group,
         );
         let dated = |step: &select_relevant::Step<'_>| {
-            // Move the error's time up to the start of its fault, so that the timeline lists the
-            // fault first. Otherwise a delayed message would appear at its send time, which can
-            // precede the fault that delayed it.
+            // Date the error no earlier than the start of its fault, so that the timeline lists the
+            // fault first. A delayed message, for example, may have been sent before the fault that
+            // delayed it began.
             let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
             let error = narrator.to_finding(step);
             (

@@ -24,15 +24,16 @@ fn is_worse(rerun: &HarmLog, original: &HarmLog, is_outage: bool) -> bool {
 }
 
 impl CauseAnalysis {
-    /// Returns how often `mechanism` contained an error in the rerun without the causing faults.
+    /// Returns how often `mechanism` contained an error in the baseline rerun, which omits the
+    /// faults found to be causes.
     fn baseline_count(&self, mechanism: &str) -> u32 {
         let baseline = self.results.get(&RerunPurpose::Baseline);
         baseline.and_then(|(answer, _)| answer.ruled.get(mechanism)).copied().unwrap_or(0)
     }
 
-    /// Returns whether the finding only reflects normal operation. That is the case if it reports a
-    /// mechanism that cannot be disabled, and the mechanism acts more than half as often in the
-    /// rerun without the faults as in the original run.
+    /// Returns whether the finding only shows a mechanism doing its routine work, regardless of the
+    /// faults. This requires a mechanism that cannot be disabled. In the rerun without the faults,
+    /// it must act more than half as often as in the original run.
     pub fn is_of_every_day(&self) -> bool {
         let by = self.finding.property;
         let here = self
@@ -47,9 +48,9 @@ impl CauseAnalysis {
     /// Returns the mechanisms that contained effects of the faults reported as causes.
     pub(super) fn credited_mechanisms(&self, original: &OriginalRun) -> Vec<ContainmentEvent> {
         let (named, harm) = (self.blamed_faults(original), Harm::of(&self.finding));
-        // Decide which mechanisms the explanation may say contained the fault. After a safety
-        // violation, none may. After an outage, a rerun must be able to test the mechanism, except
-        // that a quorum also counts if requests were only slow.
+        // Decide which mechanisms the explanation may credit with containing the fault. Credit none
+        // after a safety violation. After an outage, credit only those that a rerun can test. If
+        // requests were merely slow, also credit the quorum.
         let is_creditable = |stopped: &ContainmentEvent| match harm {
             None => {
                 let by = stopped.containment.by;
@@ -70,8 +71,8 @@ impl CauseAnalysis {
                 && (stopped.faults.is_empty() || is_caused(stopped))
         };
         let mut all = containment::merge_by_mechanism(original.containments.iter().filter(is_ours));
-        // The finding being explained may itself be a containment event. If so, report that event
-        // in place of the earliest one of the same mechanism.
+        // Merging kept only the earliest containment event of each mechanism. If the finding being
+        // explained is itself such an event, report it in place of the earliest one.
         for stopped in &mut all {
             let own = (stopped.containment.by, self.finding.event);
             if let Some(own) = original

@@ -38,7 +38,7 @@ use crate::sim::{EventId, FaultId, Instant, TimedInput, TraceLevel};
 pub struct Progress {
     /// Number of completed runs.
     pub done: u32,
-    /// Estimated total number of runs.
+    /// Estimated total number of simulation runs that the analysis needs.
     pub of: u32,
 }
 
@@ -92,8 +92,8 @@ pub struct CauseAnalysis {
     failure_window: FailureWindow,
     focus: Focus,
     criteria: FindingCriteria,
-    /// The faults that this analysis is meant to explain. If any of them is a cause, the
-    /// explanation leaves out all causes that are not in this set.
+    /// The faults that this analysis should focus on. If at least one of them proves to be a cause,
+    /// the explanation omits all causes outside this set.
     preferred_faults: BTreeSet<FaultId>,
     /// Whether this is a follow-up analysis of failures that an earlier analysis left unexplained.
     /// A follow-up ignores failed requests when it measures slow or partial responses, because the
@@ -224,8 +224,8 @@ impl CauseAnalysis {
     }
 
     /// Advances the replay that regenerates discarded trace records, and returns the number of
-    /// events simulated. A first pass collects the records around the finding, and a second
-    /// measures the run.
+    /// events simulated. The replay runs twice: first to collect the records around the finding,
+    /// then to measure the harm to clients and the abnormal conditions.
     fn advance_replay(&mut self, mut recall: Box<TraceReplay>, events_max: u64) -> u64 {
         let TraceReplay { run, records, measurements } = &mut *recall;
         let (spent, is_done) =
@@ -354,8 +354,8 @@ impl CauseAnalysis {
                 &size,
             );
         }
-        // An internal error has no client-visible harm to measure, so check instead whether each
-        // rerun reproduces the error.
+        // The finding is an internal error, so there is no client-visible harm to compare. Instead,
+        // check whether each rerun reproduces the error.
         let proposed: Vec<Suspect> = proposals.rev().map(|it| (it.fault, it.strength)).collect();
         let shows = |omitted: &BTreeSet<FaultId>| {
             let answer = result(&Omission::Faults(omitted.clone()));
@@ -365,9 +365,9 @@ impl CauseAnalysis {
             necessary_faults::decide(suspects, shows).map_err(|it| Omission::Faults(it.0))
         };
         match decide(&proposed)? {
-            // None of the faults that the trace points to is a cause, so test the most recent
-            // faults. The trace can miss a fault: if two partitions cut the same link, it may blame
-            // only one.
+            // Reruns ruled out every fault that the trace points to, so test the most recent faults
+            // instead. The trace can miss a cause: if two partitions cut the same link, it may
+            // blame only one of them.
             Some(causes) if causes.is_empty() && all.len() > proposed.len() => {
                 let recent = all.iter().rev().take(blame_faults::SUSPECTS_MAX);
                 decide(&recent.map(|fault| (*fault, Strength::Strong)).collect::<Vec<_>>())

@@ -42,9 +42,10 @@ impl FailureWindow {
                 };
                 FailureWindow::around(counted, extents.fold((cutoff, cutoff), join), end)
             }
-            // For a safety violation or a stall, any violation of the same property counts as a
-            // recurrence. Extend the window to the end of the run, but start it after earlier
-            // violations, which are explained separately.
+            // For a safety violation or a stall, any violation of the same property in a rerun
+            // counts as a recurrence, up to the end of the run. The window starts after the
+            // original run's earlier violations of that property, because those get their own
+            // explanations.
             Some(_) => {
                 let raised = session.signals().filter_map(Signal::raised);
                 let earlier = raised.filter(|it| Harm::of(it) == harm && it.at < before(cutoff));

@@ -276,8 +276,8 @@ fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
         }
         FaultPrimitive::Lie { .. } => Impairment::Byzantine,
         FaultPrimitive::Omit { rate, .. } if *rate != Rate::ALWAYS => Impairment::LosesMessages,
-        // A link fault impairs no particular node if both ends have equally many members, or if one
-        // end contains no cluster nodes (only clients, for example).
+        // A link fault lies between two groups, `from` and `to`. Blame no node if the groups are
+        // the same size, or if one has no cluster nodes (only clients, for example).
         FaultPrimitive::Link { from, to, .. }
             if from.members().len() == to.members().len()
                 || [from, to].iter().any(|end| end.members().iter().all(|it| !it.is_node())) =>

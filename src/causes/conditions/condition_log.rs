@@ -67,9 +67,9 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
-    /// Returns the size of this condition between `begin` and `end`. For a lasting state, that is
-    /// its duration in microseconds. For a recurring event, it is the number of occurrences times
-    /// 1000.
+    /// Measures how much of this condition falls between `begin` and `end`. A lasting state is
+    /// measured by its duration in microseconds, and a recurring event by 1000 times its number of
+    /// occurrences.
     pub fn extent(&self, (begin, end): (Instant, Instant)) -> u64 {
         let until = self.until.unwrap_or(end);
         if self.since > end || until < begin {

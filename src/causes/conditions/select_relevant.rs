@@ -12,8 +12,9 @@ use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
 use super::condition_log::{Condition, ConditionLog};
 use crate::sim::{Address, EventId, FaultId, Instant};
 
-/// Returns how many steps a failure's explanation may have once a step of this importance has been
-/// added. Less important steps have a lower limit, so they appear only in short explanations.
+/// Returns the length limit for adding a step of this importance to a failure's explanation. The
+/// step is added only if the explanation has fewer steps than this, so minor steps appear only in
+/// short explanations.
 const fn steps_max(importance: Importance) -> usize {
     match importance {
         Importance::Key => 6,
@@ -26,8 +27,8 @@ const STEPS_PER_KIND_MAX: usize = 2;
 /// An abnormal condition is blamed on the faults only if it is more than this many times as long,
 /// or as frequent, as in the rerun without them.
 const EXCESS_FACTOR: u64 = 2;
-/// If two explanation steps are of the same kind, the lower-ranked one is dropped when the other
-/// lasted longer, or occurred more often, by more than this factor.
+/// An explanation omits a step if a higher-ranked step of the same kind is more than this many
+/// times as long or as frequent.
 const DOMINANCE_FACTOR: u64 = 4;
 
 /// The failure to explain.
@@ -70,8 +71,8 @@ impl<'a> Step<'a> {
     }
 
     /// Iterates over the logged conditions that count as occurrences of this explanation step. For
-    /// a recurring event, such as a dropped message, all of the step's conditions count. For a
-    /// lasting state, only those with the same `Fact` as the most relevant condition count.
+    /// a recurring event, such as a dropped message, these are all of the step's conditions. For a
+    /// lasting state, such as a lost quorum, they are the repeats of `primary_condition`.
     pub fn occurrences(&self) -> impl Iterator<Item = &'a Condition> {
         let main = self.primary_condition();
         self.conditions.iter().copied().filter(move |it| main.count > 0 || it.fact == main.fact)
@@ -202,12 +203,13 @@ impl Failure<'_> {
         let (_, (explains, _)) = kind.id_and_relevance();
         let fits =
             explains == self.class || [explains, self.class].contains(&ExplainedFailures::Both);
-        // Skip conditions about a single request when explaining many failed requests. Also skip
-        // states that ended at the instant they began.
+        // Skip a condition that concerns one request if the failure consists of many failed
+        // requests. Also skip a state that had zero duration.
         let is_one_of_many = kind.is_evidence() && !self.is_single_violation;
         let is_empty = condition.count == 0 && condition.until == Some(condition.since);
         let place = (condition.fact.node, condition.fact.peer);
-        // Skip conditions that predate the first causing fault or that stem from another fault.
+        // Skip a condition that began before the first fault blamed for the failure, or that an
+        // unrelated fault caused.
         let is_unrelated = self.causes.is_some_and(|causes| {
             !causes.0.is_empty() && condition.observed < self.lead_up.0
                 || condition.fact.fault.is_some_and(|fault| !causes.0.contains(&fault))

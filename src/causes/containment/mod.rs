@@ -42,8 +42,8 @@ const FAULTS_MAX: usize = 64;
 #[derive(Clone, Debug)]
 pub(super) struct ContainmentEvent {
     pub containment: Containment,
-    /// The faults that caused the contained error. Empty if the trace shows no such fault; the
-    /// event is then listed only because it involves a node that had an error at the time.
+    /// The faults that caused the contained error. Empty if the trace shows none. In that case, the
+    /// event was kept only because one of its nodes had an error at the time.
     pub faults: Vec<FaultId>,
     /// Number of times that the mechanism contained such an error.
     pub occurrences: u32,
@@ -51,8 +51,8 @@ pub(super) struct ContainmentEvent {
     pub enabled_by: Option<FaultId>,
 }
 
-/// Mechanisms that leave no trace event, and so are credited only if a rerun without them has more
-/// failures.
+/// Fault-tolerance mechanisms that leave no event in the trace. An explanation says that one of
+/// them helped only if a rerun without it has more failures.
 const PRESUMED_MECHANISMS: [&str; 4] = ["backoff", "jitter", "anti-affinity", "staggered versions"];
 
 impl ContainmentEvent {
@@ -80,8 +80,8 @@ impl ContainmentEvent {
         }
     }
 
-    /// Returns whether the mechanism leaves no trace event, and so is credited only if a rerun
-    /// without it has more failures.
+    /// Returns whether the mechanism leaves no event in the trace. An explanation says that such a
+    /// mechanism helped only if a rerun without it has more failures.
     pub fn is_presumed(&self) -> bool {
         PRESUMED_MECHANISMS.contains(&self.containment.by)
     }
@@ -167,8 +167,9 @@ pub(super) fn find(
     let over = last.map_or(Instant::ZERO, |record| record.at);
     let mut error_periods = BTreeMap::new();
     for Condition { fact, since: began, until, .. } in errors {
-        // Treat the error as lasting until `GRACE` after both it and the faults have ended. A
-        // mechanism that repairs the damage in that time still counts as containing the error.
+        // Extend the error's period to `GRACE` after the error or the last fault ended, whichever
+        // is later. A mechanism that repairs the damage shortly afterwards then still counts as
+        // containing the error.
         let ended = until.map_or(Instant(u64::MAX), |until| until.max(over) + GRACE);
         for who in fact.node.into_iter().chain(fact.peer) {
             let (since, until) = error_periods.entry(who).or_insert((*began, ended));
@@ -266,7 +267,7 @@ impl ContainmentSearch<'_> {
     }
 
     /// Returns the faults that `record` causally depends on, including through dropped messages.
-    /// The event that started a timer is not followed, except for retry timers.
+    /// For a timer expiry, ignores the event that started the timer, unless it is a retry timer.
     fn causing_faults(&self, record: &Record) -> FaultSet {
         if let Some(fault) = self.index.levers.get(&record.id) {
             let place = self.suspects.iter().position(|suspect| suspect == fault);
@@ -355,8 +356,8 @@ impl ContainmentSearch<'_> {
             })
     }
 
-    /// Returns whether the containment event `record` masked a crash of node `from`, as opposed to
-    /// rejecting a message from that node.
+    /// Returns whether the mechanism reported in `record` acted because node `from` had crashed,
+    /// and not because `from` had sent a bad message.
     fn masks_crash(&self, record: &Record, from: Address) -> bool {
         let cause = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let spoke = |cause: &Record| match cause.what {
@@ -383,9 +384,9 @@ impl ContainmentSearch<'_> {
         })
     }
 
-    /// Returns the faults whose effects the mechanism `by` contained, in cases where the trace
-    /// records no causal link. Those effects are updates missed during downtime, messages lost in a
-    /// partition, and timestamps from a skewed clock.
+    /// Returns the faults whose effects the mechanism `by` contained, when the trace does not link
+    /// them to it. For example, catch-up repairs the updates that a node missed while it was down.
+    /// Other such effects are messages lost in a partition and timestamps from a skewed clock.
     fn hidden_causes(&self, by: &str, who: Address, from: Address) -> FaultSet {
         let known = match by {
             "catch-up" | "reconciliation" => self.missed_updates.get(&who),
@@ -422,13 +423,13 @@ impl ContainmentSearch<'_> {
         }
     }
 
-    /// Credits the quorum for a decision reached although a fault kept a peer from receiving the
-    /// proposal.
+    /// Records that a quorum masked a fault, if `who` decided `slot` although the fault kept a peer
+    /// from receiving the proposal.
     fn on_decided(&mut self, record: &Record, who: Address, slot: u64) {
         let appended = self.appended.get(&(who, slot)).copied();
-        // Find when replication of the entry began: when `who` appended it, or else one
-        // `ROUND_DURATION` ago. Use that fallback only if a peer's message triggered the decision,
-        // since otherwise no votes were counted.
+        // Find when replication of the entry began. Normally that is when `who` appended it. If
+        // `who` never did, assume one `ROUND_DURATION` ago, provided that a peer's message
+        // triggered the decision. Without such a message, no quorum was involved.
         let told = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let is_from_peer = told.is_some_and(
             |told| matches!(told.what, EventKind::Delivered { from, .. } if from.is_node()),
@@ -436,9 +437,9 @@ impl ContainmentSearch<'_> {
         let lately = is_from_peer.then(|| Instant(record.at.0.saturating_sub(ROUND_DURATION.0)));
         let Some(since) = appended.or(lately) else { return };
         let Some(dropped_requests) = self.dropped_requests.get(&who) else { return };
-        // Select the dropped messages whose recipient may still lack the entry. Skip a drop older
-        // than `ROUND_DURATION` if `who` has reached that peer since, because the peer may then
-        // have been part of the quorum.
+        // Select the dropped messages whose recipient may still lack the entry. Ignore a drop if it
+        // is older than `ROUND_DURATION` and a later message from `who` reached the same peer. That
+        // peer may have been part of the quorum.
         let round = Instant(record.at.0.saturating_sub(ROUND_DURATION.0));
         let lacks = |(_, at, peer, _): &&(EventId, Instant, Address, FaultSet)| {
             *at >= round || self.last_delivery.get(&(who, *peer)).is_none_or(|heard| heard < at)
@@ -455,9 +456,9 @@ impl ContainmentSearch<'_> {
                 peers.push(*peer);
             }
         }
-        // Report that a quorum masked the fault only if at most half of the nodes missed messages.
-        // If more did, the rest are no quorum, so some of them must have received the entry another
-        // way.
+        // Credit the quorum with masking the fault only if at most half of the nodes missed
+        // messages. Otherwise the remaining nodes are too few for a quorum, so some of `peers` must
+        // have received the entry another way.
         let nodes = self.index.states.len();
         if fault_set != 0 && peers.len() * 2 <= nodes {
             peers.sort_unstable();
@@ -489,8 +490,8 @@ impl ContainmentSearch<'_> {
         }
     }
 
-    /// Handles client-side containment: a successful retry, or an attempt that was blocked or
-    /// rerouted.
+    /// Records the errors that a client contained, by retrying successfully or by blocking or
+    /// rerouting an attempt.
     fn on_client_event(&mut self, record: &Record, note: &ClientReport, fault_set: FaultSet) {
         if let ClientReport::Judged { node, healthy: false, by } = note {
             self.on_marked_unhealthy(record, *node, by, fault_set);

@@ -49,9 +49,9 @@ impl fmt::Display for RunVariant {
 }
 
 impl RunVariant {
-    /// Lists the variants that the user can compare with the current run. Each one omits a recent
-    /// fault, toggles a mechanism, uses another algorithm, or applies a change that the incident
-    /// file suggests or that `asked` lists.
+    /// Lists the variants that the user can compare with the current run. A variant omits a recent
+    /// fault, toggles a mechanism, uses another algorithm, or changes a setting. The setting
+    /// changes come from `asked` and from the scenario's incident file.
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
         let faults = session.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {

@@ -113,8 +113,8 @@ impl Comparison<'_> {
             self.harm_amounts(harm).fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
         let agreeing =
             self.harm_amounts(harm).filter(|(before, after)| after < before).count() as u64;
-        // If the change leaves more requests pending at the end of the run, count those as harmed.
-        // The change has only postponed their failure.
+        // If more requests are still pending at the end of the run with the change than without it,
+        // count the extra ones as harmed. The change has only postponed their failure.
         let unfinished = |runs: &[HarmLog]| runs.iter().map(|run| run.unfinished).sum::<u64>();
         let postponed = unfinished(self.after).saturating_sub(unfinished(self.before));
         let after = after + if harm.is_per_request() { postponed } else { 0 };
@@ -131,8 +131,8 @@ impl Comparison<'_> {
         let mut effects = vec![self.effect(harm)];
         let others = [Harm::Failed, Harm::Partial, Harm::Slow].into_iter().filter(|it| *it != harm);
         effects.extend(others.filter_map(|other| self.clear_effect(other)));
-        // Also report the harm that remains with the change. After fixing a stall, some requests
-        // may still fail. After fixing failed requests, many may be slow instead.
+        // Also report any harm that remains despite the change. A change that ends a stall may
+        // leave some requests failing, and one that prevents failed requests may leave many slow.
         let is_stall = matches!(harm, Harm::Stalled(_));
         let rest = self.effect(if is_stall { Harm::Failed } else { Harm::Slow });
         let remains = rest.after * 50 > rest.before
@@ -141,9 +141,9 @@ impl Comparison<'_> {
             effects.push(Effect { before: rest.after, ..rest });
         }
         let still_fails = remains && is_stall;
-        // Reject a change that increases any harm more serious than `limit`, which is normally the
-        // harm being fixed. If the change only makes a safety violation less likely, choose `limit`
-        // so that more failed requests also disqualify it.
+        // Reject a change that increases any harm more serious than `limit`. Normally `limit` is
+        // the harm being fixed. For a change that only makes a safety violation rarer, it is
+        // `Harm::Partial`, so that causing more failed requests also disqualifies the change.
         let limit =
             if harm.is_unsafe() && class == SafetyEffect::Tuning { Harm::Partial } else { harm };
         let is_worse = |effect: &Effect| effect.harm < limit && effect.after > effect.before;

@@ -23,10 +23,10 @@ pub const FUTURES: u32 = 12;
 const INITIAL_SAMPLES: u64 = 10;
 /// Maximum number of times to bisect the interval in which the failure probability rises most.
 const BISECTIONS_MAX: u32 = 4;
-/// Maximum time before the finding at which the failure probability is estimated.
+/// The first probability sample is taken at most this long before the finding.
 const LOOKBACK_MAX: Span = Span::secs(3);
-/// How long before the first fault the first probability estimate is made. `LOOKBACK_MAX` takes
-/// precedence.
+/// The first probability sample is taken this long before the first fault, but no more than
+/// `LOOKBACK_MAX` before the finding.
 const LEAD_TIME: Span = Span::millis(100);
 /// Minimum interval worth bisecting: no probability sample is added between two that are at most
 /// this far apart.
@@ -35,7 +35,8 @@ const INTERVAL_MIN: Span = Span::millis(1);
 /// The failure probability at one sample time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProbabilitySample {
-    /// The simulated time from which the run was continued with other seeds.
+    /// The sample time: reruns follow the original run up to this time, and then continue with
+    /// other random seeds.
     pub at: Instant,
     /// Number of reruns made from this sample time, each with a different seed.
     pub of: u32,
@@ -154,8 +155,9 @@ impl FailureProbability {
     }
 
     fn largest_rise(&self) -> Option<(usize, u32)> {
-        // The rise at sample `k` is the lowest failure count from `k` onwards, minus the count at
-        // `k - 1`. Using the lowest count keeps a temporary peak from looking like a lasting rise.
+        // Measure the rise at sample `k` from the failure count at `k - 1` to the lowest count at
+        // `k` or later. Taking the lowest count keeps a temporary peak from looking like a lasting
+        // rise.
         let stays =
             |k: usize| self.samples[k..].iter().map(|sample| sample.probability.failed).min();
         let rise = |k: usize| {

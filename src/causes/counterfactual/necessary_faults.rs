@@ -30,8 +30,9 @@ const SETS_MAX: usize = 3;
 /// ordered least likely first.
 pub type Suspect = (FaultId, Strength);
 
-/// Returns the candidates that are causes, or `None` if a rerun with all of them does not reproduce
-/// the finding. `ask` returns how closely the finding is reproduced without the given faults.
+/// Returns the candidate faults in `suspects` that caused the finding. Returns `None` if a rerun
+/// with all faults does not reproduce the finding. `ask` takes a set of faults to omit, and returns
+/// how closely that rerun reproduces the finding.
 ///
 /// # Errors
 /// Returns the rerun that is needed before the search can continue.
@@ -60,8 +61,8 @@ pub fn decide(
     for _ in 0..SETS_MAX {
         let left = |fault: &&FaultId| !causes.contains_key(*fault);
         let rest: BTreeSet<FaultId> = candidates.iter().filter(left).copied().collect();
-        // Stop early if the trace links the remaining candidate faults only weakly to the finding,
-        // and the strongly linked causes found so far already explain it.
+        // Stop early if the causes found so far explain the finding and the trace supports them
+        // strongly, while it supports every remaining candidate only weakly.
         let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
         if !rest.iter().any(is_strong) {
             let minimal = |(fault, how): (&FaultId, &Confirmed)| {
@@ -86,8 +87,9 @@ pub fn decide(
     Ok(Some(causes))
 }
 
-/// Omits each strong candidate fault on its own, and returns those without which the rerun
-/// reproduces the finding less closely or not at all.
+/// Returns the faults that are necessary for the finding: omitting just that fault makes the rerun
+/// reproduce the finding less closely, or not at all. Tests only the faults in `suspects` that the
+/// trace links strongly to the finding.
 ///
 /// # Errors
 /// Returns the rerun that is needed before the search can continue.
@@ -105,8 +107,8 @@ pub fn each_alone(
     Ok(causes)
 }
 
-/// Removes faults one at a time as long as the finding persists, and returns those that could not
-/// be removed.
+/// Returns a minimal set of faults that still reproduces the finding. It tries omitting the faults
+/// one at a time, and keeps each one that the finding needs.
 fn minimal_set(
     suspects: &[Suspect],
     rest: &BTreeSet<FaultId>,
@@ -131,9 +133,9 @@ fn minimal_set(
     Ok(needed)
 }
 
-/// Returns how closely the finding must recur in a rerun without a fault to rule that fault out as
-/// a cause. This is normally `level`. For a fault that the trace links only weakly to the finding,
-/// a similar finding (`Shows::Alike`) is enough.
+/// Returns the match needed to rule out a fault as a cause, that is, how closely a rerun without
+/// the fault must reproduce the finding. A fault that the trace links strongly to the finding needs
+/// `level`. A weakly linked one needs at most `Shows::Alike` (a similar finding).
 fn required_match(strength: Strength, level: Shows) -> Shows {
     match strength {
         Strength::Strong => level,
@@ -151,8 +153,8 @@ mod tests {
         (1..=count).map(|k| (FaultId(k), STRONG)).collect()
     }
 
-    /// Runs `decide` on faults 1 to `count` and returns the causes. `comes` stands in for a rerun:
-    /// given a test for whether a fault is present, it returns whether the finding occurs.
+    /// Runs `decide` on faults 1 to `count` and returns the causes. `comes` is a mock rerun that
+    /// returns whether the finding occurs. Its argument tells it whether a given fault is present.
     fn causes(count: u32, comes: impl Fn(&dyn Fn(u32) -> bool) -> bool) -> Vec<(u32, Confirmed)> {
         let ask = |gone: &BTreeSet<FaultId>| {
             let there = comes(&|k| !gone.contains(&FaultId(k)));

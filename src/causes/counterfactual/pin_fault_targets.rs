@@ -118,8 +118,8 @@ fn widen(plan: &mut Plan, nodes: u16) {
     for (_, primitive) in &mut plan.steps {
         let (one, two) = primitive.groups_mut();
         for target in std::iter::once(one).chain(two) {
-            // Widen the fault's original targets to the majority `within`. If the fault is a
-            // partition, its other side becomes `outside`, the remaining nodes.
+            // Replace the fault's original targets with `within`, a majority that includes them.
+            // The other side of a partition becomes `outside`, the remaining nodes.
             let group = if target.members() == targets { within } else { outside };
             *target = NodeSelector::Only(group.to_vec());
         }
@@ -151,16 +151,16 @@ fn pin_plan(plan: &Plan, at: Instant, applied: &[(Instant, FaultPrimitive)]) -> 
     let planned = |after: Span| begins.contains(&after) || follow.contains(&after);
     let steps = applied.iter().map(|(when, primitive)| {
         let after = when.since(at);
-        // If this step ran at an unplanned time, it had waited for a leader to be elected. Schedule
-        // it 1 µs later, because a scheduled input runs before other events with the same timestamp
-        // and would otherwise precede the election.
+        // A step that ran at an unplanned time was waiting for a leader to be elected. Schedule it
+        // 1 µs later so that it still follows the election: at equal timestamps, scheduled inputs
+        // run before all other events.
         let after = if planned(after) { after } else { after + Span(1) };
         (StartCondition::After(after), primitive.clone())
     });
     let mut steps: Vec<(StartCondition, FaultPrimitive)> = steps.collect();
     if plan.guard.is_some() {
-        // This fault is a staged rollout, which may have been halted at an unhealthy node. Keep its
-        // remaining steps, because the rollout may continue in a rerun.
+        // A plan with a `guard` is a staged rollout, which halts at an unhealthy node. Keep the
+        // steps that were never applied, because the rollout may get further in a rerun.
         let came = steps.len();
         steps.extend(plan.steps.iter().skip(came).cloned());
     }

@@ -48,8 +48,9 @@ pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
 /// scenario of `session`.
 pub(super) fn candidate_changes(session: &Session, written: &Scenario) -> Vec<Change> {
     let mut switches = session.trial(Vec::new(), TraceLevel::Nothing).world().scene().switches;
-    // The simulator lists some feature toggles only after a relevant fault has been injected.
-    // `switches` comes from a run with no faults, so add those toggles here.
+    // `switches` lists the feature toggles of a run with no faults. Add `WATCHDOG` and
+    // `INBOX_FIRST` if they apply, because the simulator lists them only after a relevant fault has
+    // been injected.
     if hampers_disks(written) && !switches.iter().any(|(name, _)| *name == WATCHDOG) {
         switches.push((WATCHDOG, false));
     }
@@ -75,8 +76,9 @@ pub(super) fn candidate_changes(session: &Session, written: &Scenario) -> Vec<Ch
         }
         _ => true,
     });
-    // If the nodes can be spread across zones, do not suggest adding nodes: while one zone holds a
-    // majority, that only moves the risk to another zone.
+    // If spreading the nodes across zones is an option, do not also suggest adding nodes. As long
+    // as some zone holds a majority, adding nodes only changes which zone's failure stops the
+    // cluster.
     if changes.contains(&Change::Spread) {
         changes.retain(|change| !matches!(change, Change::Nodes(_)));
     }

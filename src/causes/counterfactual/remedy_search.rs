@@ -22,8 +22,8 @@ use crate::oracles::client_harm::{Harm, HarmLog};
 use crate::oracles::run_failure_impact::GIVEN_UP;
 use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
-/// Limits the length of a rerun, as a multiple of the original run's event count. `EVENTS_MARGIN`
-/// is added to the limit, because an original run that stalled has few events.
+/// A rerun may simulate at most this many times the original run's number of events, plus
+/// `EVENTS_MARGIN`. The margin is needed because an original run that stalled has few events.
 const EVENTS_FACTOR: u64 = 4;
 const EVENTS_MARGIN: u64 = 300_000;
 /// Number of events that each phase of the remedy search (trying changes, then confirming them) may
@@ -34,9 +34,8 @@ const CANDIDATES_MIN: u64 = 6;
 /// Maximum number of candidate remedies to confirm with more seeds, for each kind of harm (such as
 /// failed requests).
 const SHORTLIST_MAX: u64 = 6;
-/// Number of seeds used to confirm a remedy. The first entry applies if the run has no safety
-/// violation, and the second if it has one. The third applies if few seeds reproduce that
-/// violation.
+/// Number of seeds used to confirm a remedy, in three cases: the run has no safety violation; it
+/// has one; it has one that few seeds reproduce.
 const SEEDS: [u64; 3] = [5, 10, 30];
 /// Maximum number of fixes reported for one failure.
 const FIXES_MAX: usize = 3;
@@ -79,7 +78,8 @@ pub struct Remedy {
     /// Weighted number of failures in the rerun with this change. A slow response counts as 1, and
     /// any other failure as 4.
     pub price: u32,
-    /// The safety properties that the change violates, if the original run violates none.
+    /// The safety properties that are violated in the rerun with this change. Empty if the original
+    /// run already violates one.
     pub breaks: Vec<&'static str>,
     /// Whether the change can be recommended: several seeds confirm it, and it is safe.
     pub is_apt: bool,
@@ -99,8 +99,8 @@ pub struct Remedies {
     /// Each candidate change, with the client-visible harm in its reruns, one log per seed. The
     /// first entry is the unchanged baseline.
     candidates: Vec<(Option<Change>, Vec<HarmLog>)>,
-    /// Indexes in `tried` of the changes whose effect is not fully known, because a rerun hit the
-    /// event limit.
+    /// Indexes in `candidates` of the changes whose effect is not fully known, because a rerun hit
+    /// the event limit.
     truncated: BTreeSet<usize>,
     running: Option<Box<(usize, IncrementalRun, HarmLog)>>,
 }
@@ -166,8 +166,8 @@ impl Remedies {
         Progress { done, of: done + missing.sum::<u32>() }
     }
 
-    /// Lists the candidate changes that need more reruns, as (index in `tried`, number of reruns
-    /// still needed).
+    /// Lists the candidate changes that need more reruns, as (index in `candidates`, number of
+    /// reruns still needed).
     fn pending_reruns(&self) -> Vec<(usize, usize)> {
         let untried =
             (0..self.candidates.len()).filter(|index| self.candidates[*index].1.is_empty());
@@ -274,11 +274,12 @@ impl Remedies {
         let hit = hit.collect::<BTreeSet<_>>().len();
         let nature = match change {
             _ if self.truncated.contains(&index) => return None,
-            // Do not suggest adding nodes if the cluster is already large enough to tolerate the
-            // `hit` nodes that the faults affected.
+            // `hit` is the number of nodes that the faults affected. Do not suggest adding nodes if
+            // the cluster already tolerates that many being down.
             Change::Nodes(_) if hit <= usize::from(down) => return None,
-            // If the faults affect more nodes than even the enlarged cluster's Byzantine limit,
-            // classify adding nodes as `Tuning`: it makes the violation rarer but not impossible.
+            // If even the enlarged cluster tolerates fewer Byzantine nodes than the faults
+            // affected, adding nodes only makes the violation rarer. Classify the change as
+            // `Tuning`, not as a real fix.
             Change::Nodes(_) if harm.is_unsafe() && hit > usize::from(byzantine_max) => {
                 SafetyEffect::Tuning
             }
@@ -291,8 +292,8 @@ impl Remedies {
     pub(crate) fn fixes(&self, chain: &Chain) -> Vec<Fix> {
         let mut fixes: Vec<Fix> =
             (1..self.candidates.len()).filter_map(|it| self.confirmed_fix(chain, it)).collect();
-        // On a tie, rank a specific fix above added redundancy, which helps against almost
-        // anything.
+        // Sort the best fixes first. On a tie, rank added redundancy (such as more nodes) last: it
+        // helps against almost any failure, so a specific fix is more informative.
         fixes.sort_by_key(|fix| {
             let cost: u64 = fix.effects.iter().map(|effect| effect.after).sum();
             (fix.grade, fix.effects[0].after, fix.safety_effect == SafetyEffect::Redundancy, cost)

@@ -19,8 +19,8 @@ use crate::sim::{
     TimedInput, TraceLevel,
 };
 
-/// How much earlier or later than in the original run a finding may occur in a rerun and still
-/// count as the same finding.
+/// A finding in a rerun can match the original finding if it occurs at most this much earlier or
+/// later.
 pub const GRACE: Span = Span::millis(500);
 
 /// The counterfactual question that a rerun answers, which determines how its inputs differ from
@@ -32,7 +32,8 @@ pub enum Question {
     /// Does a similar finding occur without this fault? In this rerun, the other faults resolve
     /// targets such as "the leader" again instead of reusing their original nodes.
     AsWritten(FaultId),
-    /// What fails by the end of the run without these faults?
+    /// The rerun omits these faults and continues to the end of the run, to find which failures
+    /// remain.
     Rest(BTreeSet<FaultId>),
     /// What fails with this mechanism disabled from the start?
     SwitchedOff(&'static str),
@@ -82,8 +83,8 @@ pub struct FindingCriteria {
     /// Start time of the request, if the finding is about one. A request that starts much earlier
     /// in a rerun does not match, since it is waiting for a different reason.
     requested_at: Option<Instant>,
-    /// Earliest time at which a finding in the rerun counts as a match. If the original run had an
-    /// earlier violation with the same property and subject, this is no earlier than its end.
+    /// Earliest time at which a finding in the rerun counts as a match. It excludes any earlier
+    /// violation that the original run had for the same property and subject.
     since: Instant,
     at: Instant,
     /// Latest time at which a finding in the rerun counts as a match.
@@ -128,7 +129,8 @@ impl FindingCriteria {
         FindingCriteria { with_messages: wanted, ..self }
     }
 
-    /// Restricts matches to requests that started at about the time `requested_at`, or later.
+    /// Sets the start time of the request that the original finding is about. A request that starts
+    /// much earlier in the rerun then does not match.
     #[must_use]
     pub fn requested_at(self, requested_at: Option<Instant>) -> FindingCriteria {
         FindingCriteria { requested_at, ..self }
@@ -175,7 +177,7 @@ impl RequestTimes {
         made.map_or(failure.at, |made| failure.at.min(made + self.slo))
     }
 
-    /// Returns the start time of the request, if `subject` is one.
+    /// If `subject` is a request, returns the time at which it started.
     fn started_at(&self, subject: Subject) -> Option<Instant> {
         match subject {
             Subject::Call(client, serial) => self.started.get(&(client, serial)).copied(),
@@ -352,8 +354,8 @@ fn collect_errors(signals: &[Signal], answer: &mut Answer) {
 fn match_containment(sought: &FindingCriteria, record: &Record, answer: &mut Answer) {
     let by = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by, .. }) => by,
-        // Treat a message that was dropped by a fault or a stopped recipient as an error that the
-        // quorum masked. Such a record has a second cause in addition to the send.
+        // Treat a message lost to a fault or a stopped recipient as an error that the quorum
+        // masked. `because` then lists that reason as well as the send, so it has several entries.
         EventKind::Withheld { .. } if record.because.len() > 1 => QUORUM,
         _ => return,
     };
@@ -393,8 +395,8 @@ fn match_signal(
             if finding.at <= sought.at && found == Shows::Exactly {
                 active.insert(finding.subject);
             }
-            // A finding normally matches only from `sought.since` on. Also accept an earlier one
-            // about the same request, which may finish sooner in the rerun and still be too slow.
+            // Ignore a finding before `sought.since`, unless it is about the same request as the
+            // original finding. That request may finish sooner in the rerun and still be too slow.
             let is_same =
                 found == Shows::Exactly && sought.requested_at.is_some_and(|at| at < finding.at);
             if finding.at >= sought.since || is_same {

@@ -94,8 +94,8 @@ impl Chain {
             return (!by.is_empty())
                 .then(|| format!("Partly contained by {}.", join_with_and(&by, "and")));
         }
-        // Choose one mechanism to describe: preferably the one that the finding reports, and
-        // otherwise one that a rerun confirmed.
+        // Describe only one mechanism. Prefer the one that the finding itself is about, then one
+        // whose effect a rerun confirmed.
         let weight = |held: &&Containment| (held.by == self.finding.property, held.confirmed);
         let Containment { by, text, confirmed, .. } = self.containment.iter().max_by_key(weight)?;
         let by = mechanisms::title(by);

@@ -25,8 +25,8 @@ const INDIRECT_STEPS_MAX: u8 = 2;
 /// Maximum number of trace records that one backward search visits. Faults beyond this limit are
 /// not proposed as causes.
 const VISITED_MAX: usize = 60_000;
-/// If a timeout raised a finding, the search for its causes also starts from the messages that a
-/// node missed. This is the maximum number of such messages per node.
+/// Maximum number of dropped messages per node from which the backward search starts. It starts
+/// from such messages if a timeout raised the finding.
 const DROPPED_ROOTS_MAX: usize = 16;
 /// How far back to search for dropped messages if a finding's evidence gives no start time.
 const LOOK_BACK: Span = Span::secs(1);
@@ -74,7 +74,8 @@ pub struct Slice {
 type CauseEdges = SmallVec<[(EventId, bool); 8]>;
 
 impl Slice {
-    /// Computes the slice of a finding, as far back as records are available.
+    /// Computes the backward slice of `finding`: the trace records and faults that causally precede
+    /// it. The search stops at the oldest record that is still stored.
     pub fn cut(memory: &dyn Memory, index: &Index, finding: &Finding) -> Slice {
         let mut slice = Slice::default();
         let mut levels: [VecDeque<EventId>; INDIRECT_STEPS_MAX as usize + 1] = Default::default();
@@ -127,7 +128,8 @@ impl Slice {
         self.proposals.push(Proposal { fault, strength, via, path });
     }
 
-    /// Returns the records from the finding back to `id`, inclusive.
+    /// Returns the causal path that leads from the finding back to trace record `id`, including
+    /// both ends.
     fn path_from(&self, id: EventId) -> Vec<EventId> {
         let mut path = vec![id];
         let mut at = id;
@@ -139,7 +141,8 @@ impl Slice {
         path
     }
 
-    /// Returns whether the slice contains a record.
+    /// Returns whether trace record `id` is in the backward slice, that is, whether it causally
+    /// precedes the finding.
     pub fn holds(&self, id: EventId) -> bool {
         self.reached.contains_key(&id)
     }
@@ -161,8 +164,9 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> CauseEdges {
     let since = first.unwrap_or(Instant(finding.at.0.saturating_sub(LOOK_BACK.0)));
     let mut evidence_nodes: SmallVec<[Address; 4]> = SmallVec::new();
     match finding.subject {
-        // If the finding was raised at the client, also search from the client's earlier records of
-        // this request. They cannot explain a violation that was detected at a node.
+        // If the client's own record raised the finding, also search from its earlier records of
+        // this request. Skip those records for a violation detected at a node, which they cannot
+        // explain.
         Subject::Call(client, serial) => {
             let told = memory.record(finding.event).and_then(|record| record.who) == Some(client);
             let notes = index.calls.get(&(client, serial)).filter(|_| told).into_iter().flatten();
@@ -231,8 +235,8 @@ fn add_missed_message_roots(
     roots.extend(stopped.map(|record| (record.id, false)));
 }
 
-/// Returns the causes that delayed the next message from `target` to `who`, if that message was
-/// already in flight at record `end`.
+/// If a late message from `target` to `who` was still in flight at record `end`, returns the
+/// records that caused its delay.
 fn delay_causes(
     memory: &dyn Memory,
     index: &Index,
@@ -272,8 +276,8 @@ fn causes_of(memory: &dyn Memory, index: &Index, record: &Record) -> CauseEdges 
         EventKind::Withheld { why, .. } => {
             let mut causes = record.because.iter();
             steps.extend(causes.next().map(|sent| (sent.id(), true)));
-            // Add the causes of the message drop as direct causes, with one exception: a process
-            // pause that made the recipient's inbox overflow is indirect.
+            // Whatever made the message drop is a direct cause. The exception is a process pause
+            // that made the recipient's inbox overflow, which counts as indirect.
             let brief = |id| {
                 let cause = memory.record(id);
                 *why == DropReason::Overflow
@@ -281,8 +285,8 @@ fn causes_of(memory: &dyn Memory, index: &Index, record: &Record) -> CauseEdges 
             };
             steps.extend(causes.map(|cause| (cause.id(), brief(cause.id()))));
         }
-        // The cause of a disk write is the protocol event that the node reported immediately before
-        // it, if there is one. Otherwise use the write's recorded causes.
+        // If the node reported a protocol event immediately before this disk write, treat that
+        // event as the write's cause. Otherwise use the causes recorded in the trace.
         EventKind::Saved { .. } => {
             let report = record.id.0.checked_sub(1).and_then(|id| memory.record(EventId(id)));
             let report = report.filter(|report| {
@@ -300,9 +304,9 @@ fn causes_of(memory: &dyn Memory, index: &Index, record: &Record) -> CauseEdges 
             let origin = original_suspicion(memory, index, record);
             steps.extend(origin.map(|id| (id, false)));
             steps.extend(record.because.first().map(|cause| (cause.id(), origin.is_some())));
-            // Besides the triggering event, follow only two kinds of cause. A fault may have made
-            // the node send early. A dependency's report of an impairment explains why this node is
-            // impaired too.
+            // Of the record's remaining causes, follow only two kinds. One is a fault, which may
+            // have made the node send early. The other is a dependency's report that it is
+            // impaired, which explains why this node is impaired too.
             let rest = record.because.iter().skip(1).map(|cause| cause.id());
             let is_why = |id: &EventId| {
                 memory.record(*id).is_some_and(|cause| {
@@ -331,8 +335,8 @@ fn steps_of_timer(
     (record, timer): (&Record, &str),
     steps: &mut CauseEdges,
 ) {
-    // Add the event that started the timer as an indirect cause. For a retry timer it is a direct
-    // cause, because that event is the failed attempt.
+    // Add the event that started the timer as an indirect cause. A retry timer is the exception: it
+    // was started by the failed attempt, which is a direct cause.
     let armed = record.because.first().copied().map(CausalParent::id);
     steps.extend(armed.map(|id| (id, timer != "retry")));
     let armed = armed.and_then(|id| memory.record(id));
@@ -421,9 +425,9 @@ pub(crate) fn original_suspicion(
     Some(original_suspicion(memory, index, theirs).unwrap_or(theirs.id))
 }
 
-/// Classifies `cause`, a causal parent of the timer expiry `fired`. Such a parent either kept an
-/// awaited message from arriving or delayed the timer. Returns its record ID and whether it is an
-/// indirect cause, or `None` if it is irrelevant.
+/// Decides how `cause` contributed to the timer expiry `fired`. It may have kept an awaited message
+/// from arriving, or delayed the timer. Returns (record ID, whether the cause is indirect), or
+/// `None` if the cause is irrelevant.
 fn step_of_timer(
     memory: &dyn Memory,
     index: &Index,
@@ -438,7 +442,8 @@ fn step_of_timer(
         // cause. Ignore a pause that is no longer than the normal network latency.
         let brief = fired.at.since(parent.at) <= index.noise;
         let pause = matches!(parent.what, EventKind::Life(_));
-        // If a load surge started this timer's request, count the surge as a direct cause.
+        // A load surge is a direct cause, because it generated the request that this timer belongs
+        // to.
         if lever_of(parent)
             .is_some_and(|primitive| matches!(primitive, FaultPrimitive::Surge { .. }))
         {

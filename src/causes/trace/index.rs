@@ -97,9 +97,10 @@ pub fn noise(network: &NetworkSpec) -> Span {
 pub struct Index {
     /// The longest normal message latency. Only longer delays are attributed to a fault.
     pub noise: Span,
-    /// Maps each fault record (injection, applied primitive or heal) to its fault.
+    /// Maps each trace record that injects, applies or heals a fault to that fault's ID.
     pub levers: BTreeMap<EventId, FaultId>,
-    /// The client's records for each request, in order.
+    /// The IDs of the trace records that a client reported for each request, oldest first. Keyed by
+    /// (client, serial number).
     pub calls: BTreeMap<(Address, u32), Vec<EventId>>,
     /// Each node's role changes and suspicions, in order.
     pub states: BTreeMap<Address, Vec<EventId>>,
@@ -269,8 +270,8 @@ impl Index {
         place.checked_sub(1).map(|place| these[place])
     }
 
-    /// Iterates over the record IDs that the table `of` (such as `Index::boots`) lists for node
-    /// `who`, newest first. Covers the records from time `since` up to and including record `end`.
+    /// Iterates, newest first, over node `who`'s records in `of`, a per-node table such as
+    /// `Index::boots`. Yields only the records between time `since` and record `end`, inclusive.
     pub fn recent<'a>(
         of: &'a BTreeMap<Address, Vec<EventId>>,
         who: Address,

@@ -63,8 +63,8 @@ impl Resurrection {
         }
     }
 
-    /// Forgets which keys a node had deleted when it restarts, because it then knows only what its
-    /// disk retained.
+    /// Discards the oracle's list of keys that node `who` deleted. Called when the node restarts,
+    /// because it then knows only the deletes that its disk retained.
     fn forget_deletions(&mut self, who: Address) {
         let after = (who, u64::MIN)..=(who, u64::MAX);
         let keys: Vec<_> = self.deleted.range(after).map(|(key, _)| *key).collect();

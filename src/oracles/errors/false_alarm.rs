@@ -36,9 +36,8 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct FalseAlarm {
     active: BTreeSet<(Address, Address)>,
-    /// Recipient and time of the latest response. A monitor that reports a node as unhealthy at the
-    /// instant it receives a response must have found that response wrong, so its alarm is not
-    /// false.
+    /// Recipient and time of the latest response. Used to recognise a justified alarm: if a monitor
+    /// reports a node as unhealthy at the instant it gets a response, that response was wrong.
     last_response: Option<(Address, Instant)>,
 }
 

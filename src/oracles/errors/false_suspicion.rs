@@ -76,8 +76,8 @@ impl FalseSuspicion {
     }
 }
 
-/// The lowest possible address. The range `(node, FIRST)..=(node, LAST)` selects every pair that
-/// starts with `node`.
+/// The lowest possible address. The range `(node, MIN_ADDRESS)..=(node, MAX_ADDRESS)` selects every
+/// pair that starts with `node`.
 const MIN_ADDRESS: Address = Address::Node(0);
 const MAX_ADDRESS: Address = Address::Client(u16::MAX);
 

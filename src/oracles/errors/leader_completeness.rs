@@ -71,9 +71,9 @@ impl Oracle for LeaderCompleteness {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch }), Some(who)) => {
-                // A term's first leader can take office again in that term, for example after a
-                // restart. It must then also have the entries committed in that term, not just in
-                // earlier ones.
+                // A leader must have all entries committed in earlier terms. The term's first
+                // leader must also have those committed in this term, because it may be taking
+                // office a second time, for example after a restart.
                 let again = *self.first_leaders.entry(*epoch).or_insert(who) == who;
                 let term = if again { *epoch } else { epoch.saturating_sub(1) };
                 self.check_leader(record, truth, (who, truth.logs().decided_up_to(term)), out);

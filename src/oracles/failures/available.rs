@@ -32,8 +32,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
-/// The system counts as unavailable for writes once it has rejected at least this many in a row,
-/// over at least this duration.
+/// Minimum (count, duration) of an unbroken series of rejected writes for the system to count as
+/// unavailable for writes.
 const REJECTIONS_MIN: (usize, Span) = (5, Span::secs(1));
 
 /// The availability oracle. It reports requests that timed out, and periods in which every write is

@@ -43,7 +43,7 @@ const IN_FLIGHT_MAX: Span = Span::millis(100);
 
 type Version = (u64, Address);
 
-/// A write that has the highest version among the writes to its key acknowledged by time `at`.
+/// The highest-versioned write to one key, among those acknowledged by time `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct AckedWrite {
     at: Instant,

@@ -30,8 +30,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(110, "STALE READ", "A read missed a completed write."),
 };
 
-/// A write that is the latest for its key as of time `at`. Of the writes that had completed by
-/// then, it started last.
+/// The latest write to one key as of time `at`: among the writes completed by then, the one that
+/// started last.
 #[derive(Clone, Copy, Debug)]
 struct CompletedWrite {
     at: Instant,

@@ -114,8 +114,8 @@ pub const WINDOW: Span = Span::secs(10);
 /// Minimum number of requests in the sliding window over which the SLO is checked. If requests are
 /// rare, the window reaches further back to include this many.
 const WINDOW_REQUESTS_MIN: usize = 10;
-/// Minimum number of failures for a single request type or traffic source to violate the SLO by
-/// itself.
+/// The SLO is also checked separately for each request type and each traffic source. Such a group
+/// violates it only if at least this many of its requests failed.
 const KIND_FAILURES_MIN: usize = 5;
 /// Maximum percentage of requests in the sliding window that may be failed, incomplete or slow.
 const BAD_PERCENT_MAX: usize = 10;
@@ -129,8 +129,8 @@ enum Criterion {
     Complete,
     /// The response is not stale.
     Fresh,
-    /// The response takes at most this long, or at most ten times the mean latency before the first
-    /// fault.
+    /// The response is fast enough. It is too slow only if it exceeds both this bound and ten times
+    /// the mean latency before the first fault.
     Fast(Span),
 }
 
@@ -249,9 +249,9 @@ impl Oracle for ServiceLevel {
             self.windows_by_type.entry(request.op.key()).or_default().push(record, wrong);
             self.windows_by_source.entry(request.call.0).or_default().push(record, wrong);
         }
-        // Check a single request type or traffic source only if it has `KIND_FAILURES_MIN`
-        // failures. With few requests, one or two failures would exceed the allowed percentage by
-        // chance.
+        // Besides the overall window, check each request type and traffic source that has at least
+        // `KIND_FAILURES_MIN` failures. In a small group, fewer failures could exceed the allowed
+        // percentage by chance.
         let kinds =
             self.windows_by_type.values().map(|it| (it, ", counting only one kind of request"));
         let sources =
@@ -267,7 +267,7 @@ impl Oracle for ServiceLevel {
         };
         let (wrong, all) = (window.bad, window.requests.len());
         let text = format!("{wrong} of the last {all} {}{scope}", self.criterion.description());
-        // Cite only the most recent request that failed the criterion as evidence.
+        // As evidence, cite only the most recent request in the window that missed the SLO.
         let last = window.requests.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
         let evidence: Vec<EventId> = last.into_iter().collect();
         out.push(self.kind.raised(record, Subject::World, &evidence, text));

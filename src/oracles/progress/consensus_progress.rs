@@ -41,8 +41,8 @@ struct PendingRequests {
     open: u32,
     /// The time and trace record at which requests began waiting without progress.
     since: Option<(Instant, EventId)>,
-    /// Time at which a timeout left no requests pending. `None` once a new request arrives or
-    /// progress is made.
+    /// Time at which the last pending request timed out. Reset to `None` when a new request arrives
+    /// or the cluster makes progress.
     idle_since: Option<Instant>,
 }
 
@@ -65,8 +65,8 @@ impl PendingRequests {
         self.idle_since = None;
     }
 
-    /// Returns when requests began waiting without progress, if they have waited for at least
-    /// `within`.
+    /// If requests have waited without progress for at least `within`, returns the time and trace
+    /// record at which the wait began.
     fn stalled_since(&self, now: Instant, within: Span) -> Option<(Instant, EventId)> {
         let waits = self.open > 0 || self.idle_since == Some(now);
         self.since.filter(|(since, _)| waits && now.since(*since) >= within)

@@ -40,8 +40,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::ongoing(160, "DIVERGED", "The replicas are not converging."),
 };
 
-/// Maximum number of partially replicated versions tracked per key. Beyond that, the second oldest
-/// is dropped.
+/// Maximum number of versions per key that are tracked as missing from some replica. Beyond that,
+/// the second oldest is dropped; the oldest is kept because lag is measured from it.
 const VERSIONS_MAX: usize = 64;
 
 type Version = (u64, Address);
@@ -217,9 +217,9 @@ impl Converges {
         for key in keys {
             if let Some(key_state) = self.keys.get_mut(&key) {
                 let was = key_state.stored_versions.remove(&who);
-                // A restart can lose data. Track the newest version again, in case this replica now
-                // lacks it. Then stop tracking versions newer than any replica still stores,
-                // because they can no longer spread.
+                // The replica may have lost data in the restart, so mark the newest version as not
+                // fully replicated again. Then drop any version that is newer than what the
+                // replicas still store, because it can no longer spread.
                 let newest =
                     was.into_iter().chain(key_state.stored_versions.values().copied()).max();
                 if let Some(newest) = newest
@@ -289,8 +289,8 @@ impl Oracle for Converges {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // Before applying `record`, report each replica that has lagged for too long. Its deadline
-        // passed before `record` occurred.
+        // Before applying `record`, report each replica that has lagged for too long. This comes
+        // first because the replica's deadline passed before `record` occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (since, who, key) in overdue {
             let first = self.reported.is_empty() && self.divergent_key.is_none();

@@ -44,8 +44,8 @@ struct EventualAccuracy {
     /// The nodes that have ever been Byzantine. Suspicions by or about them are ignored.
     byzantine: BTreeSet<Address>,
     reported: BTreeSet<(Address, Address)>,
-    /// The most recently started false suspicion, with its start. It is kept after all false
-    /// suspicions end, so that the verdict can cite it.
+    /// The most recent false suspicion, as ((observer, suspect), (start time, trace record)). It is
+    /// kept after it ends, so that the verdict can cite it.
     latest_false_suspicion: Option<((Address, Address), (Instant, EventId))>,
     wrong_at: Option<Instant>,
     wrong_now: bool,
@@ -96,8 +96,8 @@ impl Oracle for EventualAccuracy {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // `wrong_now` means that a false suspicion was active after the previous record. It has
-        // lasted until this record, so update `wrong_at`.
+        // `wrong_at` is the last time at which a false suspicion was active. If one was active
+        // after the previous record (`wrong_now`), it has lasted until this record.
         if self.wrong_now {
             self.wrong_at = Some(record.at);
         }

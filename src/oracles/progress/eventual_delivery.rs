@@ -121,8 +121,8 @@ impl EventualDelivery {
         }
     }
 
-    /// Returns the oldest overdue update. If there is none, falls back to `divergent_key`, the key
-    /// on which the sides of a partition differ although no single update is overdue.
+    /// Returns the oldest overdue update. If no update is overdue, reports `divergent_key` instead,
+    /// a key on which the two sides of a partition disagree.
     fn oldest_overdue(&self, divergent_key: Option<u64>, now: Instant) -> Option<Undelivered> {
         let ((since, key, version), due) = self.pending_deliveries.first_key_value()?;
         if now.since(*since) >= self.within {

@@ -81,9 +81,9 @@ impl Completeness {
         self.up.len() - self.declared_dead_by.get(&target).map_or(0, OrdSet::len)
     }
 
-    /// Updates the deadline by which every running node must declare the crashed node `target`
-    /// dead. Cancels the deadline if they all have, and otherwise sets one unless it is already
-    /// set.
+    /// Starts or cancels the deadline for declaring the crashed node `target` dead. The deadline is
+    /// cancelled once every running node has made that declaration. A deadline that is already
+    /// running is not restarted.
     fn update_deadline(&mut self, target: Address, now: Instant) {
         let Some((since, event)) = self.down.get(&target).copied() else { return };
         if self.unaware_node_count(target) == 0 {

@@ -48,8 +48,8 @@ pub(crate) static PROPERTY: Property = Property {
 const COLLAPSE_FACTOR: u64 = 10;
 /// Highest request rate that counts as normal load, as a percentage of the rate before the trigger.
 const LOAD_PERCENT_MAX: u64 = 150;
-/// Minimum number of attempts per 100 requests at which retries are considered to sustain the
-/// overload.
+/// Retries are considered to sustain an overload if clients make at least this many attempts per
+/// 100 requests.
 const TRIES_PERCENT_MIN: u64 = 150;
 /// Minimum number of responses that a period needs to serve as the baseline for normal goodput.
 const BASELINE_RESPONSES_MIN: u64 = 5;
@@ -90,8 +90,8 @@ impl TrafficCounts {
 /// equal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Conditions {
-    /// The active faults, each with the number of its effects (fault primitives) applied so far.
-    /// The count makes a fault that escalates register as a change of conditions.
+    /// The active faults, each with the number of its steps applied so far. When a fault escalates,
+    /// its count changes, so goodput is not compared across the escalation.
     faults: BTreeMap<FaultId, u32>,
     /// The paused or crashed nodes.
     stopped: Vec<Address>,
@@ -261,8 +261,9 @@ impl Metastable {
         let (called, answered) = (scaled(before.count.requests), scaled(before.count.responses));
         let load = now.requests * 100 <= called * LOAD_PERCENT_MAX;
         let tried = now.attempts * 100 >= now.requests * TRIES_PERCENT_MIN;
-        // For stateless services (no node ever took a role) that report no impairment, blame low
-        // goodput on a request backlog even if no queue is full. Nothing else could explain it.
+        // Stateless services are recognised by no node ever reporting a role, such as leader. If
+        // they also report no impairment, only a request backlog can explain low goodput. Assume
+        // one even if no queue is full.
         let is_stateless = truth.members().all(|(_, member)| member.took_role == EventId(0));
         let is_backlog = is_stateless && self.impaired.is_empty();
         let sustained = now.requests > 0 && (tried || !self.full_queues.is_empty() || is_backlog);
@@ -355,8 +356,8 @@ mod tests {
     use crate::oracles::{Bounds, Signal, State};
     use crate::sim::Span;
 
-    /// Appends requests to a test trace at ten per second. Each succeeds at once if `responses`,
-    /// and otherwise fails after three attempts.
+    /// Appends requests to a test trace at ten per second. If `answered`, each succeeds at once.
+    /// Otherwise each fails after three attempts.
     fn calls(script: &mut String, serials: std::ops::Range<u64>, answered: bool) {
         for k in serials {
             let at = k * 100;

@@ -75,8 +75,8 @@ impl PartitionDetector {
         (self.exceeds_silence_min(since, now) && self.are_partitioned(up, now)).then_some(key)
     }
 
-    /// Returns whether enough time has passed since `since` for a lack of exchanged writes to
-    /// indicate a partition.
+    /// Returns whether at least `silence_min` has passed since `since`. Nodes that exchange no
+    /// writes for that long count as partitioned.
     fn exceeds_silence_min(&self, since: Instant, now: Instant) -> bool {
         now.since(since) >= self.silence_min
     }

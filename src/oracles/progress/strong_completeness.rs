@@ -129,8 +129,9 @@ impl Oracle for StrongCompleteness {
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        // Before applying `record`, report each observer that should have suspected a crashed node
-        // by now. Its deadline passed before `record` occurred.
+        // Before applying `record`, report each observer that has missed its deadline for
+        // suspecting a crashed node. This comes first because the deadline passed before `record`
+        // occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (who, target, crash) in overdue {
             if self.reported.insert((who, target)) {

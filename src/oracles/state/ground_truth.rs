@@ -186,7 +186,8 @@ impl GroundTruth {
         self.stable_since
     }
 
-    /// Returns how long the system has been stable, or zero if it is not.
+    /// Returns how long no fault has been active and all nodes have been running, or zero if that
+    /// is not the case now.
     pub fn stable_for(&self, now: Instant) -> Span {
         self.stable_since.map_or(Span::ZERO, |since| now.since(since))
     }
@@ -198,9 +199,9 @@ impl GroundTruth {
         self.settled_since.map_or(Span::ZERO, |since| now.since(since))
     }
 
-    /// Returns whether the cluster should be making progress at `now`, so that a stall counts as a
-    /// violation. Returns false only while the cluster is recovering: a fault or process state
-    /// changed recently, and the remaining faults are few enough to tolerate.
+    /// Returns whether a stall at `now` counts as a violation. It does not while the cluster is
+    /// allowed time to recover. That time starts when a fault or process state changes, provided
+    /// that the remaining faults are few enough to tolerate.
     pub fn is_due(&self, now: Instant) -> bool {
         self.settled_since.is_none_or(|since| now.since(since) >= self.tolerance.1)
     }
@@ -275,8 +276,9 @@ impl GroundTruth {
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 let (one, two) = primitive.groups();
                 let groups = || std::iter::once(one).chain(two).map(NodeSelector::members);
-                // If the fault involves a monitor, such as a cut link between a monitor and a node,
-                // do not record any node as affected. Only the monitor's view is impaired.
+                // Record the nodes that the fault affects. Record none if it involves a monitor: a
+                // cut link between a monitor and a node, for example, impairs only the monitor's
+                // view.
                 let watches =
                     |group: &[Address]| matches!(group.first(), Some(Address::Monitor(_)));
                 let held = self.affected_nodes.entry(*fault).or_default();
@@ -323,8 +325,9 @@ impl GroundTruth {
         away.len() <= usize::from(self.tolerance.0)
     }
 
-    /// Determines the log of a node that just rebooted. A node reports its recovered log in the
-    /// trace record right after the boot, so any other record means that its log is empty.
+    /// Clears the log of a node that just rebooted, unless `record` reports the log that the node
+    /// recovered. Such a report always comes directly after the boot, so without one the log is
+    /// empty.
     fn resolve_recovered_log(&mut self, record: &Record) {
         let restores = matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_)));
         self.just_restarted = self.booting.take().or(record.who.filter(|_| restores));

@@ -92,8 +92,8 @@ impl Log {
         }
     }
 
-    /// Advances the count of leading entries that match the committed log by one, if the next entry
-    /// matches. A single append or decision cannot add more than one match.
+    /// Increments `matching_prefix_len` if this log's next entry matches the committed log. One
+    /// step is enough, because a single append or commit adds at most one matching entry.
     pub(super) fn extend_match(&mut self, log_tracker: &LogTracker) {
         let next = self.matching_prefix_len + 1;
         if next > log_tracker.len() || next > self.len() {
@@ -219,8 +219,8 @@ impl LogTracker {
         self.decided_prefix.push(Decision { cumulative_hash: self.cumulative_hash, ..decision });
         let slot = self.decided_prefix.len() as u64;
         self.last_slot_by_epoch.entry(decision.epoch).or_default();
-        // `last_in[e]` is the last slot decided in epoch `e` or earlier. Update the later epochs
-        // too, since a stale leader may decide a slot after they have begun.
+        // Each epoch maps to the last slot decided in it or in an earlier epoch. Update the later
+        // epochs too, since a stale leader may decide a slot after they have begun.
         self.last_slot_by_epoch.range_mut(decision.epoch..).for_each(|(_, last)| *last = slot);
     }
 

@@ -70,7 +70,8 @@ pub struct Users {
 }
 
 impl Users {
-    /// Returns whether the node is unhealthy to users. A node with no traffic counts as healthy.
+    /// Returns whether users see the node as unhealthy, because too many of their recent attempts
+    /// were late or unanswered. A node with no traffic counts as healthy.
     pub const fn find_ill(self) -> bool {
         self.bad >= BAD_MIN && self.bad as u64 * 100 >= self.all as u64 * BAD_PERCENT as u64
     }

@@ -34,7 +34,8 @@ pub(crate) struct RegisterOp {
 /// Logical time of the first trace record. Times 0 and 1 are the invocation and response of the
 /// register's implicit initial write.
 pub(crate) const FIRST_TIME: u64 = 2;
-/// The response time of a pending operation.
+/// Placeholder for the response time of an operation that has no response yet. It is later than
+/// every real time.
 pub(crate) const PENDING: u64 = u64::MAX;
 
 /// The contents of a register. `None` is the initial, empty state.
@@ -46,9 +47,9 @@ type Value = Option<u64>;
 #[derive(Clone, Copy, Debug)]
 struct Zone {
     value: Value,
-    /// The operation with the earliest response.
+    /// Of the operations that wrote or read `value`, the one that completed first.
     first: RegisterOp,
-    /// The operation with the latest invocation.
+    /// Of the operations that wrote or read `value`, the one that was invoked last.
     last: RegisterOp,
 }
 
@@ -58,7 +59,8 @@ impl Zone {
     }
 }
 
-/// An ordering cycle: each of two values must precede the other.
+/// A contradiction in a register's history: value A must have been written before value B, and also
+/// B before A.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cycle {
     pub values: (Value, Value),
@@ -81,7 +83,7 @@ pub(crate) enum Violation {
     Cycle(Box<Cycle>),
 }
 
-/// The checker state for one register.
+/// The state of the linearizability check for one register.
 #[derive(Clone, Debug)]
 pub(crate) struct Register {
     /// Writes that have neither completed nor been observed by a completed read. They may or may
@@ -89,8 +91,8 @@ pub(crate) struct Register {
     pending: OrdMap<u64, RegisterOp>,
     /// Rejected writes, which must never take effect.
     rejected: OrdMap<u64, RegisterOp>,
-    /// The time interval (zone) of each value with a completed read or write, ordered by earliest
-    /// response.
+    /// One `Zone` per value that a completed operation wrote or read. A zone is the time interval
+    /// in which the register held that value. Sorted by each zone's earliest response.
     zones: ChunkedList<Zone>,
     /// Index into `zones` for each value.
     zone_indexes: OrdMap<u64, usize>,
@@ -151,8 +153,8 @@ impl Register {
     /// non-linearizable, and the register must not be used again.
     pub fn read_ended(&mut self, value: Value, read: RegisterOp) -> Result<(), Violation> {
         let Some(place) = self.zone_index(value) else {
-            // This read is the first completed operation on `value`, so it cannot conflict with the
-            // order of other values. Only check that a pending write supplied `value`.
+            // No operation on `value` has completed before this read, so the read cannot contradict
+            // the order of other values. It is valid as long as a pending write wrote `value`.
             let write = value.and_then(|value| self.pending.remove(&value));
             let Some(write) = write else {
                 let refused = value.and_then(|value| self.rejected.get(&value));
@@ -212,9 +214,9 @@ impl Register {
     /// Checks `zone` against the zones created after it. `zone` must be a forward zone, an interval
     /// throughout which the register held one value.
     ///
-    /// Only a zone whose earliest response falls within `zone` can conflict. It does if one of its
-    /// operations was invoked after `zone` began. The zones that pass were pending when `zone`
-    /// began, so the scan visits at most one of them per client.
+    /// A later zone conflicts if its earliest response falls within `zone` and one of its
+    /// operations was invoked after `zone` began. Every other zone that the scan visits had an
+    /// operation pending when `zone` began, so there is at most one such zone per client.
     fn check_later_zones(&self, place: usize, zone: &Zone) -> Result<(), Violation> {
         let after = (place + 1..self.zones.len()).map_while(|index| self.zones.get(index));
         let mut within = after.take_while(|other| other.first.responded_at < zone.last.invoked_at);

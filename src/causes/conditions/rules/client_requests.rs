@@ -30,8 +30,8 @@ pub(super) struct TrafficMeter {
     baseline: (u64, u64),
     /// The number of responses before the first fault, and their total latency.
     baseline_latency: (u64, u64),
-    /// The end of the last completed interval if its request rate was far above the baseline, or
-    /// else `None`.
+    /// If the request rate in the last completed interval was far above the baseline, the time at
+    /// which that interval ended. Otherwise `None`.
     high_until: Option<Instant>,
 }
 
@@ -55,8 +55,8 @@ impl TrafficMeter {
         if seen.cluster.last_fault.is_none() {
             self.baseline = (self.baseline.0 + 1, self.baseline.1 + count);
         } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0)
-            // Require 1.8 times the normal request rate, plus 15 so that random variation at low
-            // rates does not count as a rise.
+            // The rate has risen if it is at least 1.8 times normal plus 15 requests. The extra 15
+            // keep random variation at low rates from counting as a rise.
             && count >= normal * 9 / 5 + 15
         {
             self.high_until = Some(seen.record.at);
@@ -100,8 +100,9 @@ pub(super) struct Requests {
     models_capacity: bool,
     retries: bool,
     meter: TrafficMeter,
-    /// The request attempts that await a response. The key is the event that the client was
-    /// handling when it sent the attempt, which is also the cause of the attempt's timeout.
+    /// The request attempts that await a response, keyed by the event that made the client send
+    /// each one. An attempt's timeout cites that same event as its cause, so it can be looked up
+    /// here.
     attempts: BTreeMap<EventId, Attempt>,
     /// For each pending request, the key in `attempts` of its latest attempt.
     latest_attempt: BTreeMap<(Address, u32), EventId>,
@@ -131,7 +132,8 @@ impl Rule for Requests {
             EventKind::Sent { to, detail } if detail.kind == &CALL => {
                 let attempt =
                     Attempt { node: *to, sent: record.at, impairment: cluster.impairment(*to) };
-                // Skip an attempt sent to several nodes, since no one node causes its timeout.
+                // Two sends with the same cause are one attempt broadcast to several nodes. Do not
+                // track such an attempt, because no single node is to blame if it times out.
                 let is_broadcast = self.last_cause.replace(cause) == Some(cause);
                 if is_broadcast {
                     self.attempts.remove(&cause);

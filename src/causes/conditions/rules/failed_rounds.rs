@@ -20,8 +20,8 @@ pub(super) struct Rounds {
 }
 
 impl Rounds {
-    /// Handles `node` starting an election or proposal in epoch `new`. An undecided one from an
-    /// earlier epoch is logged as a split vote or a preemption.
+    /// Handles `node` starting an election or proposal in epoch `new`. If an earlier epoch's
+    /// election or proposal is still undecided, logs that as a split vote or a preemption.
     fn on_campaign(
         &mut self,
         seen: &Observation<'_>,

@@ -70,8 +70,8 @@ impl Leadership {
         if !role.is_alone() {
             let (before, on) = (self.leaders.remove(&node), seen.cluster.trigger(node));
             let kind = match before.zip(on) {
-                // A primary that holds a lease from a lock service steps down on a timer or a
-                // client request only if it finds that the lease has expired.
+                // Infer an expired lease if a primary with a lock service steps down on a timer or
+                // a client request. Nothing else makes it step down on those events.
                 Some((
                     _,
                     Trigger::Timer(_) | Trigger::Message { from: Address::Client(_), .. },
@@ -122,7 +122,8 @@ impl Rule for Leadership {
                 self.take_role(seen, node, log);
             }
             (EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }), Some(voter)) => {
-                // A proposer never becomes leader, so check its voters for disk loss now.
+                // Voters that lost disk state are normally logged when their candidate becomes
+                // leader. A proposer never becomes leader, so log such a voter as soon as it votes.
                 let is_proposer = cluster.role(*candidate).is_some_and(|it| it.0 == Role::Proposer);
                 if is_proposer && self.lost_disk.contains(&voter) {
                     let kind = ConditionKind::VoteAfterDiskLoss { epoch: *epoch };

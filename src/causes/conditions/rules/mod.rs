@@ -1,7 +1,7 @@
 //! The rules that detect abnormal conditions, such as a lost quorum, in a trace.
 //!
-//! To add a condition, add a [`Kind`](super::condition_kind::Kind), log it in a rule here, and give
-//! it a sentence in `render::conditions`.
+//! To add a condition, add a [`ConditionKind`](super::condition_kind::ConditionKind), log it in a
+//! rule here, and give it a sentence in `render::conditions`.
 
 mod altered_data;
 mod client_requests;

@@ -60,8 +60,8 @@ impl Rule for OracleErrors {
             if finding.property == "false suspicion" && impairment == Some(Impairment::Byzantine) {
                 continue;
             }
-            // Ignore a gray failure at a healthy service that only propagates a dependency's
-            // errors.
+            // Ignore a gray failure at a service that is not impaired itself. Such a service only
+            // passes on the errors of a dependency.
             if impairment.is_none()
                 && finding.property == "gray failure"
                 && matches!(peer, Some(Address::Client(_)))

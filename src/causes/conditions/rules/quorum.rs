@@ -54,8 +54,9 @@ impl Quorum {
             {
                 return Vec::new();
             }
-            // Keep reporting any `Minority` condition (a leader or coordinator that cannot reach a
-            // quorum) alongside `QuorumLost`. Otherwise the log would show it as having ended.
+            // Return the ongoing `Minority` conditions (a leader or coordinator that cannot reach a
+            // quorum) together with `QuorumLost`. The log treats any condition that is not returned
+            // as having ended.
             let is_minority = |it: &&Fact| {
                 matches!(it.kind, ConditionKind::Minority { .. })
                     && it.node.is_some_and(|node| {
@@ -71,9 +72,9 @@ impl Quorum {
             return self.open.keys().filter(is_minority).cloned().chain([lost]).collect();
         }
         let mut facts = Vec::new();
-        // Choose the mildest impairment that weakens a quorum. With rotating leaders (BFT), that is
-        // a gray failure, because a replica acts only on client requests that it has received
-        // itself.
+        // `mildest` is the least severe impairment that still weakens a quorum. In BFT protocols
+        // with rotating leaders, even a gray failure (dropping only client requests) does, because
+        // a replica acts only on the requests that it has received itself.
         let mildest = if cluster.protocol.rotation.is_some() {
             Impairment::Gray
         } else {
@@ -84,8 +85,9 @@ impl Quorum {
         };
         let all: Vec<_> = cluster.all_impairments.iter().copied().filter(impairs).collect();
         let worst: Vec<_> = troubled(&mut reachable.iter()).into_iter().filter(impairs).collect();
-        // Report a group of impaired nodes that no quorum can avoid. Prefer a group whose nodes all
-        // have the same impairment, so that unrelated faults stay out of the explanation.
+        // Report a group of impaired nodes if every quorum must include one of them. Prefer a group
+        // whose nodes all have the same impairment, so that unrelated faults stay out of the
+        // explanation.
         let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
         if let Some(group) = groups.find(|group| reachable.len() - group.len() < needed) {
             facts.push(Fact::of_cluster(ConditionKind::ImpairedQuorum {
@@ -115,8 +117,8 @@ impl Rule for Quorum {
             (EventKind::Delivered { from: Address::Client(_), .. }, Some(node)) => {
                 seen.cluster.protocol.is_leaderless && self.coordinators.insert(node)
             }
-            // Re-evaluate the quorum when a node becomes leader or primary. Do not when it becomes
-            // a proposer, because a blockchain may have a new proposer for every block.
+            // Re-evaluate the quorum when a node becomes leader or primary. Skip a new proposer: a
+            // blockchain may have a different one for every block.
             (EventKind::Noted(ProtocolEvent::Role { role, .. }), _) if role.leads() => {
                 role.is_alone()
             }

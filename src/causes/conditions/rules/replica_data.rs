@@ -31,7 +31,7 @@ struct Write {
 pub(super) struct Replicas {
     /// Whether a request that is in the log twice is executed only once.
     deduplicates: bool,
-    /// Every write, by its value.
+    /// All writes, keyed by the value written, which is unique within a run.
     writes: BTreeMap<u64, Write>,
     /// For each key, the completed write with the highest timestamp.
     newest: BTreeMap<u64, (u64, Request)>,
@@ -39,8 +39,8 @@ pub(super) struct Replicas {
     slots: BTreeMap<Request, u64>,
     /// The version and time of each node's latest delete of a key.
     deletes: BTreeMap<(Address, u64), ((u64, Address), Instant)>,
-    /// When each fault began, used to detect a fault that crashes a node only later. The entry
-    /// becomes `None` at the fault's first crash, so that the crash is logged only once.
+    /// The start time of each fault, used to detect a delayed crash, such as one from a memory
+    /// leak. Set to `None` at the fault's first crash, so that only that crash is logged.
     onsets: BTreeMap<FaultId, Option<Instant>>,
 }
 
@@ -124,8 +124,8 @@ impl Replicas {
                     *newest = (*stamp, *request).max(*newest);
                 }
             }
-            // Log only the read that completed the violation, which is the finding's last evidence
-            // record.
+            // Log only the read that exposed the violation. That read is the last record in the
+            // finding's evidence.
             ClientReport::Returned {
                 call,
                 op: Op::Read { key },

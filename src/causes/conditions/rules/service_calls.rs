@@ -75,9 +75,9 @@ impl Services {
         else {
             return;
         };
-        // Log a slow response if the callee is impaired, or if a call between services took over 12
-        // times the normal latency. Other cases are ordinary tail latency, or are the user-visible
-        // failure being explained.
+        // Log a slow response only if the callee is impaired, or if a call between services took
+        // over 12 times the normal latency. Any other slow response is either ordinary tail latency
+        // or the very failure that is being explained, so it is not a cause.
         if caller.is_node() && latency.0 > normal.0 * 12 || impairment.is_some() {
             let fact =
                 Fact::between(callee, caller, ConditionKind::SlowResponses { impairment, normal });
@@ -136,8 +136,8 @@ impl Services {
         let is_origin = match why {
             CallFailure::Error => impairment.is_some() || has_errors,
             CallFailure::Refused => impairment.is_some(),
-            // Any other failure originates at the callee, except a timeout or an overload
-            // rejection. The overload oracle already reports the latter.
+            // Treat the callee as the origin of any other failure, except a timeout or a rejection
+            // due to overload. The overload oracle already reports such rejections.
             why => ![CallFailure::Overloaded, CallFailure::Timeout].contains(&why),
         };
         log.add_event(

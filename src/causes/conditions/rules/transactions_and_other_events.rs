@@ -29,8 +29,8 @@ const TRANSACTION_EVENTS: [&str; 2] = ["takes over", "commits heuristically"];
 pub(super) struct Transactions {
     /// The participants whose vote on each transaction has not reached the coordinator.
     awaited_votes: BTreeMap<Request, BTreeSet<Address>>,
-    /// The (transaction, committed) outcomes already logged, for the transactions involved in the
-    /// failure.
+    /// The outcomes already logged, as (transaction, whether it committed). Only transactions
+    /// involved in the failure being explained are logged.
     logged: BTreeSet<(Request, bool)>,
 }
 

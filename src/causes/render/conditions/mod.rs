@@ -102,7 +102,7 @@ pub(crate) struct Narrator {
     protocol: Characteristics,
     terms: &'static Terminology,
     layout: Option<ServiceGraph>,
-    /// The number of nodes.
+    /// The number of nodes in the cluster.
     cluster_size: usize,
 }
 
@@ -120,7 +120,8 @@ struct SentenceContext<'a> {
 }
 
 impl SentenceContext<'_> {
-    /// Picks the verb that agrees with the number of occurrences.
+    /// Returns the singular verb `one` if the condition occurred once, and otherwise the plural
+    /// `many`.
     const fn verb(&self, one: &'static str, many: &'static str) -> &'static str {
         inflect(self.count as usize, one, many)
     }

@@ -251,8 +251,8 @@ impl Oracle for InDoubtOracle {
         Box::new(self.clone())
     }
 
-    /// Returns whether a participant has ever been blocked. Blocking counts even after it ends,
-    /// because other transactions had to wait for its locks.
+    /// Returns whether any participant has ever waited too long for an outcome. A wait that has
+    /// ended still counts, because the participant's locks blocked other transactions meanwhile.
     fn stalled(&self, now: Instant) -> bool {
         self.was_ever_overdue || !self.overdue(now).is_empty()
     }
