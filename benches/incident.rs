@@ -22,7 +22,8 @@ fn timed(work: impl FnOnce()) -> Duration {
 fn main() {
     let start = builtin_content::named("facebook-2021").expect("it is built in");
     let mut state = State::new(start, Options::default()).expect("the default keys are valid");
-    // The closure never reports that time is up, so a single tick simulates the whole incident.
+    // Simulate the whole incident in one tick. A tick runs until its closure reports that the
+    // frame's time is up, and this closure never does.
     let day = timed(|| app::tick(&mut state, 0, &mut || false));
     println!("{:<16} {day:>9.2?}", "the whole day");
     let mut buffer = Buffer::empty(Rect::new(0, 0, 200, 60));

@@ -26,8 +26,7 @@ const EVENTS: u64 = 200_000;
 /// Number of times that each benchmark runs. The fastest time is used, since noise only adds time.
 const ROUNDS: usize = 5;
 
-/// Duration of the interactive benchmark, in simulated seconds. `FRAMES` is the number of frames
-/// per second.
+/// Duration, in simulated seconds, of the benchmark that imitates an interactive run.
 const LIVE_SECONDS: u64 = 20;
 const FRAMES: u64 = 30;
 

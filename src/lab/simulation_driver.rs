@@ -118,8 +118,8 @@ impl Driver {
             }
             let before = self.world.events();
             self.world.advance(sink);
-            // Count a step only if the world processed an event. The queue entry may instead have
-            // been the stale entry of a rescheduled timer.
+            // Count a step only if the world processed an event. It processes none if the next
+            // entry in its event queue was left over from a timer that has since been rescheduled.
             if self.world.events() > before {
                 self.steps += 1;
                 return true;

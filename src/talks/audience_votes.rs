@@ -28,8 +28,8 @@ impl Votes {
     /// # Errors
     /// Fails unless the text contains one valid count per answer, and at least one vote.
     pub fn count(&mut self, text: &str, answers: usize) -> Result<(), String> {
-        // Leave the entered counts out of the error messages, so that the audience does not see the
-        // result early.
+        // Parse the vote counts. The error messages below never quote them, so that the audience
+        // does not see the result early.
         let parts = text.split(|c: char| c == ',' || c.is_whitespace()).filter(|s| !s.is_empty());
         let hands: Option<Vec<u32>> =
             parts.map(|part| part.parse().ok().filter(|n| *n <= VOTES_MAX)).collect();
@@ -57,7 +57,8 @@ impl Votes {
         !self.second.is_empty()
     }
 
-    /// Returns the most recent tally.
+    /// Returns the vote counts from the second round if it has been entered, or else from the
+    /// first.
     pub(crate) fn latest(&self) -> &[u32] {
         if self.are_both_in() { &self.second } else { &self.first }
     }

@@ -233,8 +233,8 @@ impl Run {
     fn resolve(&mut self) -> Result<(), Problem> {
         let path = [Field("scenario"), Item(0)];
         self.scenario.put_in_place(&path)?;
-        // Report errors at the path `scenario`, without `Item(0)`. In the file, the scenario's
-        // fields are written directly inside `Inline(…)`.
+        // Validate the scenario, and report errors under the path `scenario`. The path omits
+        // `Item(0)`, because a file writes the scenario's fields directly inside `Inline(…)`.
         self.scenario().check().map_err(|problem| problem.under(&path[..1]))?;
         self.with.clone().map_or(Ok(()), |settings| self.apply_overrides(&settings))
     }

@@ -25,8 +25,8 @@ pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     let day = incident.actual_run();
     let (mut steps, mut previous) = (Vec::new(), 0);
     for (number, (step, at)) in day.timeline().into_iter().enumerate() {
-        // Ask the audience for the event's failure class, unless the event happens at the same time
-        // as the previous one. In that case the answer is already on screen.
+        // Ask the audience for the event's failure class. Skip the question if the event happens at
+        // the same time as the previous one, because the answer is then already on screen.
         let asks = (at > previous).then(|| class_question(&day, step, number)).flatten();
         let step = incident.step(step);
         let notes = format!("{} {}", step.details, step.why);

@@ -46,8 +46,8 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
             push_question_step(open.take(), &newest, &mut talk);
             open = Some((question_step(question, &tutor, &session), session.clone()));
         }
-        // No learner is present, so send `Input::Skip`. It applies the solution of a task, or
-        // fast-forwards the run during playback.
+        // Advance the lesson without a learner. `Input::Skip` applies the solution if the step is a
+        // task, and fast-forwards if the run is playing.
         let _ = tutor.step(&mut session, Input::Skip);
         newest = session.clone();
         if tutor.step_index() == at && tutor.step(&mut session, Input::Next).is_err() {
@@ -58,8 +58,8 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
     talk
 }
 
-/// Adds a talk step for `open`, the lesson question that was asked last, if there is one. The step
-/// plays the run until the point at which the lesson asks its next question.
+/// Adds a talk step for the most recent lesson question, which `open` holds. Does nothing if `open`
+/// is `None`. The step plays the run up to the point at which the lesson asks its next question.
 fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk: &mut Talk) {
     let Some((step, asked)) = open else { return };
     let run = |session: &Session| (session.seed(), session.scenario().title.clone());

@@ -60,8 +60,10 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
 }
 
 /// Describes a command that changes a feature toggle, such as `retry off`. Grading counts each such
-/// change as a fault. Returns `None` for other commands, and for the capacity limit toggle, which
-/// the lab turns on automatically when a student injects overload.
+/// change as a fault.
+///
+/// Returns `None` for any other command. It also returns `None` for the capacity limit toggle,
+/// because the lab turns that on automatically when a student injects overload.
 fn describe_switch(command: &RunCommand) -> Option<String> {
     match command {
         RunCommand::Set { switch, on } if switch != CAPACITY_LIMIT => {
@@ -80,8 +82,9 @@ pub(crate) fn normalize_scenario(scenario: Scenario) -> Scenario {
 fn scenario_mismatch(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
     let found = normalize_scenario(replay.scenario.scenario()?);
     let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
-    // The run uses the right scenario if either its name or its contents match. The name alone is
-    // enough because the replay may come from an earlier version of that scenario.
+    // Accept the run if its scenario has the required name or the required contents. A matching
+    // name is enough, because the replay may have been recorded with an earlier version of that
+    // scenario.
     let is_wrong =
         replay.name() != Some(name) && asked.is_ok_and(|it| normalize_scenario(it) != found);
     Ok(is_wrong.then(|| {
@@ -140,8 +143,8 @@ fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str>
     let Some(detection_time) = health.monitors().iter().map(|eye| eye.within).max() else {
         return Some("the run has no health check");
     };
-    // The health checks missed a failure if they have had enough time to detect it. A wrong value
-    // counts as missed at once, because health checks can never detect one.
+    // A failure counts as missed by the health checks once `detection_time` has passed. A value
+    // failure (wrong data) counts as missed immediately, because no health check can detect it.
     let is_missed = |failure: &&Verdict| {
         display_names::for_property(failure.property).class == Some(FailureClass::Value)
             || failure.at.is_some_and(|at| now.since(at) >= detection_time)

@@ -76,9 +76,9 @@ impl Talk {
         Instant(if stop.phase == Phase::Stands { step.stands().0 } else { step.at.0 })
     }
 
-    /// Returns the commands applied to the displayed run by the time the talk reaches `stop`. The
-    /// commands of one step are timed one microsecond apart, because two user commands cannot share
-    /// an instant.
+    /// Returns the commands that have been applied to the displayed run when the talk reaches
+    /// `stop`. If a step has several commands, they are one microsecond apart, because two user
+    /// commands cannot have the same time.
     pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
         let run = &self.beats[stop.beat].run;
         let until = self.at(stop).0;

@@ -180,8 +180,8 @@ fn check_variant(talk: &Talk, index: usize, variant: &Variant) -> CheckResult {
     require(differs, &[], "this variant changes nothing", "`with: \"…\"` or `does: […]`")?;
     let varied = talk.with_variant(index, variant)?;
     leaves_time_for_commands(&varied.beats[index])?;
-    // Validate the commands of every step of this run again. The variant's settings may have
-    // removed a node or feature toggle that a command refers to.
+    // Validate the commands of every talk step that shows the variant's run. The variant's settings
+    // may have removed a node or feature toggle that one of those commands refers to.
     let inherited = varied.beats.iter().enumerate();
     for (k, step) in inherited.filter(|(_, step)| step.run == varied.beats[index].run) {
         validate_commands::check_commands(&varied, k).map_err(|problem| {

@@ -24,9 +24,9 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
                 check_fault_spec(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
             }
             RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
-            // Check that the feature toggle exists, first in a fresh run, which is cheap. If it is
-            // missing there, simulate up to this step, since some toggles exist only during a
-            // fault.
+            // Check that the feature toggle exists. Look in a newly started run first, which is
+            // cheap. Some toggles exist only during a fault, so if it is not found there, simulate
+            // up to this command and look again.
             RunCommand::Set { switch, .. } => {
                 check_switch(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
                     let mut session = talk.reach(begins, None);
@@ -42,7 +42,8 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
 }
 
 /// Checks that the fault `id` can be healed at time `at`: it must have begun, and must not be
-/// healed yet. Faults are numbered from 1, the scenario's first and then the injected ones.
+/// healed yet. Fault ids start at 1. The scenario's own faults come first, followed by those that
+/// the talk injects.
 fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> Checked {
     let injected = earlier.iter().filter(|command| matches!(command, RunCommand::Inject { .. }));
     let (count, number) = (scenario.faults.len() + injected.count(), id.0 as usize);

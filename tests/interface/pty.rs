@@ -95,12 +95,12 @@ impl Pty {
         Pty { shared, window: Some((pair.master, writer)), reader: Some(reader), closing, child }
     }
 
-    /// Closes the terminal, like closing its window. The program must be producing output, because
-    /// the reader thread stops only after a read.
+    /// Closes the terminal, as if the user closed its window. Call this only while the program is
+    /// producing output, because the reader thread notices the request to stop only after a read.
     pub fn close(&mut self) {
         self.closing.store(true, Ordering::Relaxed);
-        // Join the reader thread before dropping the pseudo-terminal. The thread's handle keeps the
-        // terminal open until its next read returns.
+        // Wait for the reader thread to end before dropping the pseudo-terminal. That thread has
+        // its own handle to the terminal, which keeps it open until the thread's next read returns.
         self.reader.take().expect("a window is closed once").join().expect("it panics nowhere");
         self.window = None;
     }

@@ -102,7 +102,7 @@ struct Changes {
     /// The run's replay token, while the share dialog is open.
     word: Option<String>,
     keep: Option<String>,
-    /// The error from opening a link or file.
+    /// An error message to show if a link or file could not be opened.
     wrong: Option<String>,
 }
 
@@ -132,7 +132,8 @@ impl Page {
         match request {
             Request::Open(_) => {}
             Request::Key { name, shift } => {
-                // Pass on only Shift, because the browser itself handles keys with other modifiers.
+                // Shift is the only modifier passed to the TUI. Key presses with any other modifier
+                // are left to the browser.
                 let held = Held { shift, ..Held::NONE };
                 self.input(code(&name).map(|code| Key { code, held }));
             }

@@ -348,8 +348,8 @@ pub enum Role {
 pub struct Figure {
     pub label: String,
     pub is: Statistic,
-    /// If set, the experiment table also shows the minimum and maximum of this statistic over all
-    /// seeds, in columns with these two names.
+    /// Two column headings. If set, the table that `faultlab experiment` prints also shows this
+    /// statistic's minimum and maximum over all seeds, under these headings.
     #[serde(default)]
     pub range: Option<(String, String)>,
 }

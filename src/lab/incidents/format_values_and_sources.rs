@@ -106,8 +106,8 @@ impl Incident {
         indices.iter().map(|index| self.what_ifs[*index].title()).collect::<Vec<_>>().join(" + ")
     }
 
-    /// Formats a value of a gauge. Load factors are noisy, so those above ten are rounded to a
-    /// multiple of five.
+    /// Formats a value of a gauge. A `Load` gauge (attempts per request) is noisy, so its values
+    /// above ten are rounded to a multiple of five.
     pub(super) fn format_gauge(&self, gauge: &str, value: f64) -> String {
         match self.gauges.get(gauge).map(|gauge| &gauge.is) {
             Some(measure) if measure.is_fraction() => format!("{:.0}%", value * 100.0),
@@ -196,8 +196,8 @@ impl IncidentRun {
         split_template(text).into_iter().map(fill).collect()
     }
 
-    /// Formats a summary statistic. Until the incident is over, a median is shown as the gauge's
-    /// current value instead, so that the number agrees with the system diagram.
+    /// Formats a summary statistic. While the incident is still running, a gauge's median is
+    /// replaced by its current value, so that the number agrees with the system diagram.
     pub fn statistic_text(&self, statistic: &Statistic) -> String {
         match statistic {
             Statistic::Median(gauge, _) if !self.is_over() => {

@@ -70,7 +70,7 @@ impl IncidentRun {
         IncidentRun::new(incident, session.scenario(), session.samples())
     }
 
-    /// Rewinds these measurements, so that they end at the sample with index `now`.
+    /// Discards the measurements after the sample with index `now`.
     #[must_use]
     pub fn until(mut self, now: usize) -> IncidentRun {
         self.samples.truncate(self.samples.len().min(now + 1));
@@ -193,8 +193,9 @@ impl IncidentRun {
         libm::round(value) + 0.0
     }
 
-    /// Returns the average amount by which `gauge`, which must measure a fraction, is below 100%
-    /// while the condition `when` holds. Each sample is weighted by the real time that it covers.
+    /// Returns the average amount by which `gauge` is below 100%, over the samples at which `when`
+    /// holds. The gauge must measure a fraction. Each sample is weighted by how much of the real
+    /// incident's time it covers.
     fn percent_lost(&self, gauge: &str, when: &Condition) -> f64 {
         let (mut lost, mut total) = (0.0, 0.0);
         for at in (0..self.samples.len()).filter(|at| self.holds(when, *at)) {
@@ -215,7 +216,8 @@ pub(super) fn actions(graph: &MeshSpec) -> impl Iterator<Item = (&str, usize, u3
     })
 }
 
-/// Returns the index of a service, and the index of `dependency` among its dependencies.
+/// Returns two indices: that of `service` in the graph, and that of `dependency` among that
+/// service's dependencies.
 pub(super) fn dependency_indices(
     graph: &MeshSpec,
     service: &str,

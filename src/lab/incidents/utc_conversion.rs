@@ -79,8 +79,8 @@ pub struct Clock {
     pub starts: Time,
     /// How much time of the real incident one simulated second represents, at the start of the run.
     pub second_is: Span,
-    /// Later periods with a different time scale, for an incident in which some phases take seconds
-    /// and others take hours.
+    /// The later periods of the incident, each with its own ratio of real to simulated time. They
+    /// let one run cover both phases that took seconds and phases that took hours.
     #[serde(default)]
     pub then: Vec<Stretch>,
 }
@@ -126,9 +126,8 @@ impl Clock {
         self.scales().skip(1).map(|(sample, ..)| sample)
     }
 
-    /// Returns the index of the first period in the `then` list whose start time is invalid. A
-    /// period must start a whole number of sample intervals (at least one) after the previous
-    /// period starts.
+    /// Returns the index of the first period in `Clock::then` whose start time is invalid. A period
+    /// must start after the previous one, and exactly at one of that period's sample times.
     pub(super) fn first_misaligned_period(&self) -> Option<usize> {
         self.scales().zip(self.scales().skip(1)).position(|((_, from, step), (_, next, _))| {
             next <= from || !(next - from).is_multiple_of(step)
@@ -152,7 +151,8 @@ impl Clock {
         first + ((time - from) / step) as usize
     }
 
-    /// Returns the real minutes from one sample to a later one.
+    /// Returns how many minutes of the real incident pass between the samples at indices `from` and
+    /// `to`.
     pub fn minutes_between(&self, from: usize, to: usize) -> f64 {
         (self.time(to).0 - self.time(from).0) as f64 / 60.0
     }

@@ -141,8 +141,8 @@ fn check_measure(measure: &Measure, graph: &MeshSpec) -> Checked {
 #[derive(Clone, Copy)]
 struct NameChecker<'a> {
     incident: &'a Incident,
-    /// The number of timeline events, from the start of the list, that the section being checked
-    /// may refer to. An event may refer only to the events before it.
+    /// How many of the incident's timeline events, counted from the first, may be referred to here.
+    /// This ensures that an event refers only to earlier events.
     visible_steps: usize,
 }
 

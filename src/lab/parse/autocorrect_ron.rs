@@ -21,8 +21,8 @@ use super::{options, source_map, translate_ron_errors};
 use crate::protocols::mesh::config_value_types::SERVICE_TIME_SYNTAX;
 use crate::sim::Address;
 
-/// Maximum total number of bytes parsed for one file. Each correction parses the file again, so
-/// this bounds the work. A typical file needs about 1% of it.
+/// Maximum total number of bytes parsed for one file. The whole file is parsed again after each
+/// correction, so this limit bounds the work. A typical file uses about 1% of the limit.
 const READ_BYTES_MAX: usize = 1 << 25;
 
 /// A name that is valid nowhere. Substituting it for a token makes the deserializer fail with an
@@ -31,7 +31,8 @@ const NO_NAME: &str = "NoSuchName";
 
 /// A token of the RON text, or the gap (whitespace and comments) between two tokens.
 struct Piece<'a> {
-    /// The token kind, or `None` for a gap.
+    /// The kind of token, or `None` if this piece is the whitespace and comments between two
+    /// tokens.
     kind: Option<Kind>,
     /// Byte range in the original text.
     range: Range<usize>,
@@ -116,9 +117,9 @@ impl LenientParser<'_> {
         ErrorLocation { piece: self.pieces.len(), is_mid_token: false }
     }
 
-    /// Handles an error where a name was expected but another token, such as `"n1"`, was found.
-    /// Parses again with `NO_NAME` in place of that token, to get an error that lists the valid
-    /// names.
+    /// Improves the error for a token, such as `"n1"`, that appears where a name was expected. The
+    /// text is parsed again with `NO_NAME` in place of that token, which yields an error that lists
+    /// the valid names.
     fn error_with_valid_names<T: DeserializeOwned>(
         &self,
         site: &ErrorLocation,
@@ -308,8 +309,9 @@ impl LenientParser<'_> {
         })
     }
 
-    /// Detects an error caused by a missing quote, which makes the next string's opening quote
-    /// close the current string. The deserializer would report only the text after that quote.
+    /// Detects a parse error caused by a missing closing quote. The parser then takes the next
+    /// string's opening quote as the end of the string, so its own error would point at the wrong
+    /// text.
     fn unbalanced_quotes(&self, piece: usize) -> Option<(Range<usize>, Wording)> {
         let until = self.pieces.len().min(piece + 1);
         let is_text = |piece: &Piece| piece.kind == Some(Kind::Quoted);

@@ -147,8 +147,8 @@ pub(super) fn read_part<T: DeserializeOwned>(
             &Wording::new("this is nested too deeply", expected),
         ));
     }
-    // Try strict parsing first: most files are valid RON, and leniency must not change their
-    // meaning.
+    // Try strict parsing first. Most files are valid RON, and the lenient parser's corrections must
+    // never change the meaning of a valid file.
     if let Ok(value) = options().from_str(part) {
         return Ok(value);
     }

@@ -150,11 +150,12 @@ pub(crate) fn locate_field(text: &str, name: &'static str) -> Option<[Range<usiz
     Some([name..comma.map_or(end, |comma| comma.range.end), colon..end])
 }
 
-/// A cursor that follows a path through the tokens.
+/// A cursor over the tokens of a RON file. It descends through nested values to find the one that a
+/// path, such as `network.loss`, refers to.
 struct PathCursor<'a> {
     text: &'a str,
     tokens: &'a [Token],
-    /// Index of the first token of the current value.
+    /// Index in `tokens` of the first token of the RON value that the cursor is at.
     at: usize,
 }
 
@@ -194,8 +195,8 @@ impl PathCursor<'_> {
                     named && (is_it(name) || renamed_fields::current_names(name).any(is_it))
                 }
                 Step::Item(wanted) => !named && number == wanted,
-                // Match a map entry by its index, without requiring a key. A file may write a map
-                // of dependencies as a plain list of names.
+                // Match a map entry by its index, whether or not it has a `key:` part. A file may
+                // write a map of dependencies as a plain list of names.
                 Step::Entry(wanted) => number == wanted,
             };
             let name = self.tokens[at].range.clone();
@@ -213,8 +214,8 @@ impl PathCursor<'_> {
         }
     }
 
-    /// If the cursor is at `Some(value)`, moves to `value` and returns its location. Error paths
-    /// have no step for `Some`, because a file may omit it.
+    /// If the cursor is at `Some(value)`, moves to `value` and returns its location. The path in a
+    /// validation error never mentions `Some`, because a file may omit it.
     fn enter_some(&mut self) -> Option<Range<usize>> {
         let is_some = self.text[self.value_head()] == *"Some";
         // In `Some(time: "2ms")`, RON omits the inner struct's own parentheses, so there is no
@@ -376,7 +377,7 @@ pub(crate) fn is_quote(c: char) -> bool {
 }
 
 /// If `text` starts with a string in typographic quotes, such as `“abc”`, returns its length in
-/// bytes. Returns `None` if the string is unclosed, or another opening quote comes first.
+/// bytes. Returns `None` if the closing quote is missing, or if a second opening quote precedes it.
 fn typographic_string_length(text: &str) -> Option<usize> {
     let first = text.chars().next()?;
     let (open, close) = QUOTES.iter().find(|(open, _)| *open == first)?;

@@ -47,7 +47,8 @@ pub struct Replay {
     /// The position that the user was viewing when the replay was saved, in simulation steps from
     /// the start.
     pub moves: u64,
-    /// The simulated time that the user was viewing, which is at or after the time of step `moves`.
+    /// The simulated time on screen when the replay was saved. It may be later than the last
+    /// simulation step, because the clock also advances between steps.
     pub clock: Instant,
     /// A hash of the run at the saved position, used to verify that replaying reproduces it.
     pub digest: Digest,
@@ -170,8 +171,8 @@ impl From<BadToken> for ReplayError {
 impl Source {
     /// Chooses how to store a scenario: by name if it is built in, otherwise in full.
     pub fn of(scenario: &Scenario) -> Source {
-        // Find the built-in scenario that equals this one. Search the text for the title first, to
-        // avoid parsing every built-in file.
+        // Find the built-in scenario that equals `scenario`. Parse a built-in file only if it
+        // contains the same title, to avoid parsing them all.
         let same = |(name, text): &&(&str, &str)| {
             text.contains(&scenario.title)
                 && read_scenario(name, text).is_ok_and(|known| known == *scenario)

@@ -20,7 +20,7 @@ pub struct Reopened {
 /// unknown, because a replay stores only one digest, taken at its saved position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplayDivergence {
-    /// An upper bound on the time at which the replayed run diverged from the recorded one.
+    /// The replayed run diverged from the recorded one at or before this simulated time.
     pub by: Instant,
 }
 
@@ -35,9 +35,9 @@ impl fmt::Display for ReplayDivergence {
 }
 
 impl Replay {
-    /// Replays the run to its saved step count. If the result differs from the recorded run,
-    /// replays it to its saved simulated time instead, with the user's commands at their original
-    /// times.
+    /// Replays the run for its saved number of simulation steps. If the result differs from the
+    /// recorded run, starts again and replays up to the saved simulated time instead. The user's
+    /// commands are applied at their original times.
     ///
     /// # Errors
     /// Fails if the scenario is unknown or has changed.

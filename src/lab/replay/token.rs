@@ -167,8 +167,9 @@ pub fn unwrap(text: &str) -> Result<Vec<u8>, BadToken> {
     if let Some((place, found)) = rest.chars().enumerate().find(foreign) {
         return Err(BadToken::Character(found, before + place + 1));
     }
-    // Drop a leftover base64 character that encodes no byte, so that the rest can be decoded. Only
-    // a damaged token has one, and the length check below reports it.
+    // If the base64 text ends in a lone character that encodes no byte, drop it so that the rest
+    // can be decoded. Only a damaged token ends that way, and the length checks below report the
+    // damage.
     let whole = if rest.len() % 4 == 1 { &rest[..rest.len() - 1] } else { rest };
     let bytes = decode_leniently(whole);
     let Some((head, deflated)) = bytes.split_at_checked(HEADER_BYTES) else {

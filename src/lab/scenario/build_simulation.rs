@@ -194,8 +194,8 @@ fn connect_to_monitors(client: RegisterClient, scenario: &Scenario) -> RegisterC
 /// Creates the oracles that check a scenario.
 pub fn panel(scenario: &Scenario) -> OracleSet {
     let tolerated = match scenario.protocol {
-        // Do not require progress from these protocols while any node is down. They stay safe then,
-        // but may commit very little.
+        // Require these two protocols to make progress only while all nodes are up. With a node
+        // down they stay safe, but may commit very little.
         ProtocolSpec::ThreePhaseCommit(_) | ProtocolSpec::PrimaryBackup(_) => 0,
         _ => scenario.bound().down,
     };
@@ -263,9 +263,9 @@ pub fn own_switches(scenario: &Scenario) -> Vec<&'static str> {
 
 /// Lists the switches (runtime feature toggles) available in a run of a scenario.
 ///
-/// Three exist only if the scenario has a matching fault. Staged rollout needs a guarded
-/// configuration change, the disk watchdog needs a slow or stalled disk, and `inbox_first` needs a
-/// paused or slow node.
+/// Three switches are listed only if the scenario has a fault that they affect. Staged rollout
+/// needs a configuration fault with `guarded` set, the disk watchdog needs a slow or stalled disk,
+/// and `inbox_first` needs a paused or slow node.
 pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let world = world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     let guarded = |planned: &PlannedFault| {
@@ -275,9 +275,9 @@ pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let watchdog = hampers_disks(scenario).then_some(WATCHDOG);
     let known = world.scene().switches.into_iter().map(|(name, _)| name);
     let mut names: Vec<&str> = known.chain(guard).collect();
-    // Injecting overload in the lab turns on the `CAPACITY_LIMIT` switch. A scenario saved from
-    // such a run has no `service` field, but may still use that switch and the overload
-    // protections.
+    // If the scenario schedules the `CAPACITY_LIMIT` switch, allow that switch and the overload
+    // protections even without a `service` field. Such a scenario is saved from a lab run in which
+    // the user injected overload, which turns that switch on.
     if scenario.has_unlimited_capacity()
         && scenario.switches.iter().any(|planned| planned.switch == CAPACITY_LIMIT)
     {
@@ -382,7 +382,8 @@ fn node_locations(scenario: &Scenario) -> Vec<NodeLocation> {
     match &scenario.topology {
         TopologySpec::Together => {
             let mut places = vec![NodeLocation::default(); count];
-            // In a service graph, each service gets its own zone.
+            // If the scenario is a service graph, put each service's instances in a zone named
+            // after the service. For other scenarios, `names` is empty.
             let names = Names::of(scenario);
             for (who, name) in names.iter().filter(|(who, _)| who.is_node()) {
                 let part = name.split('.').next().unwrap_or(name);

@@ -257,8 +257,8 @@ pub fn find(name: &str) -> Option<&'static str> {
     SCENARIOS.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
 }
 
-/// Extracts the value of a top-level field from a built-in file by text search. This is enough for
-/// listing scenarios, and parsing every file would noticeably delay startup.
+/// Extracts the value of a top-level field from a built-in scenario file by text search. Listing
+/// the scenarios needs no more than that, and parsing every file would noticeably delay startup.
 pub fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let of_it = |line: &'a str| line.strip_prefix("    ")?.strip_prefix(name)?.strip_prefix(": ");
     Some(text.lines().find_map(of_it)?.trim_end_matches(',').trim_matches('"'))

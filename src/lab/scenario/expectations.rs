@@ -31,8 +31,8 @@ pub(crate) enum Written {
 
 impl From<Written> for Expectation {
     fn from(written: Written) -> Expectation {
-        // Look up each property by the name that its variant uses. `Held`, `Violated` and `Stalled`
-        // name a guarantee, and the other variants name a violation of one.
+        // Convert each property name to its id. `Held`, `Violated` and `Stalled` take the name of a
+        // guarantee. The other variants take the name of a violation, such as "stale read".
         let guarantee = |name| property_id(name, |names| names.guarantee);
         let violation = |name| property_id(name, |names| names.violation);
         match written {
@@ -140,8 +140,9 @@ impl fmt::Display for Expectation {
 }
 
 impl Expectation {
-    /// Resolves an ambiguous name in this expectation. Several properties may share a violation
-    /// name such as "stale read". It is replaced with the id of the one that is in `checked`.
+    /// Replaces an ambiguous name in this expectation with a property id. Several properties may
+    /// share a violation name such as "stale read", so this picks the one that is listed in
+    /// `checked`.
     pub(crate) fn resolve(&mut self, checked: &[&str]) {
         let (Expectation::Held(name)
         | Expectation::Violated(name)
@@ -154,8 +155,8 @@ impl Expectation {
         }
     }
 
-    /// Formats the expectation for display. If the property is an internal anomaly rather than a
-    /// guarantee, the form is `Seen("…")` or `NotSeen("…")`.
+    /// Formats the expectation for display. An expectation about a transient anomaly, rather than
+    /// about a guarantee, is written as `Seen("…")` or `NotSeen("…")`.
     pub(crate) fn standard_form(&self) -> String {
         let grade = oracles::find(self.property()).map(|kind| kind.grade);
         match (self, grade) {

@@ -62,8 +62,8 @@ impl Trial {
         until: Instant,
         mut watch: impl FnMut(&Record, &[Signal]) -> ControlFlow<()>,
     ) -> bool {
-        // Pass on the pending trace records first, and only then advance. Even before the first
-        // step, there are records from building the world.
+        // Pass pending trace records to `watch` before advancing the simulation. Some are pending
+        // even before the first step, because building the world produces records.
         loop {
             if self.process_records(&mut watch).is_break() {
                 return false;

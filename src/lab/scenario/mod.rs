@@ -264,8 +264,8 @@ impl Default for DiskSpec {
 pub struct ServiceSpec {
     /// Service time per client request.
     pub time: Span,
-    /// Time to process a message from another node. Defaults to zero, but even then the message
-    /// waits in the node's queue.
+    /// Time that a node takes to process a message from another node. Defaults to zero. A message
+    /// waits its turn in the node's queue even if this is zero.
     pub message: Span,
     /// Capacity of each queue, 1 to 1,000,000.
     pub queue: u32,
@@ -290,7 +290,8 @@ pub enum Mechanism {
     Scrub,
     /// A node stops if its disk does not confirm a write in time, which triggers a failover.
     DiskWatchdog,
-    /// Retries are limited to `retry_budget_percent` of the requests, plus a reserve.
+    /// Clients may retry only `retry_budget_percent` percent of their requests, plus a small
+    /// reserve of extra retries.
     RetryBudget,
     /// Clients stop sending to a node that fails repeatedly.
     CircuitBreaker,
@@ -330,7 +331,7 @@ pub struct PlannedSwitch {
     /// clients, the monitors, the nodes' queues or the protocol.
     #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
     pub switch: String,
-    /// Whether the switch is turned on or off.
+    /// `true` to turn the feature toggle on, or `false` to turn it off.
     pub on: bool,
 }
 
@@ -357,15 +358,18 @@ pub struct PlannedFault {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "expectations::Written")]
 pub enum Expectation {
-    /// The property was never violated, and progress stalled only while faults were active.
+    /// The property was never violated. A liveness property still counts as held if progress
+    /// stalled only while faults were active.
     Held(String),
     /// The property was violated.
     Violated(String),
-    /// Progress stalled for longer than the property's bound, whether or not it resumed.
+    /// The system made no progress for longer than the property's time limit. It may or may not
+    /// have resumed later.
     Stalled(String),
-    /// The property's oracle detected a transient anomaly. For a liveness property, this means that
-    /// progress stalled beyond its bound while faults were active, and later resumed. Scenario
-    /// files write that case as `Interrupted`.
+    /// The property's oracle detected a transient anomaly.
+    ///
+    /// For a liveness property, the anomaly is a stall that exceeded the time limit while faults
+    /// were active, and later ended. Scenario files write this liveness case as `Interrupted`.
     Deviation(String),
 }
 
@@ -379,8 +383,8 @@ impl Expectation {
         }
     }
 
-    /// Returns the name of the `Expectation` variant to use when a property of this severity is
-    /// expected to fail, such as `Stalled`.
+    /// Returns the name of the `Expectation` variant, such as `Stalled`, that expects the failure
+    /// of a property with severity `grade`.
     pub const fn broken(grade: Severity) -> &'static str {
         match grade {
             Severity::Breach | Severity::Failure => "Violated",
@@ -408,7 +412,7 @@ pub struct BoundsSpec {
     pub on_time: Span,
     /// The liveness bound: once the system is stable, it must commit again within this time.
     pub progress_within: Span,
-    /// How long a replica may lag behind acknowledged data.
+    /// The longest time for which a replica may lack a write that was already acknowledged.
     pub lag: Span,
 }
 
@@ -451,9 +455,9 @@ impl Scenario {
         fault_bounds::bound(&self.protocol, self.nodes)
     }
 
-    /// Returns the protocol's characteristics, which the cause analysis uses in its explanations.
-    /// If `is_custom` is set, a custom protocol replaces the scenario's, so this returns the
-    /// defaults.
+    /// Returns the protocol's characteristics, which the root-cause analysis uses in its
+    /// explanations. Returns default characteristics if `is_custom` is set, meaning that a custom
+    /// protocol runs instead of the scenario's.
     pub(crate) fn characteristics(&self, is_custom: bool) -> Characteristics {
         if is_custom {
             Characteristics::default()

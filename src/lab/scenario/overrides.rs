@@ -28,7 +28,7 @@ const OMITTABLE_FIELDS: [&str; 9] =
 
 const SERVICE_TIME: &str = "service_time";
 
-/// An error from applying an override.
+/// An error from applying a setting override, such as `api.db.pool = 20`, to a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OverrideError {
     /// The override, as it was written.
@@ -109,14 +109,15 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
     let names: Vec<&str> = path.split('.').map(str::trim).collect();
     let (mut at, mut inside, mut omitted) = (0, 0, None);
     for name in &names {
-        // Stop following the path at an optional setting whose value is `None`, since it has no
-        // fields. A value for it is built below, from the remaining names in the path.
+        // Stop if the path has reached an optional setting that is `None`, since it has no fields
+        // to enter. The code after the loop builds a value for that setting from the rest of the
+        // path.
         if inside > 0 && written.is_none(at) {
             break;
         }
         inside += 1;
-        // Treat the legacy name `takes` as `service_time`. They are separate fields, and
-        // `service_time` takes precedence, so that is the one to set.
+        // If the path names `takes`, the legacy name for `service_time`, set `service_time`
+        // instead. A service has both fields, and ignores `takes` if `service_time` is set.
         let is_time = at > 0 && (*name == "takes" || same_name(name, SERVICE_TIME));
         let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
         let name = if is_time { SERVICE_TIME } else { name };
@@ -196,8 +197,8 @@ impl TokenizedScenario<'_> {
         let Some(Kind::Punctuation(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
             return Vec::new();
         };
-        // In `Mesh({…})`, the parentheses wrap a single value, so list the fields of that inner
-        // value.
+        // If the parentheses only wrap another bracketed value, as in `Mesh({…})`, list the fields
+        // of that inner value.
         if bracket == '(' && matches!(self.kind(open + 1), Some(Kind::Punctuation('(' | '{'))) {
             return self.fields(open + 1);
         }
@@ -239,15 +240,16 @@ impl TokenizedScenario<'_> {
     /// Fails if the value has no such field. The error lists the valid names.
     fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
         let known = self.path_candidates(at);
-        // For the first name in a setting's path, search the protocol's fields before the
-        // scenario's own fields.
+        // At the top level of the scenario (`at == 0`), look for `name` among the protocol's fields
+        // first, and then among the scenario's own fields.
         let protocol = known.iter().find(|(known, _)| at == 0 && known == "protocol");
         let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.path_candidates(*protocol));
         let find = |is_meant: &dyn Fn(&str) -> bool| {
             first.iter().chain(&known).find(|(known, _)| is_meant(known)).map(|(_, value)| *value)
         };
-        // Try the name as written first, and only then as a field's new name. For example, `cache`
-        // selects a dependency called `cache` if there is one, and otherwise the `keeps` field.
+        // Look for an exact match for `name` first, and then for a field that has `name` as an
+        // alias. For example, `cache` selects a dependency called `cache` if there is one.
+        // Otherwise it selects the field `keeps`, whose alias is `cache`.
         let found = find(&|known| same_name(known, name) || known == setting_id(name));
         let renamed =
             |known: &str| renamed_fields::current_names(known).any(|it| same_name(it, name));
@@ -273,7 +275,7 @@ impl TokenizedScenario<'_> {
 
     /// Returns the byte offset of the first field of the struct at token `at`.
     fn first_field(&self, at: usize) -> Option<usize> {
-        // `first` is the first token of the field's value. The field's name is two tokens earlier,
+        // Find the first token of the first field's value. The field's name is two tokens earlier,
         // before the colon.
         let (_, first) = self.fields(at).into_iter().next()?;
         (self.kind(first - 1) == Some(Kind::Punctuation(':')))
@@ -287,8 +289,9 @@ impl TokenizedScenario<'_> {
         parse::accepted_fields::<Scenario>(&format!("{before}no_such_field: 0, {after}"))
     }
 
-    /// Looks for the field `name` among those left out of the serialized scenario because they have
-    /// their default value. Returns the field's name and the byte offset at which to insert it.
+    /// Looks for the field `name` among the fields that serialization omitted because they have
+    /// their default value. Returns the field's name, and the byte offset in the RON text at which
+    /// to insert it.
     fn omitted_field(&self, at: usize, name: &str) -> Option<(&'static str, usize)> {
         let protocol = self.fields(at).into_iter().find(|(name, _)| at == 0 && name == "protocol");
         protocol.map(|(_, protocol)| protocol).into_iter().chain([at]).find_map(|at| {

@@ -62,8 +62,8 @@ impl Names {
         meant.map(|(who, _)| who).collect()
     }
 
-    /// Replaces reads in a text with request type names: `read k2` becomes, for example, `checkout
-    /// request`. A service graph encodes each request type as a read of one key.
+    /// Rewrites key reads in `text` as request type names, for example `read k2` as `checkout
+    /// request`. A service graph represents each request type internally as a read of one key.
     pub(crate) fn name_requests(&self, text: &str) -> String {
         let (mut named, mut rest) = (String::new(), text);
         let find = |text: &str| {
@@ -247,8 +247,8 @@ pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
             tried.push(format!("{name}.cache.stale = Refuse"));
         }
     }
-    // `tries` holds one override per dependency that disables its retries. Drop the last one, so
-    // that exactly one layer still retries.
+    // Each entry of `tries` is an override that disables retries for one dependency. Remove the
+    // last entry, so that one layer of the service graph still retries.
     tries.pop();
     if !tries.is_empty() {
         tried.push(tries.join(", "));
@@ -282,8 +282,8 @@ fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<Stri
     for (callee, how) in part.needs.iter() {
         let Some(called) = spec.parts.get(callee) else { continue };
         add(how.hold_connection, format!("{callee}.hold_connection = false"));
-        // Compute a per-instance pool size at which this service uses at most half of the
-        // dependency's connections. The other half is left for other callers.
+        // Compute the connection pool size at which all of this service's instances together use at
+        // most half of the dependency's `max_connections`. The rest is left for other callers.
         let share =
             called.max_connections.map(|it| (it / 2 / u32::from(part.max_instances())).max(1));
         if let Some(share) = share.filter(|share| part.calls.is_none() && *share < how.pool) {

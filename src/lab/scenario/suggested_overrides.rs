@@ -125,8 +125,8 @@ fn dependency_overrides(
     callee: &ResolvedService,
 ) -> Vec<String> {
     let (need, path) = (caller.need(place), format!("{}.{}", caller.name, callee.name));
-    // Choose the timeouts to suggest, as percentages of the current one. External clients get none,
-    // because an operator cannot control how long users wait.
+    // Choose the timeouts to suggest, as percentages of the current timeout. Suggest none if the
+    // caller is an external client, because an operator cannot control how long users wait.
     let percents: &[u64] = match (caller.is_outside(), need.optional || need.fallback.is_some()) {
         (true, _) => &[],
         (false, true) => &[1, 5, 25, 400],

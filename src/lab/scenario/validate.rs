@@ -394,8 +394,9 @@ fn check_expectations(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-/// Checks that this scenario has an oracle for the expected property, and that the oracle can give
-/// the expected verdict. `Held` is always possible; the others depend on the property's severity.
+/// Checks that a run of this scenario could meet `expectation`. The scenario must have an oracle
+/// for the property, and that oracle must be able to give the expected verdict. Any oracle can give
+/// `Held`; which other verdicts it can give depends on the property's severity.
 fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Checked {
     let judged = super::build_simulation::judged(scenario);
     let (found, what) = (expectation.property(), expectation.word());

@@ -47,7 +47,7 @@ struct Request {
     source: usize,
     kind: Kind,
     start: Instant,
-    /// The latency, or the time that an open request has waited so far.
+    /// The request's latency if it has finished, or else the time that it has waited so far.
     latency: Span,
     state: State,
     phase: Phase,
@@ -88,7 +88,8 @@ pub(crate) struct GroupServiceLevel {
     pub during: Stats,
     /// Requests that started after a fault had ended, while no other was active.
     pub after: Stats,
-    /// The slowest recovery of any request kind and traffic source in the group.
+    /// The group's slowest recovery from a fault. Recovery is measured separately for each
+    /// combination of request type and traffic source.
     pub recovery: Recovery,
     /// For each period in which a fault was active, the start time of the last degraded (failed,
     /// partial or slow) request, if any.

@@ -63,7 +63,8 @@ impl PartialOrd for Value {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
     Met,
-    /// The objective was not missed, but too few requests were measured to count it as met.
+    /// The measurements are within the objective, but there were too few requests to count it as
+    /// met.
     TooFewRequests,
     Missed,
 }
@@ -106,8 +107,9 @@ impl ServiceLevels {
     ) -> Vec<ObjectiveResult> {
         let window = self.evaluated_requests(level);
         let stats = Stats::of(window.iter().copied());
-        // Compute each latency percentile with and without the failed requests, and use the higher.
-        // Otherwise, leaving out timeouts or counting fast failures would flatter the result.
+        // Compute each latency percentile twice, with and without the failed requests, and use the
+        // higher value. Omitting timeouts, or including requests that failed fast, could each make
+        // the latency look better than it was.
         let decided = window.iter().filter(|request| request.state != State::Pending);
         let mut waits: Vec<Span> = decided.map(|request| request.latency).collect();
         let p50 = stats.p50.max(percentile(&mut waits, 50)).map(Value::Time);
@@ -147,9 +149,9 @@ impl ServiceLevels {
                 Phase::During => true,
                 Phase::After => {
                     let period = self.faults.partition_point(|it| it.start <= request.start) - 1;
-                    // Include a request from after the fault if the service was still degraded.
-                    // Also include it if there are fewer than `REQUESTS_MIN` so far, as happens
-                    // with a short fault.
+                    // Include a request that started after the fault if the service was still
+                    // degraded then. Also include it while fewer than `REQUESTS_MIN` finished
+                    // requests have been selected, which happens if the fault was short.
                     decided < REQUESTS_MIN || Some(request.start) <= level.degraded_until[period]
                 }
             };

@@ -46,7 +46,7 @@ pub(crate) struct Recorder {
     /// The index in `requests` of each open request.
     open: BTreeMap<u64, usize>,
     faults: Vec<FaultEntry>,
-    /// Cache of the service levels that `sampled` last computed.
+    /// The service levels that `Recorder::sampled` last computed, cached for its next call.
     cached_levels: Arc<Mutex<Option<Arc<ServiceLevels>>>>,
 }
 
@@ -77,8 +77,8 @@ impl Recorder {
         let stamp = Stamp { at: record.at, id: record.id };
         match record.what {
             EventKind::Client(report) => self.observe_request(report, stamp),
-            // Start the fault period when the fault takes effect, not when it is injected, because
-            // it may first wait for a trigger.
+            // Start the fault period when the fault takes effect (`Pulled`), not when it is
+            // injected. An injected fault may first wait for a trigger.
             EventKind::Pulled { fault, .. } if self.active_fault(fault).is_none() => {
                 self.faults.push(FaultEntry { fault, start: stamp, end: None });
                 self.cached_levels = Arc::default();
@@ -139,7 +139,8 @@ impl Recorder {
         self.cached_levels = Arc::default();
     }
 
-    /// Measures the run as it was at `now`, in time linear in the number of requests.
+    /// Computes the service levels as they were at the time `now`. The cost is linear in the number
+    /// of requests.
     pub(crate) fn levels(&self, now: Instant) -> ServiceLevels {
         let faults = self.fault_periods(now);
         let started = self.requests.iter().take_while(|entry| entry.start.at <= now);

@@ -61,8 +61,9 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
         let before = requests.iter().map(|it| &**it).filter(|it| it.phase == Phase::Before);
         let baseline = Stats::of(before);
         mark_overdue(&mut requests, &baseline);
-        // Analyse only the requests before the first one whose outcome is unknown. After that one,
-        // mostly fast requests have finished, which would bias the result.
+        // Stop the analysis at the first request whose outcome is still unknown. Of the requests
+        // that started later, mostly the fast ones have finished, so including them would bias the
+        // result.
         let is_decided = |it: &&Request| it.state != State::Pending || is_slow(it, &baseline);
         let decided: Vec<&Request> =
             requests.iter().map(|it| &**it).take_while(is_decided).collect();
@@ -98,8 +99,8 @@ fn exceeds(request: &Request, baseline: &Stats, factor: u64) -> bool {
 /// Measures how `requests` recovered from each fault period. Returns the worst recovery and, for
 /// each period, the start time of the last degraded request.
 ///
-/// Both statistics cover the time before the first fault: `baseline` for this stream of requests,
-/// and `background` for all traffic.
+/// `baseline` and `background` are statistics from before the first fault. `baseline` covers the
+/// same request type and traffic source as `requests`, and `background` covers all traffic.
 fn measure_recovery(
     requests: &[&Request],
     [baseline, background]: [&Stats; 2],
@@ -131,25 +132,26 @@ fn measure_recovery(
     (worst, degraded_until)
 }
 
-/// Finds the degraded requests: those that failed, got a partial response or were slow, at a rate
-/// too high to be explained by `baseline`, the statistics from before the fault.
+/// Finds the requests that a fault degraded. Failed, partial or slow requests count as degraded if
+/// they occur significantly more often than in `baseline`, the statistics from before the fault.
 fn find_degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degraded {
     let during = Stats::of(requests.iter().copied().filter(|it| it.phase == Phase::During));
-    // Failures (or partial responses) are new if the baseline had none. A short baseline may have
-    // none by chance, so they must also exceed three times the pre-fault rate of all traffic.
+    // Tests whether a symptom (failed or partial responses) first appeared with the fault:
+    // `baseline` must have no cases of it. That can happen by chance, so its rate during the fault
+    // must also be over three times its earlier rate across all traffic (`background`).
     let is_new = |count: fn(&Stats) -> u64| {
         let expected = (count(background) * during.requests).div_ceil(background.requests.max(1));
         count(baseline) == 0 && count(&during) > 3 * expected
     };
     let (are_failures_new, are_partials_new) = (is_new(Stats::failed), is_new(|it| it.partial));
     let usual = |count: u64| (count as f64 + 0.5) / (baseline.requests as f64 + 1.0);
-    // Start three CUSUM tests, for failed, partial and slow requests, each with its normal rate. A
-    // request is slow if it exceeds the baseline's p99, so that rate is at most 1%.
+    // Start one CUSUM test each for failed, partial and slow requests, given the normal rate of
+    // each. Slow means above the baseline's p99 latency, so the normal rate of slow requests is 1%.
     let fresh = [usual(baseline.failed()), usual(baseline.partial), 0.01].map(Cusum::new);
     let (mut tests, mut degraded) = (fresh, Degraded::default());
     for (index, request) in requests.iter().enumerate() {
-        // Reset the CUSUM tests once enough normal requests have passed, so that a second
-        // degradation must be detected from new evidence.
+        // After a long enough streak of normal requests, reset the CUSUM tests. Evidence from one
+        // degradation must not count towards detecting the next.
         if degraded.last.is_some_and(|last| index == last + 1 + degraded.normal_streak_needed()) {
             tests = fresh;
         }
@@ -189,15 +191,16 @@ impl Degraded {
         self.longest_gap = self.longest_gap.max(gap);
     }
 
-    /// Returns how many consecutive normal requests show that the degradation is over. The count
-    /// exceeds both the longest gap between degraded requests and five times the mean gap.
+    /// Returns how many consecutive normal requests are needed to conclude that a degradation is
+    /// over. It is more than the longest gap seen between degraded requests, and more than five
+    /// times the mean gap.
     fn normal_streak_needed(&self) -> usize {
         self.longest_gap.max(5 * self.total_gap / self.count.max(1)) + 2
     }
 }
 
-/// Determines whether and when `requests` recovered from a fault, given the index `last` of the
-/// last degraded one.
+/// Determines whether and when `requests` recovered from a fault. `last` is the index of the last
+/// degraded (failed, partial or slow) request.
 fn classify_recovery(
     requests: &[&Request],
     last: usize,
@@ -211,8 +214,9 @@ fn classify_recovery(
         _ if in_fault >= quiet_needed && period.overlaps(at, period.start.max(at)) => {
             Recovery::DuringFault(at.since(period.start))
         }
-        // The requests recovered if enough normal ones followed. Also count them as recovered if
-        // another fault follows, since only the last fault decides how the run ends.
+        // The service recovered after the fault if at least `quiet_needed` normal requests
+        // followed. If another fault follows, assume that it recovered, because only the last fault
+        // decides whether the run ends unrecovered.
         Some(end) if has_next_period || later.len() >= quiet_needed => {
             Recovery::AfterFault(at.since(end))
         }
@@ -225,16 +229,17 @@ fn classify_recovery(
 /// requests.
 #[derive(Clone, Copy)]
 struct Cusum {
-    /// The log-likelihood ratio that is added to `sum` for each request with the symptom (such as a
-    /// failure). `normal_weight` is the one for a request without the symptom.
+    /// The amount added to `sum` for each request that has the symptom (such as a failure), as a
+    /// log-likelihood ratio. For any other request, `normal_weight` is added instead.
     symptom_weight: f64,
     normal_weight: f64,
     sum: f64,
 }
 
 impl Cusum {
-    /// Creates a CUSUM test for a symptom whose normal probability is `usual`. The test detects a
-    /// rise to five times the normal odds, or to a probability of 5% if that is higher.
+    /// Creates a CUSUM (cumulative sum) test for a symptom that normally has the probability
+    /// `usual`. The test is tuned to detect a fivefold rise in the symptom's odds. If the raised
+    /// probability would be below 5%, it is tuned to detect a rise to 5% instead.
     fn new(usual: f64) -> Cusum {
         let raised = (5.0 * usual / (1.0 + 4.0 * usual)).max(0.05);
         let (symptom_weight, normal_weight) =

@@ -42,7 +42,8 @@ impl Stats {
         self.requests + self.pending
     }
 
-    /// Returns the number of requests that failed or are overdue.
+    /// Returns the number of requests that failed, including those that have waited so long that
+    /// they count as failed.
     pub(crate) const fn failed(&self) -> u64 {
         self.requests - self.succeeded
     }

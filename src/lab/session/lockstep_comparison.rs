@@ -1,7 +1,7 @@
 //! Advances two runs in lockstep and finds where they diverge.
 //!
-//! Some nodes or clients can be hidden from the comparison, so that only the events seen by the
-//! others are compared. Until those events differ, the others cannot tell the two runs apart.
+//! The comparison can ignore the events at chosen nodes or clients. It then finds the first point
+//! at which any of the remaining nodes or clients could tell the two runs apart.
 
 use super::{Seek, Session};
 #[doc(hidden)]
@@ -13,7 +13,8 @@ use crate::sim::{Address, EventId, EventKind, Instant, Record};
 pub struct ComparisonRun {
     /// The comparison run's own session.
     pub session: Session,
-    /// How far the two runs are identical, and where they first diverge.
+    /// The result of the comparison so far: how many events were identical in both runs, and where
+    /// the runs first differ.
     pub shared: Shared,
     /// A replay of the primary run from its start. It is needed only if that run's oldest trace
     /// records have been evicted from memory.
@@ -30,7 +31,7 @@ pub struct Shared {
     next: [EventId; 2],
     /// Number of events that were identical in both runs, counted from the time `since`.
     pub events: u32,
-    /// The first divergence, once it is found.
+    /// The first point at which the two runs differ, or `None` if they have been identical so far.
     pub parting: Option<Divergence>,
 }
 
@@ -44,8 +45,9 @@ pub struct Divergence {
     pub records: [Option<EventId>; 2],
 }
 
-/// Returns whether a trace record counts when two runs are compared. Only message deliveries,
-/// timers, protocol events and client reports count, and not at the addresses in `hidden`.
+/// Returns whether a trace record is included when two runs are compared. Only message deliveries,
+/// timers, protocol events and client reports are included. Records at the addresses in `hidden`
+/// are always excluded.
 pub fn is_lived(record: &Record, hidden: &[Address]) -> bool {
     let is_observable = matches!(
         record.what,

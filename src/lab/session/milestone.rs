@@ -17,7 +17,7 @@ use crate::sim::{
     Record, Role, Span,
 };
 
-/// The category of a milestone.
+/// The kind of notable event that a milestone marks, such as an election or a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// A node became leader.
@@ -66,7 +66,7 @@ pub enum MilestoneEvent {
         role: Role,
         /// The protocol's name for an epoch, such as `term`.
         word: &'static str,
-        /// The epoch number.
+        /// The number of the epoch (such as a Raft term) in which the node became leader.
         epoch: u64,
     },
     /// The log entry with this index was committed.
@@ -88,13 +88,13 @@ pub enum MilestoneEvent {
     Gray {
         /// The affected node.
         node: Address,
-        /// The monitors that were compared with what the clients see, each with its kind of health
-        /// probe, such as `ping`.
+        /// The monitors whose health reports began or ceased to disagree with what clients see at
+        /// the node. Each is paired with its kind of health probe, such as `ping`.
         monitors: Vec<(Address, &'static str)>,
         /// The node's new state as seen from outside: whether its clients see failures, and whether
         /// the monitors report it as unhealthy.
         is: Cell,
-        /// Counts of failed and total client requests to the node.
+        /// How many client requests were made to the node, and how many of them failed.
         users: Users,
     },
     /// A fault was injected.
@@ -116,7 +116,7 @@ pub struct Milestone {
     pub moves: u64,
     /// Simulated time of the event.
     pub at: Instant,
-    /// The trace record of the event.
+    /// Id of the trace record of the event that this milestone marks.
     pub record: EventId,
     /// What happened, such as an election or a fault injection.
     pub what: MilestoneEvent,
@@ -133,8 +133,8 @@ pub(crate) struct MilestoneDedup {
     decided: u64,
     /// The latest epoch that had a leader.
     leader_epoch: u64,
-    /// When each node was last reported. The key is the name of the violated property (or an empty
-    /// string if the node was suspected of having failed) and the node.
+    /// The time of the latest report about each node, keyed by (property name, node). The property
+    /// name is that of the violated property, or is empty for a suspicion that the node has failed.
     last_reports: OrdMap<(&'static str, Address), Instant>,
 }
 
@@ -180,8 +180,9 @@ impl Milestone {
     ) -> Option<Milestone> {
         let who = record.who;
         let what = match &record.what {
-            // Report a new leader only if its epoch is not outdated. A restarted node may still
-            // claim to lead an old epoch, and that is not an election.
+            // Create an election milestone only if the leader's epoch is at least the newest one
+            // reported. A restarted node may claim to be the leader of an older epoch, which is not
+            // an election.
             EventKind::Noted(ProtocolEvent::Role { role, epoch })
                 if role.is_alone() && *epoch >= reported.leader_epoch =>
             {
@@ -221,8 +222,9 @@ impl Milestone {
         truth: &GroundTruth,
     ) -> Vec<Milestone> {
         let mut found: Vec<Milestone> = Vec::new();
-        // Handle only client and monitor reports, since no other record updates `views`. After any
-        // other record, `views.changes()` is stale and would give a duplicate milestone.
+        // Return early unless the record is a client's or monitor's report. Only those reports
+        // update `truth.observed_health()`, so after any other record its list of changes is stale
+        // and would produce a duplicate milestone.
         if !matches!(
             record.what,
             EventKind::Client(ClientReport::Saw(_) | ClientReport::Judged { .. })
@@ -236,8 +238,8 @@ impl Milestone {
             let Some(monitor) = observer.map(|observer| (observer.monitor, observer.probe)) else {
                 continue;
             };
-            // If several monitors are involved in the same change for the same node, list them all
-            // in one milestone.
+            // If the previous milestone is for the same node and the same new state, add this
+            // monitor to it instead of creating a second milestone.
             match found.last_mut().map(|last| &mut last.what) {
                 Some(MilestoneEvent::Gray { node, monitors, is, .. })
                     if (*node, *is) == (change.node, change.is) =>
@@ -315,8 +317,8 @@ impl fmt::Display for Milestone {
     }
 }
 
-/// Writes the name of a violation and what it is about, such as a node. A violation that clients
-/// can see is prefixed with its failure class.
+/// Writes the name of a violation and its subject, such as a node. If clients can observe the
+/// violation, its failure class is written first.
 fn write_finding(
     f: &mut fmt::Formatter<'_>,
     property: &'static str,

@@ -39,7 +39,7 @@ use crate::sim::{
 pub enum Seek {
     /// The position after this many simulation steps (events or inputs).
     Moves(u64),
-    /// The last step at or before an instant.
+    /// The last simulation step at or before this simulated time.
     Time(Instant),
     /// The simulation step that produced the trace record with this id.
     Record(EventId),
@@ -123,7 +123,8 @@ impl Session {
         Session::with_schedule(scenario, custom, self.seed, plan, self.faults.clone())
     }
 
-    /// Starts a headless rerun with the same scenario, protocol and seed, and these inputs.
+    /// Starts a non-interactive rerun with this session's scenario, protocol and seed. `journal` is
+    /// the schedule of inputs, such as faults, for the rerun.
     pub(crate) fn trial(&self, journal: Vec<TimedInput>, keep: TraceLevel) -> Trial {
         Trial::with_protocol(&self.scenario, self.custom_protocol(), self.seed, journal, keep)
     }
@@ -357,8 +358,9 @@ impl Session {
         if self.rewound_state.is_some() {
             self.branch_here();
         }
-        // Schedule the command one microsecond from now. If it had the current time, a replay would
-        // apply it before the events that have already happened at that time.
+        // Schedule the command one microsecond from now. Commands are applied before simulator
+        // events with the same time, so a replay would otherwise apply it before events that have
+        // already happened.
         let at = self.clock + Span(1);
         while self.step_until(self.clock, &mut TraceSink::new(TraceLevel::Everything)) {}
         let (input, fault) = self.command_to_input(&command, at);

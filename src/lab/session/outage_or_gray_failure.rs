@@ -11,9 +11,9 @@ use crate::oracles::state::observed_health::LATELY;
 use crate::oracles::{Finding, Subject};
 use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Span};
 
-/// The time for which clients and monitors may keep reporting an outage after it has ended. It is
-/// the window for counting recent requests (`LATELY`), plus one second for the last attempts to
-/// time out.
+/// How long clients and monitors may keep reporting an outage after it has ended. This is `LATELY`,
+/// the window over which recent requests are counted, plus one second for the last attempts to time
+/// out.
 const RECOVERY_PERIOD: Span = Span(LATELY.0 + 1_000_000);
 
 /// The reason why a node cannot serve.

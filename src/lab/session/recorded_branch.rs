@@ -20,16 +20,16 @@ use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLev
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
 /// larger.
 const SNAPSHOT_INTERVAL: u64 = 8_192;
-/// Scales the snapshot interval with the cluster size. The interval is `SNAPSHOT_INTERVAL` steps
-/// times `nodes / STRIDE_NODES`, with that factor rounded up to a power of two.
+/// Scales the snapshot interval with the cluster size. The node count is divided by this value and
+/// rounded up to a power of two, and `SNAPSHOT_INTERVAL` is multiplied by the result.
 const INTERVAL_SCALE_NODES: usize = 128;
 /// Number of recent snapshots that are always kept, since most rewinds are short.
 const RECENT_SNAPSHOTS: u64 = 4;
-/// Maximum number of older snapshots, beyond the few most recent. When it is exceeded, every second
-/// older snapshot is dropped.
+/// Maximum number of snapshots kept in addition to the few most recent. When it is exceeded, every
+/// second one of these older snapshots is dropped.
 const SNAPSHOTS_MAX: usize = 64;
-/// Limits the memory used by older snapshots: `snapshot count × nodes²` should not exceed this
-/// value. A snapshot's size is quadratic in the number of nodes, because each node may keep state
+/// Upper limit on the number of older snapshots times the square of the node count. This bounds
+/// memory use: a snapshot's size is quadratic in the node count, because each node may keep state
 /// about every peer.
 const NODE_PAIRS_MAX: usize = 1 << 16;
 /// The limit on older snapshots shrinks as the cluster grows, but never below this number.
@@ -71,7 +71,7 @@ pub(crate) struct Timeline {
     pub snapshots: BTreeMap<u64, Arc<Snapshot>>,
     /// The state at the furthest position simulated so far.
     pub frontier: Arc<Snapshot>,
-    /// Number of simulation steps between the most recent snapshots.
+    /// Number of simulation steps from one snapshot to the next, for the few most recent snapshots.
     recent_interval: u64,
     /// Number of simulation steps between older snapshots, which are thinned out as the run grows.
     older_interval: u64,
@@ -257,9 +257,9 @@ impl Timeline {
             }
             self.trace.push(record);
             for signal in signals.drain(..) {
-                // Keep a finding's evidence records in memory, unless the finding is about a single
-                // request. Such findings are numerous, and their subject is enough to describe
-                // them.
+                // Protect the trace records that a finding cites as evidence from eviction. Skip
+                // findings about a single request: there are many, and each can be described
+                // without its evidence.
                 let kept = signal.raised().filter(|f| !matches!(f.subject, Subject::Call(..)));
                 for id in kept.into_iter().flat_map(|finding| &finding.evidence) {
                     self.trace.keep_as_evidence(*id);
@@ -275,7 +275,8 @@ impl Timeline {
         true
     }
 
-    /// Creates a branch that shares this timeline's history up to `here`.
+    /// Creates a new branch of the run. It has the same history as this branch up to the snapshot
+    /// `here`.
     pub fn branch(&self, name: String, here: Snapshot) -> Timeline {
         let position = here.position();
         let next = here.driver.world().next_record();
@@ -297,8 +298,8 @@ impl Timeline {
         branch
     }
 
-    /// Returns a copy of the newest snapshot that satisfies `fits`. The copy has this branch's
-    /// later inputs scheduled, so advancing it repeats the branch.
+    /// Returns a copy of the newest snapshot that satisfies `fits`. This branch's later inputs
+    /// (such as faults) are scheduled in the copy, so simulating from it reproduces the branch.
     pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
         let newest_first = self.snapshots.values().rev();
         let found = std::iter::once(&self.frontier).chain(newest_first).find(|s| fits(s));

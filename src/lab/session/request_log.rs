@@ -1,7 +1,7 @@
 //! The log of finished client requests, for the latency chart and the request counts.
 //!
-//! The oracles' history keeps only the newest requests, because it is copied into every snapshot.
-//! This log belongs to the timeline and keeps all of them.
+//! The oracles also record requests, but keep only the newest, because their state is copied into
+//! every snapshot. This log is stored once per branch of the run, so it can keep all of them.
 
 use std::cmp::Ordering;
 
@@ -53,12 +53,12 @@ pub(crate) struct FinishedRequest {
     pub at: Instant,
     pub latency: Span,
     pub status: Status,
-    /// The counts of all requests up to and including this one. The counts for any period are the
-    /// difference of two such totals, so no scan is needed.
+    /// Running totals: the number of requests with each status, up to and including this request.
+    /// Subtracting two such totals gives the counts for any period without a scan.
     totals: Counts,
 }
 
-/// All finished requests of one timeline, oldest first.
+/// All finished client requests of one branch of a run, oldest first.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestLog {
     finished: Vector<FinishedRequest>,
@@ -92,25 +92,27 @@ impl RequestLog {
         self.finished.push_back(FinishedRequest { record, at, latency, status, totals });
     }
 
-    /// Forgets the requests that finished at record `next` or later.
+    /// Removes the requests that finished at or after the trace record with id `next`.
     pub(crate) fn truncate(&mut self, next: EventId) {
         self.finished.truncate(self.partition_point(|request| request.record < next));
     }
 
-    /// Counts the requests that finished at `since` or later, and before record `next`.
+    /// Counts the requests that finished at or after the time `since`, but before the trace record
+    /// with id `next`.
     pub(crate) fn counts(&self, since: Instant, next: EventId) -> Counts {
         let end = self.partition_point(|request| request.record < next);
         let start = self.partition_point(|request| request.at < since).min(end);
         self.totals(end).since(self.totals(start))
     }
 
-    /// Lists the requests that finished before record `next`, newest first.
+    /// Lists the requests that finished before the trace record with id `next`, newest first.
     pub(crate) fn newest(&self, next: EventId) -> impl Iterator<Item = &FinishedRequest> {
         let end = self.partition_point(|request| request.record < next);
         self.finished.focus().narrow(..end).into_iter().rev()
     }
 
-    /// Returns the newest slow or failed request before record `next`.
+    /// Returns the newest slow or failed request that finished before the trace record with id
+    /// `next`.
     pub(crate) fn last_slow_or_failed(&self, next: EventId) -> Option<&FinishedRequest> {
         let bad = |totals: Counts| totals.slow + totals.failed;
         let all = bad(self.totals(self.partition_point(|request| request.record < next)));

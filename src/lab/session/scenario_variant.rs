@@ -98,8 +98,8 @@ impl Change {
         Some(Session::start(self.apply(scenario)?, custom.cloned(), seed))
     }
 
-    /// Returns whether the change can affect the session's run. Quorum changes cannot if the
-    /// session runs a custom protocol, which ignores the scenario's quorum settings.
+    /// Returns whether this change can affect the session's run. It is `false` only for a change of
+    /// quorum sizes in a session with a custom protocol, since such a protocol ignores them.
     pub(crate) fn affects(&self, session: &Session) -> bool {
         *self != Change::Majorities || session.custom_protocol().is_none()
     }
@@ -107,8 +107,8 @@ impl Change {
     /// Lists the changes that might prevent a failure: flipping each feature toggle in `switches`,
     /// majority quorums, spreading over zones, and more nodes.
     pub fn all(scenario: &Scenario, switches: &[(&'static str, bool)]) -> Vec<Change> {
-        // For a service graph, try setting overrides instead. Its mechanisms are configured by
-        // settings, not by feature toggles.
+        // For a service graph, return setting overrides such as `api.db.pool = 20`. Its
+        // fault-tolerance mechanisms are configured by settings, not by feature toggles.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
             let settings =
                 resolve_service_graph::candidate_mitigations(spec).into_iter().map(Change::Setting);
@@ -138,8 +138,9 @@ impl Change {
         others.filter(|change| change.apply(scenario).is_some()).collect()
     }
 
-    /// Ranks a change by how closely it relates to the protocol: 0 for the protocol itself, 1 for
-    /// client and overload mechanisms, 2 for data integrity and monitoring.
+    /// Returns how far this change is from the protocol's core logic: 1 if it toggles a client or
+    /// overload mechanism, 2 if it toggles a data integrity or monitoring mechanism, and 0
+    /// otherwise.
     pub fn distance(&self) -> u8 {
         let Change::Switch { switch, .. } = self else { return 0 };
         let is_in = |these: &[Mechanism]| these.iter().any(|m| m.switch == Some(*switch));
@@ -257,7 +258,8 @@ impl fmt::Display for Change {
     }
 }
 
-/// Returns whether the scenario's configurable quorums are already strict majorities.
+/// Returns whether the scenario's protocol has configurable quorum sizes that are all set to a
+/// majority of the nodes.
 fn has_majorities(scenario: &Scenario) -> bool {
     let majority = scenario.nodes / 2 + 1;
     let are = |sizes: [Option<u16>; 2]| sizes.iter().flatten().all(|size| *size == majority);
@@ -268,8 +270,8 @@ fn has_majorities(scenario: &Scenario) -> bool {
         ProtocolSpec::MultiPaxos(spec) => {
             are([spec.prepare_quorum, spec.accept_quorum]) && !spec.disjoint_quorums
         }
-        // Check only the quorum sizes, and not `spec.sloppy`. Disabling sloppy quorums is tried as
-        // a separate change.
+        // For a quorum store, compare only the read and write quorum sizes. Ignore `spec.sloppy`,
+        // because turning sloppy quorums off is suggested as a change of its own.
         ProtocolSpec::QuorumStore(spec) => are([spec.read, spec.write]),
         _ => false,
     }
@@ -348,8 +350,8 @@ pub fn as_written(session: &Session) -> Scenario {
         })
     };
     let names = Names::of(&scenario);
-    // Take each injected fault's duration from the user's command. A fault that heals by itself
-    // leaves no `Input::Heal` from which to read its end time.
+    // Collect the duration (`heal_after`) of each fault that the user injected. It must come from
+    // the user's command, because a fault that heals by itself has no `Input::Heal` in the journal.
     let mut durations = session.commands().iter().filter_map(|(_, command)| match command {
         RunCommand::Inject { heal_after, .. } => Some(*heal_after),
         _ => None,

@@ -49,7 +49,7 @@ pub enum State {
     /// The instance is a former primary. It refuses requests, because another instance was
     /// promoted.
     Demoted,
-    /// The instance holds writes that were not replicated to the new primary before a failover.
+    /// The instance is a former primary that holds writes which the new primary never received.
     Diverged,
     /// The instance is a replica whose replication lag exceeds its `max_lag` setting.
     Lagging,
@@ -61,8 +61,8 @@ pub enum State {
     NoLease,
     /// The instance crashes every time it starts, because of a faulty software update on its disk.
     CrashLoop,
-    /// The instance has published a software update. This state remains even if the update is later
-    /// withdrawn.
+    /// The instance has published a software update. It stays in this state even if the update is
+    /// later withdrawn.
     Published,
 }
 
@@ -357,9 +357,9 @@ impl Meter {
                 let callee = &self.layout.parts[*callee];
                 let is_used = |node: &Address| members.iter().any(|m| !m.ejected.contains(node));
                 let (used, all) = (callee.copies().filter(is_used).count(), callee.spec.copies);
-                // If the fraction of healthy instances is below the load balancer's panic
-                // threshold, callers ignore the health checks, so count every instance as in
-                // rotation.
+                // Count every instance as in rotation if the healthy fraction is below the load
+                // balancer's panic threshold. Below that threshold, callers ignore health checks
+                // and send requests to all instances.
                 let threshold = u64::from(callee.spec.check.keep.as_ppm()) * u64::from(all);
                 let panics = (used as u64) * 1_000_000 < threshold;
                 dependency.in_rotation = if panics { all } else { used as u16 };

@@ -74,8 +74,8 @@ impl TraceBuffer {
     pub fn truncate(&mut self, from: EventId) {
         self.evidence = self.evidence.split(&from).0;
         if from.0 < self.first {
-            // Every record in the buffer is later than `from`, so empty the buffer and make `from`
-            // its next id.
+            // All buffered records come after the record `from`, so remove them all. The next
+            // record to be appended will have the id `from`.
             self.chunks.clear();
             self.first = from.0;
             return;

@@ -1,7 +1,8 @@
 //! Tracks the recent calls between services and the life cycle of their instances.
 //!
-//! The statistics are updated from every trace record, because whether a response arrived before
-//! its timeout depends on events that may be much older than the period shown.
+//! The statistics cover only the last few seconds, but every trace record of the run must be
+//! processed. To tell whether a response was late, its request must have been seen, and that may be
+//! much older.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -15,8 +16,8 @@ use crate::sim::{
 const BUCKET: Span = Span::millis(100);
 /// The period over which calls are counted.
 const WINDOW: Span = Span::secs(2);
-/// Replaces `WINDOW` when calls are infrequent: at most `RARE_MAX` in this period. Over the shorter
-/// window, their statistics would flicker on and off.
+/// The longer period over which calls are counted if traffic is low: at most `RARE_MAX` calls in
+/// this period. With so few calls, statistics over the normal `WINDOW` would flicker.
 const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);
 const RARE_MAX: u32 = 30;
 /// Calls to a service count as stalled if one of them has been waiting this long, and no call has
@@ -69,8 +70,8 @@ pub(crate) struct CallStats {
     pub counts: Counts,
     /// The period that the counts cover.
     pub period: Span,
-    /// Number of call attempts that await a response, if the calls are stalled (see
-    /// `STALL_THRESHOLD`). Otherwise 0.
+    /// If the calls to the service are stalled (see `STALL_THRESHOLD`), the number of attempts that
+    /// await a response. Otherwise 0.
     pub stalled: usize,
 }
 

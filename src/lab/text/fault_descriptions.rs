@@ -55,8 +55,8 @@ pub(crate) fn describe_with_status(session: &Session, fault: &Fault, stage: Faul
     let (is, has) = if targets.len() > 1 { ("are", "have") } else { ("is", "has") };
     let who = names(targets, 3);
     match fault.spec.inner() {
-        // Describe these faults as "n1 is set to drop …". That needs the infinitive, so request the
-        // plural form of the verb (`drop`, not `drops`).
+        // Describe these faults in the form "n1 is set to drop …". To get the infinitive `drop`
+        // rather than `drops`, ask for the verb's plural form.
         spec @ (F::SendOmission { .. }
         | F::ReceiveOmission { .. }
         | F::Slow { .. }
@@ -76,8 +76,8 @@ pub(crate) fn describe_with_status(session: &Session, fault: &Fault, stage: Faul
         F::FlipBit { .. } if !is_sudden(&fault.spec) => format!("{who} {is} set to flip bits"),
         F::WrongCore { .. } => format!("{who} {has} a faulty CPU core"),
         F::Surge { factor } => format!("the load is set to rise {factor}-fold"),
-        // The other faults need no "is set to" wording, because their usual description is true
-        // even while they are latent.
+        // For any other fault, use the same description as for an active fault, since it is true
+        // even before the fault has an effect.
         _ => broke(session, fault),
     }
 }
@@ -86,8 +86,8 @@ pub(crate) fn describe_with_status(session: &Session, fault: &Fault, stage: Faul
 pub(crate) fn fault_name(spec: &FaultSpec) -> String {
     let variant = faults::variant(spec).title();
     match spec.inner() {
-        // Show only the variant's name, because for these faults it already includes the class, as
-        // in `receive omission`.
+        // For these faults, omit the class, because the variant's name already includes it, as in
+        // `receive omission`.
         FaultSpec::CrashStop { .. }
         | FaultSpec::SendOmission { .. }
         | FaultSpec::ReceiveOmission { .. }

@@ -76,8 +76,8 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
 pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
     let evidence = session.evidence(finding);
     let special = match (finding.property, finding.subject, &evidence.records[..]) {
-        // Two evidence records mean that the node restarted: the oracle cites exactly two in no
-        // other case.
+        // The node lost acknowledged data in a restart. This is the only case in which the oracle
+        // cites exactly two trace records as evidence.
         ("lacks acknowledged data", Subject::Node(who), [acknowledged, _]) => {
             let entry = log_index_of(session, acknowledged.id);
             entry.map(|entry| {
@@ -92,8 +92,8 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
             }
             _ => None,
         },
-        // For a stall, describe only the symptom. The lesson has already named the fault that
-        // caused it.
+        // Describe a stall (a period without commits) without naming its cause, because the lesson
+        // has already named the fault.
         ("progress", _, [since]) => Some(format!(
             "requests are pending, but nothing has been committed since {}",
             instant(since.at)
@@ -103,7 +103,7 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
     special.unwrap_or_else(|| headline(&evidence))
 }
 
-/// Returns the log index that a record committed or acknowledged.
+/// Returns the index of the log entry whose commit or acknowledgement is the trace record `event`.
 fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
     let log_tracker = session.panel().truth().logs();
     (1..=log_tracker.len()).find(|slot| {

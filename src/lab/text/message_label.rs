@@ -85,8 +85,9 @@ fn names(summary: &MessageSummary, cause: Option<&MessageSummary>) -> (String, S
 
 fn request_names(op: Op) -> (String, String) {
     let (full, short) = match op {
-        // Monitors send their test reads to keys in `RESERVED_KEYS..2 * RESERVED_KEYS`. A read of a
-        // higher key is a service request that carries a deadline.
+        // Label a read as a monitor's test read only if its key is in `RESERVED_KEYS..2 *
+        // RESERVED_KEYS`. Higher keys are not test reads: they encode service requests that carry a
+        // deadline.
         Op::Read { key } if key / RESERVED_KEYS == 1 => ("test read".to_owned(), "read"),
         Op::Write { key: RESERVED_KEYS.., .. } => ("test write".to_owned(), "write"),
         Op::Read { .. } => (asked(op), "read"),
@@ -113,8 +114,8 @@ pub fn asked(op: Op) -> String {
 pub fn value(value: u64) -> String {
     let (round, client, serial) =
         (value / 1_000_000_000, value / 1_000_000 % 1_000, value % 1_000_000);
-    // A request number this high cannot occur in an interactive run, so the value must be forged or
-    // corrupted.
+    // Treat the value as forged or corrupted if its request number (`serial`) is higher than any
+    // client reaches in an interactive run.
     if serial > 99_999 {
         return "junk".to_owned();
     }
@@ -123,8 +124,9 @@ pub fn value(value: u64) -> String {
         _ => char::from(b'a' + ((client - 1) % 26) as u8).to_string(),
     };
     match round {
-        // Written by an ordinary client (`round` 0) or by a monitor (`round` 10). A value is the
-        // sender's number times a million plus a serial, and monitors are numbered from 10,000.
+        // A value is the sender's number times a million, plus `serial`, and `round` is its
+        // billions. Ordinary clients have `round` 0. Monitors are numbered from 10,000, so they
+        // have `round` 10.
         0 | 10 => format!("{serial}{client}"),
         100..200 => format!("+{serial}{client}"),
         _ => "junk".to_owned(),

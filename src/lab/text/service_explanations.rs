@@ -97,9 +97,9 @@ impl<'a> Edge<'a> {
         }
     }
 
-    /// Returns a sentence that explains why the calls from the caller to the callee time out after
-    /// `timeout`, or what follows from that. Returns `None` if the scenario's settings do not
-    /// explain it.
+    /// Returns a sentence about the calls from the caller to the callee that time out after
+    /// `timeout`. It gives either the cause of the timeouts or their consequence. Returns `None` if
+    /// the scenario's settings imply neither.
     pub fn explain_timeouts(self, timeout: Span) -> Option<String> {
         if let Some(ttl) = self.caller.strict_cache_ttl() {
             return Some(format!(
@@ -142,8 +142,8 @@ impl<'a> Edge<'a> {
         })
     }
 
-    /// If the callee calls back into the caller, returns a sentence that describes the deadlock:
-    /// the calls that come back need a worker, but all of the caller's workers are blocked.
+    /// Returns a sentence that describes a deadlock, if the callee calls back into the caller. Each
+    /// call back needs one of the caller's workers, but all of them are blocked.
     pub fn about_blocked_workers(self) -> Option<String> {
         let (first, caller) = (Address::Node(self.caller.first), &self.caller.name);
         self.layout.reaches(Address::Node(self.callee.first), first).then(|| {

@@ -45,8 +45,8 @@ pub(crate) struct OpenCalls {
     outbound: BTreeMap<(Address, usize), u32>,
     /// The number of open calls to each instance.
     inbound: BTreeMap<Address, u32>,
-    /// For each service, the number of calls received in the current measurement window: in total,
-    /// and by each instance.
+    /// Call counts for the current measurement window, keyed by service index. Each value holds the
+    /// number of calls that the whole service received, and the number that each instance received.
     window: BTreeMap<usize, (u64, BTreeMap<Address, u64>)>,
     /// Each instance's share, in percent, of the calls that its service received in the last
     /// complete measurement window.
@@ -114,8 +114,8 @@ impl OpenCalls {
         let oldest = self.by_age.range((caller, callee, Instant::ZERO, 0)..).next();
         let key = (caller, oldest.filter(|it| (it.0, it.1) == (caller, callee))?.3);
         let mut call = self.close(key)?;
-        // A call made for a health probe has the probe's shorter timeout. Recognize such a call by
-        // its elapsed time, which equals that timeout, and correct `call.timeout`.
+        // Correct `call.timeout` if the call was made for a health probe, which has a shorter
+        // timeout. Such a call is recognized by having waited exactly as long as a probe's timeout.
         let probes = self.layout.of(caller).into_iter().flat_map(|it| {
             it.spec.liveness.iter().map(|probe| probe.timeout).chain([it.spec.check.timeout])
         });
@@ -134,9 +134,11 @@ impl OpenCalls {
         }
     }
 
-    /// Returns the oldest open call made by `node`, if waiting for that call explains why `node`
-    /// did not respond within `timeout`. If `node` has queued requests, they may be the cause
-    /// instead, so the call counts only after a quarter of `timeout`.
+    /// Returns the oldest unanswered call made by `node`, if that call explains why `node` did not
+    /// respond within `timeout`.
+    ///
+    /// If `node` also has queued requests, the queue may be the real cause. The call is then
+    /// returned only if it has been waiting for at least a quarter of `timeout`.
     pub fn blocking_call(&self, node: Address, timeout: Span, now: Instant) -> Option<Call> {
         let oldest = *self.calls_from(node).next()?.1;
         (now.since(oldest.sent).0 * 4 >= timeout.0 || self.queued(node) == 0).then_some(oldest)
@@ -151,8 +153,8 @@ impl OpenCalls {
     pub fn pool_exhaustion(&self, ending: Call, now: Instant) -> Option<(u32, Instant)> {
         let waiting = self.count(ending.caller, ending.callee) + 1;
         let workers = self.blocked_workers(ending.caller).filter(|it| waiting * 2 > *it)?;
-        // Find when the last worker became blocked. Ignore calls sent at `now`, because the worker
-        // that waited for `ending` may already have made a new call.
+        // Find when the last worker became blocked: the send time of the newest open call. Ignore
+        // calls sent at `now`, since the worker freed by the call `ending` may just have sent one.
         let newest =
             self.calls_from(ending.caller).rev().map(|(_, call)| call.sent).find(|at| *at < now);
         Some((workers, newest.unwrap_or(ending.sent)))
@@ -174,8 +176,9 @@ impl OpenCalls {
         let service = self.layout.of(node).filter(|it| it.spec.message_queue.is_none())?;
         let workers = service.spec.workers;
         let has_requests = self.inbound.get(&node).is_some_and(|open| open + 1 >= workers);
-        // With parallel calls, one worker can have many calls open. So if the service makes any,
-        // also require enough inbound requests to occupy its workers.
+        // With parallel calls, one worker can have many calls open, so open calls do not prove that
+        // all workers are blocked. Such a service must also have enough inbound requests to occupy
+        // them.
         let is_parallel = service.spec.needs.iter().any(|(_, need)| need.parallel);
         (self.count_all(node) + 1 >= workers && (has_requests || !is_parallel)).then_some(workers)
     }
@@ -196,8 +199,9 @@ impl OpenCalls {
         self.queued(node) > workers.max(4) && self.count_all(node) == 0
     }
 
-    /// Returns the percentage of its service's calls that an instance receives, if that is at least
-    /// 1.5 times an even share. A least-request load balancer can cause this.
+    /// Returns the percentage of a service's calls that go to its instance `node`, if that is at
+    /// least 1.5 times what an even split would give. A least-request load balancer can cause such
+    /// a skew.
     pub fn excess_share(&self, node: Address) -> Option<u64> {
         let instances = u64::from(self.layout.of(node)?.spec.copies);
         self.shares.get(&node).copied().filter(|percent| percent * instances >= 150)

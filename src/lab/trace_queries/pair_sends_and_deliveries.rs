@@ -86,11 +86,11 @@ impl MessagePath {
         }
     }
 
-    /// Returns how far the message has travelled at time `at`, from 0 (sent) to `steps` (arrived),
-    /// or `None` if it is not in flight then.
+    /// Returns how far the message has travelled at time `at`, on a scale from 0 (sent) to `steps`
+    /// (arrived). Returns `None` if it is not in flight at that time.
     ///
-    /// A message queued at its recipient counts as arrived. A message dropped by the network ends
-    /// at its send time, although a view may draw it ending halfway.
+    /// A message queued at its recipient counts as arrived. The network drops a message at the
+    /// instant when it is sent, although a view may draw it as getting halfway.
     pub fn gone(&self, at: Instant, steps: u64) -> Option<u64> {
         let until = match self.end {
             End::Open { due } => due.unwrap_or(self.sent_at),
@@ -170,8 +170,8 @@ pub fn due(paths: &mut Vec<MessagePath>, flights: &[Flight]) {
     for flight in flights {
         let end = End::Open { due: Some(flight.due) };
         match paths.binary_search_by_key(&flight.sent, |path| path.sent) {
-            // Set the expected delivery time only if the message has not been delivered or dropped.
-            // If it has, this flight is a duplicate, and the recorded outcome is kept.
+            // Set the expected delivery time, unless the message was already delivered or dropped.
+            // In that case `flight` is a duplicate of the message, so keep the recorded outcome.
             Ok(place) if paths[place].ended().is_none() => paths[place].end = end,
             Ok(_) => {}
             Err(place) => {
@@ -228,8 +228,8 @@ fn send_record_id(record: &Record) -> Option<EventId> {
 }
 
 /// Stores the delivery or drop in `record` as the outcome of the matching message in `paths`.
-/// Returns `Some(false)` if the message already has an outcome, as a duplicated one may, and `None`
-/// if it is not in `paths`.
+/// Returns `None` if no message matches. Returns `Some(false)` if the message already has an
+/// outcome, which can happen if the network duplicated it.
 fn record_outcome<'a>(
     paths: &mut [MessagePath],
     record: &Record,

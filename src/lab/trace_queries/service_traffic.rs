@@ -117,8 +117,9 @@ impl Flow {
     pub fn layers(&self) -> Vec<Vec<usize>> {
         let parts = &self.layout.parts;
         let mut depth = vec![0_usize; parts.len()];
-        // Propagate depths from callers to callees, with one pass per service, which covers any
-        // acyclic path. The limit is needed because health checks can make the graph cyclic.
+        // Make each callee deeper than its callers, repeating once per service, which is enough for
+        // the longest acyclic path. Repeating until nothing changes is unsafe, because health
+        // checks can make the graph cyclic.
         for _ in 0..parts.len() {
             for (from, part) in parts.iter().enumerate() {
                 for to in part.needs.iter().filter(|to| **to != from) {

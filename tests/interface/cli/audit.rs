@@ -5,9 +5,9 @@ use serde_json::Value;
 use super::commands::{ends, faultlab, file, refused, unwrapped};
 use super::output_width::fitting;
 
-/// Writes a scenario file for a blog's service graph, and returns its path. `faultlab audit` must
-/// report that an optional dependency has no timeout, and must ignore the file's fault and
-/// expectation.
+/// Writes a scenario file for a blog's service graph, and returns its path. The graph has an
+/// optional dependency without a timeout, which `faultlab audit` must report. The file also has a
+/// fault and an expectation, which the audit must ignore.
 fn blog(name: &str, slo: &str) -> String {
     let text = format!(
         r#"Scenario(

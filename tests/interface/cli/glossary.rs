@@ -8,7 +8,7 @@ use faultlab::lab::scenario::builtin;
 use faultlab::lessons::LESSONS;
 use serde_json::Value;
 
-/// The technical terms of the article that the course is based on.
+/// The technical terms from the article on which faultlab's lessons are based.
 const ARTICLE: &str = "fault, error, failure, latent fault, propagation chain, dependability, \
     fault prevention, fault removal, fault tolerance, formal verification, redundancy, error \
     detection, recovery, failure model, failure taxonomy, partial failure, slow node, \

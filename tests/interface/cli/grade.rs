@@ -64,8 +64,8 @@ fn play(scenario: &str, seed: u64, commands: &[RunCommand], millis: u64) -> Repl
     Replay::of(&session)
 }
 
-/// Returns a replay token that passes grading, both by default and for the homework of the talk
-/// `silence`.
+/// Returns a replay token that passes grading both without a homework exercise and for the exercise
+/// of the built-in talk `silence`.
 fn token(seed: u64) -> String {
     play("steady", seed, &[keys('5', 'w')], 2_000).to_token()
 }
@@ -234,7 +234,8 @@ fn an_exercise_can_forbid_a_fault_class() {
 #[test]
 fn the_wrong_scenario_fails_without_being_replayed() {
     let mut replay = play("leader-crash", 1, &[], 1_100);
-    // Corrupt the replay's digest. If grading replayed the run, the mismatch would fail this test.
+    // Corrupt the replay's digest, so that replaying it would return an error. Grading must reject
+    // the wrong scenario without getting that far.
     replay.digest.0 ^= 1;
     assert_eq!(
         reason(&replay, "silence").unwrap(),

@@ -1,4 +1,5 @@
-//! Incident files on the command line: the template, mistakes in it, and the built-in incident.
+//! Command-line tests of incident files: the template for a new one, error reports for invalid
+//! ones, and running a built-in one.
 
 use super::commands::{ends, faultlab, file, json, refused, unwrapped};
 use super::output_width::fitting;

@@ -70,8 +70,8 @@ fn one_incident_is_reported_once_and_its_fix_can_be_pasted() {
     assert_eq!(report.matches("(safety: ").count(), 1, "{report}");
     assert!(report.contains("Lost writes (safety: durability, "), "{report}");
     assert!(unwrapped(&report).contains("leader completeness"), "{report}");
-    // The report offers only a partial fix, because no cluster size makes Raft safe against lost
-    // disks.
+    // The report labels its suggestion "partial fix", because Raft can lose writes when disks are
+    // lost, however many nodes it has.
     let fix = labelled(&report, "partial fix")[0];
     let flags: Vec<&str> = fix.split_whitespace().take(2).collect();
     assert_eq!(flags[0], "--set");

@@ -158,8 +158,8 @@ fn a_backlog_delays_recovery_until_the_last_failed_request() {
     let last_failed = requests.iter().filter(|it| !it.is_ok).map(|it| it.start).max().expect("one");
     let all = level(&run, "all");
     assert_eq!(all["recovery"], "after_fault");
-    // Recovery may come somewhat after the last failed request, because the tail of the backlog
-    // causes slow responses rather than timeouts.
+    // The reported recovery time may be somewhat after the last failed request. While the last of
+    // the backlog drains, requests no longer time out but are still slow.
     let recovered = 20_000_000 + number(&all["recovery_us"]);
     assert!(last_failed > 21_000_000, "{last_failed}");
     assert!(

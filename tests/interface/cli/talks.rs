@@ -317,8 +317,8 @@ fn killed_talk_resumes_at_the_same_step() {
         if number > 0 {
             pty.send(PAGE_DOWN);
             if talk.at(stop) > talk.at(TalkPosition::begins(stop.beat)) {
-                // This step plays part of the run. Press Page Down a second time to skip to its
-                // end.
+                // Simulated time passes during this talk step. Press Page Down a second time to
+                // skip the playback.
                 pty.send(PAGE_DOWN);
             }
         }

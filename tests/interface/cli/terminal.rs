@@ -249,8 +249,8 @@ fn unterminated_escape_sequence_does_not_block_input() {
     pty.send("\x1b:");
     pty.wait_gone("Inject and heal");
     pty.wait_text(" Search ");
-    // Start a bracketed paste but never send its end marker. The next key must end the paste, and
-    // must itself be handled.
+    // Start a bracketed paste but never send its end marker. The program must end the paste at the
+    // next key press, and must handle that key normally.
     pty.send("\x1b[200~home");
     // Pause before the next key. A key that arrived immediately would count as part of the
     // unterminated paste.
@@ -471,8 +471,8 @@ fn random_mouse(random: &mut Xoshiro256PlusPlus) -> MouseEvent {
     }
 }
 
-/// Feeds random keys, mouse events, resizes and ticks through the program's input handling. Only
-/// every third event is drawn, so input is also handled against a stale frame.
+/// Feeds random keys, mouse events, resizes and ticks through the program's input handling. The
+/// screen is redrawn only after every third event, so some input arrives while it is out of date.
 #[test]
 #[ignore = "a long sweep"]
 fn random_events_do_not_panic() {

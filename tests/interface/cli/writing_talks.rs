@@ -206,8 +206,8 @@ fn text_from_the_file_is_never_markup() {
                 rendered += &part;
             }
         }
-        // The test text must survive Markdown rendering unchanged everywhere it appears: seven
-        // times on the question sheet and nine times on the answer sheet.
+        // `text` must be unchanged after the handout's Markdown is rendered. It appears seven times
+        // on the question sheet and nine times on the answer sheet.
         assert_eq!(rendered.matches(text).count(), 16, "{page}");
         let html = ends(&["handout", path.to_str().unwrap(), "--html"], 0);
         assert!(["<Entry>", "<!-- x", "<b>"].iter().all(|tag| !html.contains(tag)), "{html}");

@@ -121,8 +121,8 @@ fn stored_progress_loads_and_lessons_resume() {
             let now = tutor.progress(&run);
             assert_eq!((&now.answers, now.finished), (&kept.answers, kept.finished), "{file}");
             assert!(now.reached >= kept.reached, "{file}");
-            // The saved progress holds a hash of its lesson. The `own-lesson` fixture is never
-            // edited, so its hash must be unchanged.
+            // Saved progress includes a hash of the lesson. The lesson of the `own-lesson` sample
+            // is never edited, so it must still have the hash that was saved.
             assert!(
                 file != "own-lesson" || now.lesson == kept.lesson,
                 "every lesson looks changed: let a new optional field of lessons or scenarios be \

@@ -37,8 +37,9 @@ const GOOD: &str = r#"Scenario(
 )
 "#;
 
-/// An invalid edit of `GOOD`: the old text, the new text, and the error's position (line, column),
-/// offending text and a substring of its `expected` field.
+/// A test case that makes the valid file `GOOD` invalid. The first two fields are the text to
+/// replace and its replacement. The others describe the resulting error: its (line, column), the
+/// offending text, and a substring of its `expected` field.
 struct Bad(&'static str, &'static str, (u32, u32), &'static str, &'static str);
 
 const MECHANISMS: &str = "mechanisms: [Retry, Idempotency],";
@@ -243,7 +244,7 @@ fn misplaced_mechanism_error_shows_the_right_setting() {
     }
 }
 
-/// If a file writes a type name before a list of fields that takes none, the error shows the
+/// If a struct is preceded by the wrong type name, as in `disk: Storage(…)`, the error shows the
 /// correct syntax.
 #[test]
 fn unexpected_type_name_error_shows_the_right_syntax() {
@@ -292,8 +293,8 @@ fn parser_accepts_unambiguous_variations() {
         }
         let read = read_scenario("good.ron", &text).unwrap_or_else(|report| panic!("{report}"));
         assert_eq!(read, good, "{new}");
-        // Add an error below the edit. It must be reported at its position in the file, even though
-        // the lenient parser rewrote the earlier text.
+        // Now add a real mistake later in the file. It must be reported at its original position,
+        // even though the lenient parser has rewritten the text before it.
         let (line, column) = (19, 12);
         let report = parse_error(&text.replace("until: \"20s\"", "until: \"20\""));
         assert_eq!((report.line, report.column), (line, column), "{new}");

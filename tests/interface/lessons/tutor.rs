@@ -152,8 +152,8 @@ fn failure_in_the_first_lesson_is_caused_by_the_learner() {
         tutor.show(&mut session, solution).expect("each solution brings it about");
         let lost = session.verdicts().into_iter().find(|verdict| verdict.property == "durable");
         assert!(lost.is_some_and(|verdict| verdict.count > 0), "solution {solution}");
-        // As a control, run the same scenario without the solution's commands. No write may be
-        // lost.
+        // As a control, run the same scenario without applying the task's solution. That run must
+        // lose no writes.
         let mut honest = Session::new(lesson.scenario().clone(), lesson.seed);
         honest.advance_to(session.clock(), u64::MAX);
         let verdicts = honest.verdicts();
@@ -319,8 +319,8 @@ fn lesson_resumes_at_the_same_step() {
     }
 }
 
-/// Resumes from progress whose saved positions are shifted, as if it came from a simulator version
-/// that takes more steps for the same run.
+/// A lesson must resume even if the step counts in its saved progress are too high, as they would
+/// be if saved by a simulator version that takes more steps for the same run.
 #[test]
 fn lesson_resumes_after_an_engine_change() {
     for (lesson, names) in [

@@ -90,11 +90,13 @@ const UNLISTED: &[&str] = &[
     // This experiment is registered separately, in `INCIDENTS`, because it takes much longer than
     // the others.
     "src/experiments/studies/incident_what_ifs",
-    // This fault class has no key binding, so it is not registered in the public `FAULTS` array.
+    // The `software_bug` fault class is left out of the public `FAULTS` array, because no key in
+    // the lab injects it.
     "src/faults/classes/software_bug",
-    // This module is not a fault class. It only adds service graph variants to other classes.
+    // `service_variants` is not a fault class of its own. It adds fault variants for service graphs
+    // to the other classes.
     "src/faults/classes/service_variants",
-    // The remaining entries are helper modules, which define nothing to register.
+    // This entry and those below are helper modules. They define no oracle or protocol to register.
     "src/oracles/progress/partitioned_store",
     "src/protocols/common",
     "src/protocols/descriptions",
@@ -467,8 +469,8 @@ impl<'a> Modules<'a> {
                         name != "*" && import.binds == Some(name) && import.path[0] != name
                     };
                     let import = self.0[&module].iter().find(imports_name);
-                    // Follow the import only while `hops` remain. Without a limit, a function and a
-                    // module with the same name would resolve to each other forever.
+                    // Follow the import, unless the limit `hops` is used up. The limit prevents
+                    // endless recursion when a function and a module have the same name.
                     let Some(import) = import.filter(|_| hops > 0) else { break };
                     return self.resolve(
                         &module,
@@ -552,7 +554,8 @@ fn a_cycle_is_found_however_its_import_is_written() {
 fn no_unfinished_code_or_ignored_tests() {
     // Each banned marker is split in two, so that this file does not match its own search.
     let banned = [["to", "do!("], ["unimple", "mented!("], ["#[ign", "ore"], ["FIX", "ME"]];
-    // Allow `ignore` with the reason "a long sweep". It marks slow tests, which CI still runs.
+    // Allow tests that are ignored with the reason "a long sweep". They are slow tests, which CI
+    // runs separately.
     let sweep = ["#[ign", "ore = \"a long sweep\"]"].concat();
     let ci = std::fs::read_to_string(".ci/run").expect("the CI script is text");
     assert!(ci.contains("--tests -- --ignored"), "CI does not run the long sweeps");

@@ -50,8 +50,8 @@ fn matrix_is_computed_and_a_cell_opens_its_run() {
         assert!(shown.contains(", as expected.") && !shown.contains("NOT as"), "{shown}");
         press(&mut state, KeyCode::Right);
     }
-    // Move up to the first protocol, then right to a cell with a violation. Opening that cell must
-    // pause its run at the violation.
+    // In the table, move up to the first protocol's row, then right to a cell that shows a
+    // violation. Opening that cell must show its run paused at the violation.
     for _ in 0..count {
         press(&mut state, KeyCode::Up);
     }

@@ -185,8 +185,8 @@ fn the_taxonomys_table_is_computed_and_a_cell_opens_its_worst_run() {
     press(&mut state, "T 6 tab");
     let raft = |state: &mut State| screen(state).lines().nth(3).unwrap_or_default().to_owned();
     assert!(raft(&mut state).starts_with("Raft") && !raft(&mut state).contains("unsafe"));
-    // Wait until Raft's row shows `unsafe`. That result is in the Byzantine column, because the
-    // selected column is simulated first.
+    // Wait until Raft's row in the table shows `unsafe`. The first such result is in the Byzantine
+    // column, because that column is selected and so is simulated first.
     for _ in 0..1_000 {
         if raft(&mut state).contains("unsafe") {
             break;

@@ -339,8 +339,8 @@ fn no_frame_of_a_random_run_contradicts_itself() {
     for seed in 0..66_u64 {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
         let name = scenarios[(seed % scenarios.len() as u64) as usize];
-        // A "clean" run gets only crashes and partitions. Neither is a gray failure, so any "gray"
-        // label in such a run is a bug.
+        // If `is_clean` is set, inject only crashes and partitions. Neither is a gray failure, so a
+        // "gray" label on screen would then be a bug.
         let is_clean = name == "steady" && seed % 3 != 2;
         let mut state = open(name, seed);
         for _ in 0..16 {

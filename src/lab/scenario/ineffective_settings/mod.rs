@@ -48,8 +48,8 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
         let path = [Field("network"), Field("loss")];
         Problem::at(&path, "this loss rate drops every message", expected)
     });
-    // Look for ineffective mechanisms only if `mechanisms` differs from its default. All scenarios
-    // share that default, so it lists mechanisms that some of them cannot use.
+    // Warn about ineffective mechanisms only if the scenario changed the `mechanisms` list. The
+    // default list is the same for all scenarios, so some cannot use every entry in it.
     let listed =
         if scenario.mechanisms == default_mechanisms() { &[][..] } else { &scenario.mechanisms };
     let unused = listed.iter().enumerate().filter_map(|(index, mechanism)| {
@@ -107,8 +107,9 @@ fn why_unused(scenario: &Scenario, mechanism: Mechanism) -> Option<(String, Stri
     }
 }
 
-/// Returns a warning if leaving `Idempotency` out of `mechanisms` is misleading. That is so if the
-/// protocol explicitly sets `idempotency: true`, or if it detects duplicates regardless.
+/// Returns a warning if `mechanisms` omits `Idempotency` but the protocol suggests otherwise.
+/// Either the file sets `idempotency: true`, which then has no effect, or the protocol always
+/// detects duplicate requests anyway.
 fn omitted_idempotency(scenario: &Scenario, text: &str) -> Option<Problem> {
     if scenario.mechanisms.contains(&Mechanism::Idempotency) {
         return None;

@@ -50,8 +50,9 @@ pub(super) fn mechanism_warning(
         Mechanism::CircuitBreaker => (per_dependency, "`circuit_breaker: ()` in `depends_on`"),
         Mechanism::Checksum | Mechanism::Scrub => NO_DATA,
         Mechanism::DiskWatchdog if !has_queue => NO_DISK,
-        // Do not warn if the scenario sets `service`. Each instance then has a queue, so deadlines,
-        // bulkheads and load shedding do have an effect.
+        // If the scenario sets its `service` field, do not warn about the mechanisms below. That
+        // field gives each instance a queue, so deadlines, bulkheads and load shedding do have an
+        // effect.
         _ if scenario.service.is_some() => return None,
         Mechanism::Deadlines => (per_dependency, "`deadline: \"3s\"` in `depends_on`"),
         Mechanism::Bulkhead => (per_dependency, "a small `pool` in `depends_on`"),
