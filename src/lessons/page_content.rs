@@ -152,7 +152,7 @@ pub struct Row {
 pub enum Reply {
     /// Confirms a correct answer.
     Right,
-    /// Refutes a wrong answer.
+    /// Explains why the learner's answer is wrong.
     Wrong,
     /// Reveals the correct answer, which the learner did not give.
     Told,
@@ -349,7 +349,7 @@ pub enum Input {
     Skip,
     /// Shows the next hint for the current task.
     Hint,
-    /// A one-line reason for the answer, which may be empty.
+    /// The learner's one-line justification of their answer, which may be empty.
     Reason(String),
     /// Undoes the selection of an answer, or returns to the start of the previous step.
     Back,

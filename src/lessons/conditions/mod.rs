@@ -47,8 +47,8 @@ pub type NamedEvents = BTreeMap<String, Match>;
 pub struct SideRun {
     /// The state of the run when the lesson step that used it ended.
     pub final_state: Session,
-    /// The run at the furthest point that was simulated. For a side-by-side comparison, this is
-    /// later than the point at which its lesson step ended.
+    /// The run at the furthest point that was simulated. The runs of a side-by-side comparison are
+    /// simulated ahead, so for them this is later than `final_state`.
     pub session: Session,
     /// The trace record and the time at which this run branched off from its parent run.
     pub since: (EventId, Instant),
@@ -279,8 +279,9 @@ impl Predicate {
                 let matches = parts.iter().filter_map(|part| part.holds(look));
                 matches.min_by_key(|found| found.record)
             }
-            // `Not` has no matching event to report, so it reports the start of the time window. An
-            // enclosing `All` reports its latest operand, and so prefers a real event.
+            // `Not` holds when nothing matches, so it has no event to return. Use the earliest
+            // possible record, `look.since`, so that an enclosing `All`, which returns its latest
+            // match, picks a real event instead.
             Predicate::Not(part) => {
                 let holds = part.holds(look).is_none();
                 holds.then(|| Match { record: look.since, at: look.since_at, ..look.match_now() })
@@ -332,7 +333,8 @@ impl Predicate {
     /// Returns whether a single record satisfies the predicate.
     fn matches_record(&self, record: &Record, look: &PredicateContext<'_>) -> bool {
         match (self, &record.what) {
-            // `Returned` matches a restart, so exclude the node's initial boot at time zero.
+            // `Returned` means that a node restarted. Every node also boots at time zero, which
+            // does not count.
             (Predicate::Returned(who), EventKind::Booted) => {
                 record.at > Instant::ZERO && look.matches_node(who, record.who)
             }
@@ -483,7 +485,8 @@ fn match_leader(look: &PredicateContext<'_>, who: &Who) -> Option<Match> {
 
 fn match_from_finding(session: &Session, finding: &Finding) -> Match {
     let (who, term) = node_and_term(finding.subject);
-    // If the finding is not about a node, use the node at which the oracle detected it.
+    // If the violation is not about a particular node, use the node of the trace record at which it
+    // was detected.
     let who = who.or_else(|| session.record(finding.event)?.who);
     let (record, at, text) = (finding.event, finding.at, findings::for_lesson(session, finding));
     Match { record, at, who, term, text, took: None, count: 1 }

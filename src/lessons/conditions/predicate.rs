@@ -117,15 +117,16 @@ pub enum Predicate {
     /// `After("crash", p)` holds if the predicate `p` holds after the event that a lesson step
     /// recorded under the name `crash`.
     After(String, Box<Predicate>),
-    /// The nested predicate holds in another run. The string names either one run of a side-by-side
-    /// comparison, or an earlier lesson step, which selects the run as that step left it.
+    /// `In("name", p)` holds if the predicate `p` holds in another run. `name` is either one run of
+    /// a side-by-side comparison or an earlier lesson step. A step's name selects the run as it was
+    /// when that step ended.
     In(String, Box<Predicate>),
     /// The side-by-side runs of a `Compare` lesson step diverge. Valid only as that step's stop
     /// condition, `until`.
     Parts,
 }
 
-/// A node selector.
+/// Selects the nodes that a predicate or lesson step refers to, such as `Node("n2")` or `Leader`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Who {
     /// Any node.

@@ -154,7 +154,8 @@ impl LessonStep {
 }
 
 impl Question {
-    /// Returns the question in the borrowed form that all kinds of lesson step share.
+    /// Returns this question as a `QuestionRef`, the view shared by all kinds of lesson step that
+    /// ask a question.
     pub fn asked(&self) -> QuestionRef<'_> {
         QuestionRef {
             name: &self.name,

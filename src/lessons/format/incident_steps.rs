@@ -64,7 +64,8 @@ pub struct Choose {
 /// The list is the same for every question about the incident.
 ///
 /// Each class is selected by the digit key that normally injects it. If the incident involves a
-/// class that has no such key, that class replaces one that the incident does not involve.
+/// class with no digit key, that class takes the key of a class that does not occur in the
+/// incident.
 pub(crate) fn classes(incident: &Incident) -> [Class; CLASS_COUNT] {
     let used: Vec<Class> = incident.cascade.iter().filter_map(|step| step.class).collect();
     let mut classes = CLASSES_BY_KEY;

@@ -22,8 +22,8 @@ pub struct Probe {
     /// The actions that the experiment applies to the run, such as injecting a fault or waiting.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub change: Vec<Move>,
-    /// The predicate that finds the experiment's result event. The search starts at the last action
-    /// in `change`.
+    /// Matches the event that is the experiment's result. Only events from the last action in
+    /// `change` onward are considered.
     pub finds: Predicate,
     /// Description of the experiment's result. Placeholders such as `{seen.time}` in the text refer
     /// to the event that the `finds` predicate matched.

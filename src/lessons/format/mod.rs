@@ -225,7 +225,7 @@ pub struct Task {
     pub measures: Vec<Measure>,
 }
 
-/// A key binding for a task.
+/// A custom key binding that injects a fault during a lesson task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Key {
@@ -395,7 +395,7 @@ pub struct Named {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct End {
-    /// Name of this lesson step. Defaults to `default_end_name`.
+    /// Name of this lesson step. Defaults to `end`.
     #[serde(default = "default_end_name")]
     pub name: String,
     /// The skill that the lesson taught, as a phrase that completes "You can now …". For example:

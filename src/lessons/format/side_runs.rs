@@ -32,8 +32,9 @@ pub struct Compare {
     /// The stop condition. The runs stop as soon as this predicate holds in any of them. The
     /// special predicate `Parts` stops them at the last event before they diverge.
     pub until: Predicate,
-    /// Maximum simulated duration of the compared runs. The `In` predicates of later lesson steps
-    /// can find events up to this limit, even if playback stopped earlier.
+    /// Maximum simulated duration of the compared runs. They are simulated this far even if
+    /// playback stops earlier, so later lesson steps can search them up to this limit with the `In`
+    /// predicate.
     #[serde(default = "default_time_limit")]
     pub limit: Span,
     /// Text that tells the learner what to look at.

@@ -30,13 +30,14 @@ impl Lesson {
         })
     }
 
-    /// Returns the simulation state that `name` refers to. `name` is that of a lesson step, or of a
-    /// run in a side-by-side comparison, that comes before the step at index `before`.
+    /// Returns the simulation state that `name` refers to. The name may belong to a lesson step or
+    /// to one run of a `Compare` step. Only the steps before index `before` are searched.
     pub(crate) fn resolve_start_state(&self, name: &str, before: usize) -> Option<StartState> {
         self.beats[..before].iter().enumerate().find_map(|(at, step)| {
             if step.name() == name {
-                // A step's name normally refers to its end state. A step with its own runs, such as
-                // a comparison, leaves the main run unchanged, so use its start state.
+                // The name of a lesson step normally means the state in which that step ended. A
+                // step with its own runs, such as a comparison, does not advance the main run, so
+                // its name means the state in which it started.
                 return Some(if self.uses_side_runs(at) {
                     self.start_state(at)
                 } else {

@@ -52,7 +52,7 @@ pub enum TroubleKind {
     Unseen,
     /// The event that the learner is asked to classify does not occur in the run.
     NoEvent,
-    /// A placeholder or event that the page refers to is missing from the run.
+    /// The page refers to this placeholder or event, but the run does not contain it.
     Missing(String),
     /// The lesson runner rejected an input, with this message.
     Stuck(&'static str),
@@ -61,7 +61,7 @@ pub enum TroubleKind {
 /// The result of playing a lesson.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transcript {
-    /// Every page of the lesson, as it appeared just before the player moved on.
+    /// Every page of the lesson, as it appeared just before the playthrough moved on from it.
     pub pages: Vec<Page>,
     /// The problems found while playing the lesson.
     pub troubles: Vec<PlaybackProblem>,
@@ -146,8 +146,8 @@ pub(super) fn play_step(
             let probes = (0..step.probes().len()).map(Input::Probe);
             let answers = step.asked().map_or_else(Vec::new, |a| answer_inputs(a, choices.answers));
             for input in probes.chain(answers) {
-                // Save the page before sending an input that may leave it: a skip, or any answer to
-                // a `Predict` step, which ends once the confidence is entered.
+                // Add the current page to the transcript now if this input may move on from it. A
+                // skip does, and so does entering the confidence level in a `Predict` step.
                 if input == Input::Skip || matches!(tutor.current_step(), LessonStep::Predict(_)) {
                     transcript.pages.push(tutor.screen(session));
                 }

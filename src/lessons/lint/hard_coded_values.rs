@@ -119,8 +119,8 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
         if !facts[*at].shows_run || is_incident || is_wrong_option(&lesson.beats[*at], rest) {
             continue;
         }
-        // The text of a `Predict` step describes later events. Check it against the facts of all
-        // lesson steps up to the one that reveals the outcome.
+        // A `Predict` step's text describes events that happen in later steps. Check it against
+        // what is observed from this step up to the `Explain` step that reveals the outcome.
         let last = lesson.explain_step_index(*at).unwrap_or(*at);
         let facts = facts[*at..=last].iter().fold(facts[*at].clone(), Facts::merge);
         let known = [quotable_numbers(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();

@@ -184,14 +184,14 @@ fn to_problem(lesson: &Lesson, choices: Choices, problem: &PlaybackProblem) -> P
     }
 }
 
-/// Returns the location in the lesson file of the answer option, experiment or named event that
-/// refers to something missing from the run.
+/// Locates the part of the lesson file that needs `what`, an event or placeholder that is missing
+/// from the run. That part is an answer option, an experiment or the definition of a named event.
 fn path_of_missing_event(lesson: &Lesson, step: usize, what: &str) -> Option<Vec<Step>> {
     let of = |k: usize| [Field("beats"), Item(k)];
     let place = match &lesson.beats[step] {
         LessonStep::Explain(explain) => {
-            // If `what` is a placeholder such as `crash.time`, report the problem at the place in
-            // the lesson file that defines the event named `crash`.
+            // `what` names the missing item. If it is a placeholder such as `crash.time`, return
+            // the location at which the lesson file defines the event `crash`.
             let name = what.split_once('.').map_or(what, |(name, _)| name);
             let event = explain.events.iter().position(|event| event.name == name);
             if let Some(event) = event {

@@ -28,12 +28,12 @@ impl Start {
         }
     }
 
-    /// Returns the ID of the first record after this position.
+    /// Returns the ID of the first trace record after this position in the run.
     pub const fn record(self) -> EventId {
         EventId(self.record)
     }
 
-    /// Returns the virtual time.
+    /// Returns the virtual time at this position in the run.
     pub const fn at(self) -> Instant {
         Instant(self.at_us)
     }

@@ -90,16 +90,16 @@ pub struct ResumePoint {
     /// The events that lesson steps have recorded so far, keyed by the name that later steps use
     /// for them.
     pub marks: BTreeMap<String, KeptMatch>,
-    /// The user commands and final simulation position of each finished lesson step. This replaces
-    /// the flat list `acts` if any step rewound the run, because a flat list cannot express a
-    /// rewind.
+    /// The user commands and final simulation position of each finished lesson step. It is used
+    /// instead of `acts` if any step rewound the run, because a single list of commands cannot
+    /// express a rewind.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
 }
 
 impl ResumePoint {
-    /// Creates a resume point. If every lesson step continued where the previous one ended, it is
-    /// stored in format version 1 (`starts` and `acts`, without `steps`), which older releases can
+    /// Creates a resume point. If no lesson step rewound the run, the commands are stored as the
+    /// flat list `acts` and `steps` stays empty. That is format version 1, which older releases can
     /// read.
     pub(super) fn new(
         starts: Vec<Start>,
@@ -271,8 +271,8 @@ impl LessonProgress {
     pub fn merge(&mut self, other: LessonProgress) {
         for (name, answer) in other.answers {
             let first = self.answers.entry(name).or_insert_with(|| answer.clone());
-            // If both sides chose the same option but only `other` has the learner's justification,
-            // copy it. It is typed after answering, so an earlier save may lack it.
+            // Copy the learner's justification from `other` if `self` has the same choice but no
+            // justification. It is typed after the answer, so an earlier save may lack it.
             if first.reason.is_none() && first.choice == answer.choice {
                 first.reason = answer.reason;
             }

@@ -47,7 +47,8 @@ impl Beside {
             self.others.iter().map(|comparison| comparison.shared.events).min().unwrap_or_default();
         let parting = self.others.iter().filter_map(|comparison| comparison.shared.parting);
         match parting.map(|parting| parting.at).filter(|at| *at < now).min() {
-            // Say nothing if the runs share no events, as happens when their settings differ.
+            // Return an empty string if the runs have no events in common, which happens when their
+            // settings differ.
             _ if events == 0 => String::new(),
             Some(at) => format!("The runs are the same until {at}."),
             None => "The runs are the same so far.".to_owned(),
@@ -82,7 +83,7 @@ pub(crate) fn apply_scripted_action(session: &mut Session, change: &Move) {
 impl Tutor {
     /// Returns the runs to display side by side, if any.
     pub fn beside(&self) -> Option<&Beside> {
-        // A "comparison" of only one run exists to hide some nodes during a question. Once the
+        // A question that hides nodes uses the side-by-side view with only one run. Once the
         // question is answered, return `None`, so that the normal view reveals those nodes.
         let is_revealed = |beside: &Beside| beside.others.is_empty() && !self.asks();
         self.compared_runs
@@ -211,9 +212,9 @@ impl Tutor {
         nodes.filter(|node| who.is_some_and(|who| look.matches_node(who, Some(*node)))).collect()
     }
 
-    /// Sets up the side-by-side view for a lesson step that is not itself a comparison. There are
-    /// two cases. An `Explain` step shows the final state of the runs that were just compared. A
-    /// question that hides nodes shows a single run with those nodes hidden.
+    /// Sets up the side-by-side view for a lesson step other than `Compare`. Two kinds of step use
+    /// it. An `Explain` step after a comparison shows the final state of the compared runs. A
+    /// question that hides nodes uses it to show a single run without them.
     fn show_earlier_runs(&mut self, session: &Session) {
         let compared =
             self.lesson.explained_comparison(self.step_index).map(|at| &self.lesson.beats[at]);
@@ -264,8 +265,8 @@ impl Tutor {
             // give away the answer.
             Predicate::Parts => {
                 let parts = earliest_divergence(shared)?.at;
-                // Also stop before a node that is hidden from the learner restarts or resumes. The
-                // runs differ from that moment, even before the node sends anything.
+                // If the lesson hides a node, also stop before that node restarts or resumes. The
+                // runs already differ at that moment, even though the node has sent nothing yet.
                 let wakes =
                     runs.iter().filter_map(|run| first_resume_time(run, hidden, since)).min();
                 let until = wakes.unwrap_or(parts).min(parts);
@@ -285,10 +286,12 @@ impl Tutor {
         }
     }
 
-    /// Records the points at which the compared runs diverge, as named events for later lesson
-    /// steps. Each run after the first gets an event under its own name, marking where it diverges
-    /// from the first run. The earliest of these is also stored under the first run's name and the
-    /// `Compare` step's name.
+    /// Records where the compared runs diverge, as named events that later lesson steps can refer
+    /// to.
+    ///
+    /// For each run except the first, the event has the run's name and marks where it diverges from
+    /// the first run. The earliest divergence is also recorded under the first run's name and under
+    /// the name of the `Compare` step.
     fn record_divergences(&mut self, compare: &Compare, runs: &[Session], shared: &[Shared]) {
         let until = runs.iter().map(Session::clock).min().unwrap_or_default();
         let told = |shared: &Shared| {

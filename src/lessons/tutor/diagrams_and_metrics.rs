@@ -163,8 +163,8 @@ impl Tutor {
             return Vec::new();
         }
         let since = self.period_start();
-        // Find the first trace record at or after the time `since`. A saved record ID would not do,
-        // because runs with different settings number their records differently.
+        // The metrics start at the time `since`, so find this run's first trace record from then
+        // on. Search by time because runs with different settings give their records different IDs.
         let records = session.newest_records().take_while(|record| record.at >= since);
         let signals = session.signals().filter_map(Signal::raised).filter(|it| it.at >= since);
         let first = records.map(|record| record.id).chain(signals.map(|it| it.event)).min();

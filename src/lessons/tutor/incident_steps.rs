@@ -159,8 +159,8 @@ impl Tutor {
         }
     }
 
-    /// Returns the inputs that answer the current `Classify` step, correctly if `is_right`. Any
-    /// other kind of step is skipped.
+    /// Returns the inputs that answer the current `Classify` step, correctly if `is_right` is set.
+    /// For any other kind of step, returns `Input::Skip`.
     pub(crate) fn incident_answer(&self, is_right: bool) -> Vec<Input> {
         let digit = |index: usize| Input::Digit(index as u8 + 1);
         match self.current_step() {
@@ -173,7 +173,7 @@ impl Tutor {
     }
 }
 
-/// Describes each metric of the incident run `day` that exceeds its limit in the task's goal.
+/// Describes each metric of `day`, a rerun of the incident, that exceeds the limit set by `task`.
 fn describe_unmet_goals(task: &Choose, day: &IncidentRun) -> Vec<String> {
     let missed = task.goal.iter().filter_map(|(name, most)| {
         let (figure, most) = (day.incident.figures.get(name)?, f64::from(*most));

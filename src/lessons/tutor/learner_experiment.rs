@@ -65,8 +65,8 @@ impl PageWriter<'_> {
     }
 }
 
-/// Returns the phrase `the event behind "<text>"`. Lint errors use it to name an event that an
-/// answer option or experiment needs but the run lacks.
+/// Returns the phrase `the event behind "<text>"`, where `text` describes an answer option or
+/// experiment. Lint errors use the phrase when the event that it needs is missing from the run.
 pub(crate) fn missing_event_label(text: &str) -> String {
     format!("the event behind \"{text}\"")
 }

@@ -58,8 +58,8 @@ pub struct Tutor {
     pub(super) step_state: StepState,
     /// The events that lesson steps have recorded by name, across all of the lesson's runs.
     pub(super) named_events: NamedEvents,
-    /// The subset of `named_events` (events that lesson steps have recorded by name) that occurred
-    /// in the current run.
+    /// The entries of `named_events` that occurred in the current run rather than in another of the
+    /// lesson's runs.
     pub(super) current_run_marks: NamedEvents,
     /// Snapshot of the run at the start of the lesson.
     pub(super) lesson_start: Session,

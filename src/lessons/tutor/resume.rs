@@ -44,8 +44,8 @@ impl Tutor {
         &'a self,
         place: &'a ResumePoint,
     ) -> impl Iterator<Item = usize> + 'a {
-        // Count stored answers as progress only if the learner has never finished the lesson.
-        // Otherwise the answers may come from an earlier attempt.
+        // A saved answer shows that this attempt reached its step, but only if the learner has
+        // never finished the lesson. Otherwise the answer may come from an earlier attempt.
         let is_answered = |step: &LessonStep| {
             self.saved_progress.finished == 0
                 && step.is_question()
@@ -71,8 +71,8 @@ impl Tutor {
             && (0..left).filter(leaves_trace).all(|at| known.contains(&at))
     }
 
-    /// Returns the index of the lesson step after the last one named in the saved progress. It is
-    /// capped so that the lesson never resumes on its final page.
+    /// Returns the index of the lesson step to resume at: the one after the last step that has a
+    /// saved answer or event. It is capped so that the lesson never resumes on its final page.
     fn resume_step_index(&self, place: &ResumePoint) -> usize {
         let next = self.saved_step_indices(place).max().map_or(0, |last| last + 1);
         next.min(self.lesson.beats.len().saturating_sub(2))
@@ -133,8 +133,8 @@ impl Tutor {
     /// If they no longer meet the goal, applies the task's first reference solution.
     fn replay_task(&mut self, session: &mut Session, began: Start, commands: &[Done]) {
         for (at, command) in commands {
-            // A command's saved time is 1 µs later than the moment the learner issued it. Subtract
-            // 1 µs to reissue it at the same moment.
+            // The session records a command 1 µs after the learner issues it, so `at` is 1 µs late.
+            // Subtract that to reissue the command at its original moment.
             let then = self.step_start_snapshot().clock()
                 + Span(at.saturating_sub(1).saturating_sub(began.at_us));
             self.advance_until_complete(session, then, u64::MAX);

@@ -246,9 +246,9 @@ impl Tutor {
             }
             _ => target,
         };
-        // `is_first` forces one check of the lesson step's goal, which may already hold. It happens
-        // at the first event other than a message, timer or disk write. Later checks follow only
-        // events that can affect the goal.
+        // The lesson step's goal may already hold, so `is_first` forces one check, at the first
+        // event that is not a message, timer or disk write. After that, the goal is checked only
+        // after events that can affect it.
         let mut is_first = true;
         for _ in 0..moves_max {
             let before = session.next_record();
@@ -268,9 +268,9 @@ impl Tutor {
         false
     }
 
-    /// Returns whether the records since `before` may have made the lesson step's condition true.
-    /// Frequent events (messages, timers and disk writes) are ignored, unless the condition must be
-    /// checked after every simulation step.
+    /// Returns whether the trace records since `before` may have completed the current lesson step.
+    /// Messages, timers and disk writes are ignored, unless the step's predicate must be checked
+    /// after every simulation step.
     fn may_affect_condition(&self, session: &Session, before: EventId, is_first: bool) -> bool {
         let Some(awaited) = self.completion_predicate() else { return false };
         if needs_check_at_every_step(awaited) {
@@ -322,8 +322,8 @@ const fn is_routine(record: &Record) -> bool {
     )
 }
 
-/// Returns whether an event of this kind can make `predicate` true. This avoids the cost of
-/// rescanning the run after every response.
+/// Returns whether the event `what` can make `predicate` true. Callers use this to avoid evaluating
+/// the predicate, which scans the run, after every event.
 fn is_affected_by(predicate: &Predicate, what: &EventKind) -> bool {
     match predicate {
         Predicate::GaveUp => matches!(what, EventKind::Client(ClientReport::GaveUp { .. })),
@@ -378,8 +378,9 @@ pub(super) fn command_of(
     })
 }
 
-/// If the task redefines the key that normally injects the fault in `command`, returns a command
-/// that injects the task's version instead. Otherwise returns `command` unchanged.
+/// Applies a task's custom key bindings (`keys`) to a user command. If `command` injects a fault
+/// whose key the task has rebound, returns a command that injects the task's fault instead.
+/// Otherwise returns `command` unchanged.
 fn apply_key_overrides(command: RunCommand, keys: &[Key]) -> RunCommand {
     let RunCommand::Inject { fault, heal_after: None } = &command else { return command };
     let Some(key) = keys.iter().find(|key| key_injects(&key.key, fault)) else { return command };

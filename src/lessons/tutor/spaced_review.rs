@@ -53,8 +53,8 @@ pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> 
 fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
     let is_finished = |name: &str| lessons.get(name).is_some_and(|kept| kept.finished > 0);
     let exam = lessons.get(EXAM);
-    // Offer no exam questions if one was already reviewed today. Without this check, finishing a
-    // review would immediately make more exam questions due.
+    // If an exam question was already reviewed today, offer no more. Otherwise each finished review
+    // would immediately be followed by another batch of exam questions.
     let mut schedule = exam.into_iter().flat_map(|kept| kept.due.values());
     if schedule.any(|due| due.day.checked_sub(due.gap) == Some(today)) {
         return Vec::new();
@@ -189,8 +189,8 @@ impl Tutor {
             let (mut tutor, mut session) = (tutor.clone(), session.clone());
             let answered = [digit, 3].map(|digit| tutor.step(&mut session, Input::Digit(digit)));
             if tutor.runs() {
-                // Fast-forward the run to its outcome, because the feedback appears only after
-                // that.
+                // Skip ahead to the question's outcome, because the feedback is shown only once the
+                // run has reached it.
                 let _ = tutor.step(&mut session, Input::Skip);
             }
             answered[0].is_ok() && tutor.is_reviewed() && tutor.build_page(&session).1.is_empty()

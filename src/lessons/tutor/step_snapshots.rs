@@ -33,9 +33,9 @@ impl Tutor {
         self.side_runs.get(name).map_or(&self.lesson_start, |side_run| &side_run.final_state)
     }
 
-    /// Returns the time at which a timeline for the predicate `event` starts. For `In(run, …)`,
-    /// this is the start of the lesson step that produced `run`. Otherwise it is the start of the
-    /// current step.
+    /// Returns the start time of the timeline that a lesson page draws for the predicate `event`.
+    /// This is normally the start of the current lesson step. If `event` is `In(run, …)`, it is the
+    /// start of the step that produced `run`.
     pub(super) fn branch_time(&self, event: &Predicate) -> Instant {
         let Predicate::In(name, _) = event else { return self.step_start_snapshot().clock() };
         let at = match self.lesson.resolve_start_state(name, self.step_index) {

@@ -287,9 +287,9 @@ impl<'a> Validator<'a> {
             let expected = "a few words on the misconception behind this answer";
             self.report(path, "misconception", "the misconception is empty", expected);
         }
-        // Check the option's feedback now, unless the question is a prediction. A prediction's
-        // feedback is checked at the later `Explain` step that shows it, because it may use events
-        // recorded by the steps in between.
+        // Check the option's feedback now, unless this is a `Predict` step. A prediction's feedback
+        // may refer to events that later steps record, so it is checked at the `Explain` step that
+        // shows it.
         let events = choice.evidence();
         if !predicts {
             self.check_option_feedback(choice, path);
@@ -304,8 +304,8 @@ impl<'a> Validator<'a> {
     /// scope.
     fn check_option_feedback(&mut self, choice: &Choice, path: &[Step]) {
         let seen = choice.evidence().is_some();
-        // Validate the option's feedback (`reply`). The correct option may leave it empty if it has
-        // a general explanation (`why`) instead.
+        // Check the option's own feedback, `reply`. Skip it only if it is empty and the option has
+        // a `why`, the explanation of the correct answer that every learner sees.
         if choice.why().is_empty() || !choice.reply().is_empty() {
             self.check_text(choice.reply(), path, "reply", seen);
         }

@@ -81,8 +81,8 @@ fn check_nested(
     }
 }
 
-/// Checks that the properties, faults, mechanisms and nodes named by a predicate without nested
-/// predicates exist.
+/// Validates a predicate that contains no other predicates. Every property, fault, mechanism or
+/// node that it names must exist.
 fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let inside = |step| [path, &[step]].concat();
     match predicate {

@@ -26,8 +26,8 @@ use crate::tui::{boards, home, incident, lesson, overview, views};
 /// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
 /// at least `.1` rows tall.
 const MESSAGE_BREAKPOINTS: (u16, u16) = (110, 20);
-/// Minimum screen height for showing the bar of nine failure classes below the detail panes or the
-/// fault variant menu.
+/// Minimum screen height for showing the bar that lists the nine failure classes and their keys. It
+/// applies while the detail panes or the menu of fault variants is open.
 const CLASS_BAR_HEIGHT_MIN: u16 = 24;
 
 /// Draws the whole screen and returns the positions of its clickable regions and cursor.
@@ -42,8 +42,9 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         return drawn;
     }
     buf.set_style(area, state.theme.ink(StyleRole::Text));
-    // Choose how many rows the status message and the footer get below the panes. The message needs
-    // two rows on a narrow terminal. On a very short one, it covers the panes' last row.
+    // Reserve rows at the bottom: one for the footer and one for the status message, which gets two
+    // on a narrow terminal. If the terminal is too short for that, the message covers the last row
+    // of the panes.
     let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
     let wanted = if is_narrow { 3 } else { 2 };
     let status_rows = (area.height - HEIGHT_MIN).min(wanted);
@@ -214,7 +215,7 @@ fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
     }
 }
 
-/// Returns the available keys with their labels, merging adjacent keys that share a label.
+/// Returns the footer's key hints as (keys, label). Adjacent hints with the same label are merged.
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
     let mut footer: Vec<(Vec<String>, &'static str)> = Vec::new();
     for (key, label) in footer_hints(state) {
@@ -226,7 +227,7 @@ pub fn footer(state: &State) -> Vec<(String, &'static str)> {
     footer.into_iter().map(|(keys, label)| (join_keys(&keys), label)).collect()
 }
 
-/// Returns each available key with its label.
+/// Returns the footer's key hints for the current screen, as (key, label).
 pub(crate) fn footer_hints(state: &State) -> Vec<(String, &'static str)> {
     if let Some(Overlay::Board(board)) = &state.over {
         let keys = [("↑↓←→", "move"), ("Enter", board.enter()), ("Esc", "back")];

@@ -17,8 +17,9 @@ use crate::tui::screen_context::startup_options::{Options, Start};
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
-/// Checks that every page of a valid lesson fits on the screen. Returns (errors, warnings).
-/// Problems are errors from lesson format version 2 onwards, and warnings before that.
+/// Checks that every page of a valid lesson fits on the screen, and returns (errors, warnings). A
+/// layout problem is an error if the lesson uses format version 2 or later, and otherwise a
+/// warning.
 pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     let (Ok(lesson), Ok(mut state)) =
         (read_lesson(name, text), State::new(Start::Home, Options::default()))

@@ -41,8 +41,8 @@ const PAGE_ROWS: isize = 10;
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
     match event.into() {
         Event::Key(key) => {
-            // If the previous key requested a quit, `ends` opens the confirmation prompt. Call it
-            // first, so that the current key answers that prompt.
+            // If the previous key asked to quit, `ends` may open a confirmation prompt. Call it
+            // before handling this key, so that this key answers the prompt.
             ends(state);
             self::handle_key(state, key);
             true
@@ -147,8 +147,8 @@ pub fn update(state: &mut State, action: Action) {
         None => false,
     };
     if let Some(reason) = action.unavailable(state) {
-        // Pressing the heal key twice heals all faults. If the first press already healed the last
-        // one, the second press should report success, not an error.
+        // Pressing the heal key twice heals all faults. If the first press left no faults, the
+        // second is unavailable, but report it as a success rather than an error.
         let done = healed_before && action == Action::Heal;
         return state.say(if done { "All faults are healed." } else { reason });
     }
@@ -510,8 +510,8 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     }
     if let Some(lab) = state.shown_lab() {
         if !asks && lab.seeks_help() {
-            // The user has closed the explanation panel, so stop searching for a fix. Keep the
-            // search, paused, if it has tested every candidate fix. Otherwise discard it.
+            // The user has closed the explanation panel, so stop searching for a fix. If the search
+            // has tested every candidate fix, pause it and keep its results. Otherwise discard it.
             lab.helps = lab.helps.take().filter(RemedySearch::is_known);
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }

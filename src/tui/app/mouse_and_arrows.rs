@@ -174,8 +174,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     let hits = std::mem::take(&mut state.drawn.hits);
     if let Some(lab) = state.shown_lab() {
         let is_horizontal = matches!(direction, Arrow::Left | Arrow::Right);
-        // Choose the pane in which the selection moves. If a list pane has the focus, left and
-        // right have no use there, so they move between the nodes of the cluster diagram.
+        // The selection normally moves within the focused pane. Left and right mean nothing in a
+        // list, so there they move between the nodes of the cluster diagram (`Pane::Grid`) instead.
         let pane = match lab.focus {
             Pane::Grid | Pane::Chain => lab.focus,
             _ if is_horizontal => Pane::Grid,
@@ -188,8 +188,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
             _ => hit.pane == pane,
         };
         let here = hits.iter().filter(mine);
-        // If nothing is selected in a service graph, start moving from the service that faults
-        // target by default, because the diagram highlights it.
+        // In a service graph with nothing selected, the diagram highlights the default fault
+        // target. Move the selection starting from that service.
         let is_marked =
             lab.aim == Selection::Nothing && lab.session().scenario().services().is_some();
         let target = lab.aimed().filter(|_| is_marked).map_or(lab.aim, Selection::Member);
@@ -212,9 +212,9 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     state.drawn.hits = hits;
 }
 
-/// Moves the selection in a service graph that does not fit on the screen. Left and right go to a
-/// caller or a dependency; up and down cycle through all services. Returns `None` if no such graph
-/// is shown.
+/// Moves the selection by following the edges of a service graph that is too large for the screen.
+/// Left and right go to a caller or a dependency; up and down cycle through all services. Returns
+/// `None` if no such graph is shown.
 fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
     let is_service = |hit: &&Hit| hit.pane == Pane::Grid && hit.target != Selection::Nothing;
     let shown = state.drawn.hits.iter().filter(is_service).count();

@@ -135,8 +135,8 @@ pub fn give(
         while !is_paused_at(&state, stop) {
             press(&mut state, Code::PageDown);
             if let KeyTiming::Patient(frame_us) = pace {
-                // Play until the talk's next scripted pause. If the run is an incident that ends
-                // sooner, playback stops there and the next key press skips ahead.
+                // Play until the talk's next scripted pause. Playback stops earlier if an
+                // incident's replay ends first. The next Page Down then skips to the pause.
                 let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
                 while controllers::navigate_talk::is_playing_to_stop(&state) && plays(&state) {
                     app::tick(&mut state, frame_us, &mut || true);
@@ -190,8 +190,8 @@ pub fn try_things(state: &mut State, salt: u64) {
             app::tick(state, FRAME_US, &mut || true);
         }
     }
-    // The random key presses may have entered audience votes, which would outlast this experiment.
-    // Close the vote prompt and restore the earlier votes.
+    // The random keys may have opened the vote prompt or entered audience votes, and votes persist
+    // for the rest of the talk. Close the prompt and restore the earlier votes.
     if controllers::navigate_talk::is_vote_prompt_open(state) {
         state.over = None;
     }

@@ -11,7 +11,7 @@ use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::{OpenScreen, key_hints};
 use crate::tui::{home, overview};
 
-/// A button for an available key.
+/// An on-screen button that presses a key, for devices without a keyboard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Button {
     /// The key that the button presses, in keymap notation such as `enter`.
@@ -37,7 +37,7 @@ const LIST_BUTTONS: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("ent
 /// Actions that have no key hint in the footer but still need a touch button.
 const EXTRA_ACTIONS: [(Action, &str); 2] = [(Action::Share, "share"), (Action::Palette, "search")];
 
-/// Returns a button for each available key.
+/// Returns an on-screen button for each key that the user can press on the current screen.
 pub fn of(state: &State) -> Vec<Button> {
     let named = |keys: &[(&str, &str)]| -> Vec<Button> {
         keys.iter().map(|(key, does)| Button::new(*key, *does)).collect()
@@ -89,8 +89,8 @@ fn screen_buttons(state: &State) -> Vec<Button> {
         Some(lab) => {
             let overview::Controls { mut keys, aim, .. } =
                 key_hints::run_controls(&state.context(), lab);
-            // The left and right arrow keys share one on-screen hint, but a button presses a single
-            // key, so replace the hint with the two key names.
+            // Replace the key hint for choosing a fault target with buttons: one for each failure
+            // class that can be injected, and one each for the left and right arrow keys.
             let target = crate::tui::lab::build_control_hints::target_key_hint(&state.keymap, &aim);
             if let Some(place) = keys.iter().position(|hint| *hint == target) {
                 let arrows = ("left right".to_owned(), target.1);
@@ -134,8 +134,8 @@ fn buttons_for_keys(named: &str, label: &str) -> Vec<Button> {
     named.split(' ').map(|key| Button::new(key, label)).collect()
 }
 
-/// Creates the buttons for an input that a lesson accepts. A choice among numbered answers or
-/// lettered experiments gets one button per option, and any other input gets one button.
+/// Creates the touch buttons for one action that a lesson page offers. Choosing an answer or an
+/// experiment gets one button per option. Any other action gets a single button.
 fn buttons_for_offer(offer: &Offer) -> Vec<Button> {
     let keys: Vec<String> = match offer.input {
         Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),

@@ -36,7 +36,8 @@ const LEGEND: &str = "| can simulate the class below · : violates the same prop
 
 /// Width of the diagram, including the gap after it.
 const DIAGRAM_WIDTH: u16 = 24;
-/// Minimum screen width for showing the lattice diagram next to the list of claims.
+/// Minimum screen width for showing the diagram next to the list of claims that one failure class
+/// can simulate another.
 const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
 
 /// The page that shows which failure classes can simulate which others, with the claims checked so
@@ -82,8 +83,8 @@ impl Lattice {
         })
     }
 
-    /// Draws the lattice diagram, the list of claims, and the number of nodes that consensus needs
-    /// in each timing model.
+    /// Draws the lattice diagram and the list of claims that one failure class can simulate
+    /// another. Below them, draws how many nodes consensus needs in each timing model.
     pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let progress = format!("{} of {} claims checked", self.claim_results.len(), ARROWS.len());
         let area = super::draw_title(theme, "Which class can simulate which", &progress, area, buf);
@@ -135,7 +136,8 @@ impl Lattice {
     }
 }
 
-/// Draws, if it fits, how many nodes consensus needs to tolerate t faults in each timing model.
+/// Draws a table of how many nodes consensus needs to tolerate `t` faults in each timing model,
+/// such as synchronous or asynchronous. Draws nothing if the table does not fit.
 fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
     let head = "Nodes needed for t faults  synchronous  asynchronous  partially synchronous";
     if usize::from(area.height) <= BOUNDS.len() || usize::from(area.width) < head.len() {

@@ -22,7 +22,8 @@ use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The seeds that are simulated for each failure class. The `faultlab remedies` command uses more.
+/// How many seeds to simulate for each failure class, and the first of them. The `faultlab
+/// remedies` command uses more seeds.
 const SEEDS: Trials = Trials { count: 8, seed: 1, threads: 1 };
 /// How much virtual time to simulate before checking whether the next frame must be drawn.
 const SIMULATION_SLICE: Span = Span::millis(100);
@@ -96,8 +97,8 @@ impl Remedies {
         }
     }
 
-    /// Returns a run to open for the selected table cell. It is the run in which the mechanism made
-    /// the most difference, but with the mechanism turned off.
+    /// Returns the run to open for the selected table cell. It has the cell's mechanism turned off,
+    /// and uses the seed on which that mechanism made the most difference.
     pub(super) fn selected_run(&self) -> Option<Start> {
         let (scenario, seed) =
             self.runs.as_ref().ok()?.without(self.selected, &self.finished_runs)?;
@@ -149,7 +150,8 @@ impl Remedies {
         prose.draw(below, buf);
     }
 
-    /// Returns a cell's style, its text in the table and its meaning.
+    /// Returns how a table cell is shown: its style, its short label, and the longer description of
+    /// what that label means.
     fn verdict(
         &self,
         runs: &Runs,
@@ -174,7 +176,8 @@ impl Remedies {
         }
     }
 
-    /// Describes the selected cell: the faults that were injected, the measurements and the cost.
+    /// Describes the selected cell: the faults that were injected, the measurements, and the cost
+    /// of the mechanism.
     fn describe(&self, runs: &Runs, prose: &mut Prose<'_>) {
         let (row, class) = self.selected;
         let Some(line) = self.mechanism_rows.get(row) else { return };

@@ -31,7 +31,7 @@ use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::clear_area;
 
-/// Message shown when Enter is pressed on a run that has not finished.
+/// Message shown when the user presses Enter on a result that is still being simulated.
 const NOT_FINISHED_MESSAGE: &str = "This run has not finished yet.";
 
 /// A full-screen page.
@@ -71,7 +71,8 @@ impl Board {
         }
     }
 
-    /// Lists this page's own keys with their labels, besides the arrows, Enter and Esc.
+    /// Lists the key hints that are specific to this page, as (key, label). The arrows, Enter and
+    /// Esc work on every page and are not included.
     pub(super) fn key_hints(&self) -> Vec<(&'static str, &'static str)> {
         if let Board::Taxonomy(taxonomy) = self { taxonomy.key_hints() } else { Vec::new() }
     }

@@ -42,8 +42,8 @@ impl Outcome {
     }
 }
 
-/// Returns the style and label of a table cell from the outcomes of its runs. `None` is a run that
-/// has not finished.
+/// Returns the style and label of a table cell, given the outcomes of its runs. An entry of `runs`
+/// is `None` if that run has not finished.
 pub(super) fn cell_label(runs: &[Option<Outcome>]) -> (StyleRole, String) {
     if runs.contains(&None) {
         return (StyleRole::Muted, "…".to_owned());

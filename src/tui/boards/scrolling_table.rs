@@ -11,7 +11,8 @@ use crate::tui::widgets::paragraphs::{first_visible, scroll_hint};
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Minimum width of a column, so that columns rarely move while results arrive.
+/// Minimum width of a column. It leaves room for most results, so that the columns rarely shift as
+/// the cells are filled in.
 const COLUMN_WIDTH_MIN: usize = 8;
 
 /// The contents of a table.

@@ -35,7 +35,7 @@ const OUTCOME_WIDTH: usize = 9;
 #[derive(Debug)]
 pub struct Table {
     cells: Vec<Cell>,
-    /// The result of each cell's run, once it has finished.
+    /// The result of the run for each entry of `cells`, or `None` until that run has finished.
     results: Vec<Option<Judgement>>,
     /// The run in progress, and the index of its cell.
     current_run: Option<(usize, Trial)>,
@@ -66,7 +66,7 @@ impl Table {
     }
 
     /// Simulates a short stretch of the run in progress. If no run is in progress, first starts the
-    /// unfinished one with the lowest `key`.
+    /// unfinished run for which `key` returns the lowest value.
     pub(super) fn simulate_by_priority<K: Ord>(&mut self, key: impl Fn(&Cell) -> K) {
         let Some((index, mut trial)) = self.current_run.take().or_else(|| {
             let open = (0..self.cells.len()).filter(|index| self.results[*index].is_none());
@@ -110,8 +110,8 @@ impl Table {
         self.selected = there.min_by_key(far).unwrap_or(self.selected);
     }
 
-    /// For the run at index `place`, returns its table column and its index among the runs in the
-    /// same table cell.
+    /// Locates the run at index `place` in the table. One table cell can hold several runs, so this
+    /// returns the column and the run's index within its cell.
     fn column_and_index(&self, place: usize) -> (usize, usize) {
         let cell = &self.cells[place];
         let before = self.cells[..place].iter().rev();

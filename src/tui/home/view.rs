@@ -24,8 +24,8 @@ const TWO_COLUMN_WIDTH: u16 = 76;
 const COMPACT_HEIGHT: u16 = 28;
 /// Maximum width of the screen's contents.
 const WIDTH_MAX: u16 = 132;
-/// A note that does not fit after a home screen entry's name is shortened if at least this many
-/// columns are free, and omitted otherwise.
+/// Minimum number of free columns for showing a shortened note after a home screen entry's name.
+/// With fewer, a note that does not fit is omitted.
 const NOTE_MIN: usize = 24;
 
 /// The row and column of a home screen entry on its page.
@@ -44,7 +44,7 @@ enum Cell {
     Entry(usize),
 }
 
-/// Lays out a page as rows of one or two cells.
+/// Lays out one page of the home screen as a grid with one or two cells in each row.
 fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec<Vec<Cell>> {
     let on_page = || entries.iter().enumerate().filter(|(_, entry)| entry.page == page);
     let section = |section: Section, heading: &'static str| -> Vec<Cell> {
@@ -79,8 +79,8 @@ fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec
     };
     let lesson_entries = lessons.split_off(lessons.len().min(2));
     let (early, late) = lesson_entries.split_at(lesson_entries.len().div_ceil(2));
-    // On a short screen, drop the blank row above the reference section to leave more room for the
-    // banner.
+    // On a short screen, drop the blank row above the `reference` entries (taxonomy, glossary and
+    // tables), to leave more room for the title banner.
     let gap = usize::from(height < COMPACT_HEIGHT);
     let left = [incidents, reference.into_iter().skip(gap).collect()].concat();
     [single(start), single(lessons), beside(early, late), beside(&left, &more)].concat()

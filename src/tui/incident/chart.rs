@@ -79,7 +79,7 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer)
     title.height + height * count + 1
 }
 
-/// Maps the time of each measurement, given as a sample index, to a column of the chart.
+/// The chart's time scale, which maps the index of a measurement sample to a screen column.
 struct Scale {
     last: usize,
     x: u16,

@@ -10,8 +10,8 @@ use crate::tui::widgets::paragraphs::{first_visible, wrapped};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Rows to keep free for the caption and the chart below the list of the incident's events. If
-/// listing every event would leave fewer, the recovery events are omitted.
+/// Number of rows to keep free below the list of the incident's events, for the caption and the
+/// chart. If the full list is too long for that, it omits the events of the recovery.
 const ROWS_BELOW: usize = 5;
 /// Maximum width of a caption, so that its lines stay easy to read.
 const CAPTION_COLUMNS_MAX: usize = 140;
@@ -127,8 +127,8 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     std::iter::once(section_heading(&title, notes, theme, width)).chain(shown).collect()
 }
 
-/// Returns the legend for the symbols in the cascade table (`*`, `~`, `+1`) in several lengths,
-/// longest first.
+/// Returns alternative versions of the legend for the table of the incident's events, longest
+/// first. The legend explains symbols such as `*` (scripted) and `+1` (a day later).
 fn legends(view: &View<'_>) -> Vec<String> {
     let incident = view.incident;
     let scripted = if incident.steps().any(|step| step.scripted) { "* scripted  " } else { "" };
@@ -148,8 +148,8 @@ struct Table {
     detail_level: DetailLevel,
     column_widths: [usize; 5],
     gap: usize,
-    /// Whether each event's description goes on a second row, because the screen is too narrow for
-    /// one.
+    /// Whether each event's description goes on a second row, because the screen is too narrow to
+    /// fit the event on a single row.
     is_folded: bool,
 }
 

@@ -67,8 +67,8 @@ impl<'a> View<'a> {
         self.lab.guide.as_ref().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
     }
 
-    /// Lists the incident's visible events in chronological order, as pairs of event index and
-    /// time. The time is an index into the run's samples.
+    /// Lists the incident's visible events in chronological order. Each is a pair of the event's
+    /// index and the index of the measurement sample at which it occurred.
     pub fn visible_events(&self) -> Vec<(usize, usize)> {
         let mut steps = self.measurements.timeline();
         steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);
@@ -166,8 +166,8 @@ pub(in crate::tui) fn draw(
     let (body, bottom) = split_top(rest, rest.height.saturating_sub(footer.len() as u16));
     draw_rows(&footer, bottom, buf);
     if text.is_empty() {
-        // Reserve a fixed number of rows at the bottom, so that the banner does not change size
-        // with the length of a talk's caption or of a notice.
+        // Size the banner as if the bottom of the screen always took `reserved` rows. The banner
+        // then keeps its size when a talk's caption or a notice changes length.
         let reserved = if lab.cue.is_some() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
         Layout { view: &view, controls, theme }.draw(
             rest.height.saturating_sub(reserved),
@@ -253,8 +253,8 @@ struct Layout<'a> {
 }
 
 impl<'a> Layout<'a> {
-    /// Draws the page. `steady` is the available height ignoring temporary messages, so that the
-    /// banner keeps its size when one appears.
+    /// Draws the page. The banner is sized from `steady`, the height that is available when no
+    /// temporary message is shown, so that the banner does not shrink when one appears.
     fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
         let (view, theme, width) = (self.view, self.theme, area.width);
         let map = system_diagram::SystemDiagram::new(view, theme, width);

@@ -26,8 +26,8 @@ pub(super) struct SystemDiagram<'a> {
     day: &'a IncidentRun,
     theme: &'a Theme,
     is_short: bool,
-    /// The width of each component and link, or `None` if the screen is too narrow for boxes and
-    /// they are drawn as a list.
+    /// The width of each component and link in the diagram. `None` if the screen is too narrow for
+    /// boxes, in which case the diagram is drawn as a list.
     widths: Option<Vec<u16>>,
     below: Vec<Row<'a>>,
 }

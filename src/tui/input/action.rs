@@ -379,8 +379,8 @@ pub(crate) fn menu_variants(
 ) -> impl Iterator<Item = (&'static Class, &'static Variant)> + use<> {
     let usual = classes(digit).flat_map(|class| class.variants.iter().map(move |it| (class, it)));
     let has_services = scenario.is_some_and(|scenario| scenario.services().is_some());
-    // Add service-specific fault variants only if `digit` already opens a menu of variants. A digit
-    // with a single variant injects it immediately, and a second variant would change that.
+    // Offer the extra fault variants for services only if `digit` already opens a menu. A digit
+    // with one variant injects it at once, and adding a second would make it open a menu instead.
     let has_menu = has_services && classes(digit).any(|class| class.variants.len() > 1);
     let more = FOR_SERVICES.iter().filter(move |(class, _)| has_menu && class.digit == digit);
     usual.chain(more.map(|(class, variant)| (*class, variant)))

@@ -22,7 +22,7 @@ const SS3: u8 = 0x8f;
 /// The result of classifying a byte sequence.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Classification {
-    /// An incomplete sequence.
+    /// The bytes are the start of a sequence, and more are needed to classify it.
     Unfinished,
     /// A complete sequence. Terminal responses produce no event.
     Done(Option<Event>),
@@ -120,8 +120,8 @@ fn decode_character(held: &[u8]) -> Classification {
 fn parse_ss3(rest: &[u8]) -> Classification {
     match rest {
         [] | [.., b'0'..=b'9' | b';'] => Classification::Unfinished,
-        // No escape sequence for a key ends in a control or non-ASCII byte. Such input must be
-        // separate key presses, for example Escape, then `O`, then Ctrl-c.
+        // A key's escape sequence never ends in a control or non-ASCII byte, so these bytes are
+        // separate key presses, such as Escape, `O` and Ctrl-c.
         [.., 0..=0x1f | 0x7f..] => Classification::Keys,
         // rxvt sends Ctrl with an arrow key as `ESC O a` to `ESC O d`.
         [last @ b'a'..=b'd'] => key(arrow(last.to_ascii_uppercase()), KeyModifiers::CONTROL),
@@ -188,8 +188,9 @@ fn classify_csi(rest: &[u8]) -> Classification {
         },
         // rxvt sends Shift with an arrow key as `ESC [ a` to `ESC [ d`.
         [last @ b'a'..=b'd'] => key(arrow(last.to_ascii_uppercase()), KeyModifiers::SHIFT),
-        // rxvt reports modifiers by replacing a sequence's final `~` with `$`, `^` or `@`. In other
-        // sequences, `$` is not a final byte.
+        // rxvt reports Shift, Control or both by ending a key's sequence with `$`, `^` or `@`
+        // instead of `~`. Require only digits before it, because a `$` can also occur in the middle
+        // of other sequences.
         [digits @ .., last @ (b'$' | b'^' | b'@')] if digits.iter().all(u8::is_ascii_digit) => {
             let held = match last {
                 b'$' => KeyModifiers::SHIFT,
@@ -306,7 +307,8 @@ fn modifiers(sum: u32) -> KeyModifiers {
     held.filter(|(bit, _)| sum.saturating_sub(1) >> bit & 1 == 1).map(|(_, held)| held).collect()
 }
 
-/// Parses a mouse event from three parameters: buttons, column and row.
+/// Parses a mouse event from the parameters `buttons;column;row` of an escape sequence.
+/// `buttons_less` is the offset that the terminal's encoding adds to the button code.
 fn parse_mouse(text: &str, buttons_less: u32, released: bool) -> Option<Event> {
     let buttons = numeric_parameter(text, 0, 0)?.checked_sub(buttons_less)?;
     let place =

@@ -13,8 +13,8 @@ use super::keymap::Keymap;
 /// Maximum number of bytes buffered for a sequence. Only terminal responses are longer, and their
 /// contents are ignored.
 const SEQUENCE_MAX: usize = 4_096;
-/// Number of leading bytes kept from an overlong terminal response, so that it is still recognised
-/// as one.
+/// Number of leading bytes to keep when a terminal's response to a query is too long to buffer. The
+/// parser needs them to recognise the sequence as a response.
 const SEQUENCE_HEAD: usize = 64;
 /// Maximum number of pasted bytes kept: about a thousand times the width of a text field.
 const PASTE_MAX: usize = 64 * 1024;
@@ -112,8 +112,9 @@ impl Parser {
         }
     }
 
-    /// Returns whether an Alt combination is bound in the keymap or acts on a word in text fields.
-    /// The macOS Terminal sends Alt-b and Alt-f for Option with the left and right arrows.
+    /// Returns whether Alt with `key` does something: it is bound in the keymap, or it moves or
+    /// deletes by word in text fields. For example, the macOS Terminal sends Alt-b and Alt-f for
+    /// Option with the left and right arrows.
     fn is_bound(&self, key: KeyEvent) -> bool {
         matches!(key.code, KeyCode::Backspace | KeyCode::Char('b' | 'f'))
             || self.keymap.is_bound(&key)
@@ -126,9 +127,9 @@ impl Parser {
         }
     }
 
-    /// Ends a paste whose end marker never arrived. This happens only when the user presses Ctrl-c,
-    /// or presses a single key after a pause. A pause alone is not enough: a slow connection can
-    /// stall mid-paste, and the remaining text must not run as commands.
+    /// Ends a paste whose end marker never arrived, but only if the user has pressed Ctrl-c, or has
+    /// pressed a single key after a pause. A pause alone is not enough: a slow connection can stall
+    /// mid-paste, and the remaining text must not run as commands.
     fn end_paste(&mut self, events: &mut Vec<Event>) {
         let Some(paste) = &mut self.pasted else { return };
         let length = paste.text.len();
@@ -145,7 +146,7 @@ impl Parser {
 }
 
 impl Paste {
-    /// Appends a byte. Returns whether the paste is complete.
+    /// Appends a byte to the pasted text. Returns whether it completes the paste's end marker.
     fn push(&mut self, byte: u8) -> bool {
         self.text.push(byte);
         let is_complete = self.text.ends_with(PASTE_END);
@@ -240,8 +241,8 @@ mod tests {
             "\x1bP1+r5463=38\x1b\\",
             "\x1bP>|XTerm(390)\x1b\\",
             "\x1b_Gi=31;OK\x1b\\",
-            // The remaining terminal responses are cut short. They must not produce keys either:
-            // their numeric parameters show that a user did not type them.
+            // The responses below are truncated. They must not produce key events either. The
+            // parser can tell them from typing by their numeric parameters.
             "\x1b]11;rgb:1e1e/2e",
             "\x1b[24;8",
             "\x1b[1",

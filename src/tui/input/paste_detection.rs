@@ -11,8 +11,9 @@ use tokio::time::timeout;
 
 use super::{Code, Event, Input, Modifiers};
 
-/// Minimum number of characters for a burst of key presses to count as a paste. Repeated characters
-/// do not count, because a slow connection delivers the auto-repeats of a held key together.
+/// Minimum number of characters for a burst of key presses to count as a paste. Consecutive
+/// identical characters count once, because a held key can also arrive as a burst over a slow
+/// connection.
 const BURST_MIN: usize = 8;
 /// The longest gap between key presses that still counts as the start of a paste. Typing and key
 /// repeat are slower.
@@ -20,8 +21,8 @@ const GAP_MAX: Duration = Duration::from_millis(5);
 /// The longest gap between key presses once a paste is recognised. A long paste can arrive in
 /// several chunks.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// Limits on how long key presses are buffered. `.0` applies while they might still be typing, and
-/// `.1` once they are recognised as a paste.
+/// Maximum time for which key presses are buffered: (while they might still be typing, once they
+/// are recognised as a paste).
 const DELAY_MAX: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
 
 /// One unit of input after paste detection: an ordinary event or pasted text.
@@ -70,8 +71,8 @@ impl Splitter {
             self.text.push(c);
             self.keys.push(event);
         } else if event != Event::Other {
-            // An event that is not a character ends the paste. `Event::Other` does not, because
-            // Windows sends one for the release of each pasted key.
+            // `event` is not a character, so it ends any paste in progress. `Event::Other` is
+            // ignored instead, because Windows sends one for the release of each pasted key.
             self.flush();
             self.arrivals.push(InputItem::Event(event));
         }
@@ -92,7 +93,8 @@ impl Splitter {
     }
 }
 
-/// Returns the pasted character that would arrive as this event, if there is one.
+/// Returns the character of pasted text that the key event `event` would represent, or `None` if
+/// pasted text cannot produce this event.
 fn character(event: &Event) -> Option<char> {
     let Event::Key(key) = event else { return None };
     match (key.code, key.held.without_shift()) {

@@ -1,4 +1,4 @@
-//! Restores the terminal from raw mode. The input thread also calls this when it forces an
+//! Restores the terminal from raw mode. The input thread also uses this module when it forces an
 //! unresponsive program to exit.
 
 use std::io;

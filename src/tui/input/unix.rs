@@ -138,7 +138,8 @@ fn is_interrupt(event: &Event) -> bool {
     key.code == KeyCode::Char('c') && key.modifiers.contains(KeyModifiers::CONTROL)
 }
 
-/// Forces an exit if the program is too busy or stuck to exit in time.
+/// Waits up to `EXIT_TIMEOUT` for the program to exit after Ctrl-c or a terminal hang-up. If it has
+/// not, restores the terminal and exits the process.
 fn force_exit_if_stuck(ended: &StopReason, closed: &UnixStream) {
     let StopReason::Exit(code) = ended else { return };
     let has_ended =

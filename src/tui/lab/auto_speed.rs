@@ -58,8 +58,9 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
     let up = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
     let asks = |role| matches!(role, Role::Candidate | Role::PreCandidate);
     let silent = || !scene.flights.iter().any(|f| f.from.is_node() && f.to.is_node());
-    // Slow down while a node is a candidate in an election. The exception is a split vote: with no
-    // messages in flight and no pending writes, the candidates are only waiting for a timeout.
+    // Slow down during an election, that is, while any node is a candidate. Do not slow down if no
+    // message is in flight and no disk write is pending: the vote was split, and the candidates are
+    // only waiting for a timeout.
     if up().any(|node| asks(node.glance.role)) && !(silent() && up().all(|n| n.unsynced == 0)) {
         return RecommendedSpeed::Slow("an election");
     }

@@ -44,12 +44,12 @@ impl Lab {
         }
     }
 
-    /// Returns the node to target when there is no leader and none will be elected, because a fault
-    /// aimed at the leader would then never take effect. This happens if too many nodes are down or
-    /// the protocol has no failover.
+    /// Returns the node to target if there is no leader and none will be elected, because too many
+    /// nodes are down or the protocol has no failover. A fault aimed at "the leader" would then
+    /// never take effect.
     ///
-    /// The first choice is a running node that clients use, because many faults show only there.
-    /// Next is any running node, and then the first node.
+    /// Prefers a running node that clients use, because many faults are visible only there. Falls
+    /// back to any running node, and then to the first node.
     fn fallback_target(&self) -> Option<Address> {
         let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
         let down = self.scene.nodes.len() - up().count();
@@ -167,18 +167,19 @@ impl Lab {
         branched.map(|branch| new_branch_message(&branch)).or_else(down).or(limited)
     }
 
-    /// Returns whether the nodes have unlimited capacity, so that an injected load spike needs a
-    /// capacity limit to have any effect. Always `false` in a lesson, whose scenario must not be
-    /// changed.
+    /// Returns whether the nodes have unlimited capacity. A load spike has no effect on such nodes,
+    /// so injecting one must also add a capacity limit. Always `false` in a lesson, whose scenario
+    /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
         let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
         let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
 
-    /// Returns a running node that shares its failure domain with another, or `None` if the default
-    /// target already does. A correlated fault on a node that is alone in its domain would look
-    /// like a single crash.
+    /// Picks a target for a correlated fault: a running node that shares its failure domain with
+    /// another running node. Returns `None` if the default target is already such a node, or if
+    /// there is none. On a node that is alone in its domain, the fault would look like a single
+    /// crash.
     fn in_shared_domain(&self, domain: Domain) -> Option<Address> {
         let name = |node: Address| self.scene.places.get(node.index()).map(|at| at.name(domain));
         let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);

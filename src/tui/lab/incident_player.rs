@@ -13,7 +13,7 @@ use crate::tui::lab::playback_speed::EventProximity;
 const STEPS_PER_SLICE: u64 = 1_024;
 
 /// Two distances from the incident's nearest event, in simulated seconds. Automatic playback is
-/// slow within `NEAR.0` of an event, fast beyond `NEAR.1`, and normal in between.
+/// slow within the first distance, fast beyond the second, and normal in between.
 const EVENT_PROXIMITY_SECS: (usize, usize) = (2, 10);
 
 /// The page of the incident view that is shown below its header.
@@ -55,8 +55,9 @@ pub(crate) struct Player {
     /// (what-ifs) applied in each.
     pub completed_reruns: BTreeMap<Vec<usize>, IncidentRun>,
     pub rerun: Option<(Vec<usize>, Box<Rerun>)>,
-    /// The session's scenario, and the indices of the incident's what-if changes that it applies.
-    /// The indices are `None` if the scenario has been changed in any other way.
+    /// The session's scenario, paired with the indices of the incident's alternative scenarios
+    /// (what-ifs) that were applied to produce it. The indices are `None` if the scenario differs
+    /// from the real incident in any other way.
     pub applied: (Scenario, Option<Vec<usize>>),
     pub pending_seek: Option<SeekTarget>,
 }

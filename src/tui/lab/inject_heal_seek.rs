@@ -1,8 +1,8 @@
 //! User commands on a run: injecting and healing faults, toggling switches and seeking.
 //!
-//! These commands also notify the current lesson, talk or comparison. Code outside `tui::lab`
-//! changes the run only through methods of `Lab`. `Lab::session` is a released public field, so
-//! Clippy's `disallowed_fields` enforces this instead of visibility.
+//! These commands also notify the current lesson, talk or comparison, so code outside `tui::lab`
+//! must change the run only through methods of `Lab`. The field `Lab::session` is part of the
+//! public API and cannot be made private, so Clippy's `disallowed_fields` lint enforces this rule.
 
 use super::Lab;
 use crate::faults::Target;
@@ -14,15 +14,17 @@ use crate::tui::widgets::event_glyphs;
 /// Maximum number of steps simulated when searching for the next election, fault, error or failure:
 /// a few milliseconds of work.
 const SEARCH_STEPS_MAX: u64 = 5_000;
-/// Replaces `SEARCH_STEPS_MAX` as the step limit when the scenario has a scheduled fault, because
-/// that fault may be far in the future. Simulating this many steps takes less than a second.
+/// Maximum number of steps simulated when searching for the next notable event in a scenario with a
+/// scheduled fault. It exceeds `SEARCH_STEPS_MAX` because that fault may be far in the future.
+/// Simulating this many steps takes less than a second.
 const SCHEDULED_STEPS_MAX: u64 = 200_000;
 
 /// The time by which the default cluster has a leader and serves clients.
 const CLUSTER_READY_AT: Instant = Instant(1_000_000);
 
 impl Lab {
-    /// Runs the cluster until it has started up.
+    /// Advances the run to `CLUSTER_READY_AT`, by which time the default cluster has a leader and
+    /// serves clients.
     pub(in crate::tui) fn skip_start_up(&mut self) {
         self.session.advance_to(CLUSTER_READY_AT, u64::MAX);
         self.refresh();
@@ -69,8 +71,8 @@ impl Lab {
                 let links = self.scene.links.iter();
                 let mine = links.filter(|link| (link.from, link.to) == (from, to));
                 let own: Vec<FaultId> = mine.map(|link| link.fault).collect();
-                // If the selected link has no faults of its own, heal those of its sending node.
-                // Most faults injected while a link is selected go to that node.
+                // If the selected link has no faults, heal the faults of its sending node instead.
+                // Most faults that a user injects with a link selected are applied to that node.
                 let senders = active.iter().filter(|fault| self.is_fault_on(fault, from));
                 if own.is_empty() { senders.map(|fault| fault.id).collect() } else { own }
             }
@@ -194,19 +196,21 @@ pub(in crate::tui) fn new_branch_message(branch: &str) -> String {
 /// The playback bounds that a talk sets for the run on screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlaybackBounds {
-    /// The start of the talk's current step. A fault that the speaker injects is never backdated to
-    /// before this time.
+    /// The time at which the talk's current step starts. When the speaker injects a fault, the run
+    /// is first rewound to the last election or command, but never to before this time.
     pub from: Instant,
     /// The time at which the talk pauses playback, or `None` if no pause is pending.
     pub until: Option<Instant>,
 }
 
 impl Lab {
-    /// Cancels the talk's next scripted pause when the user issues a command during a talk.
+    /// Hands control of the run to the speaker, who has issued `command` during a talk. Playback
+    /// will no longer stop at the talk's next scripted pause.
     ///
-    /// If the command injects a fault, also rewinds to the last election or command, so that the
-    /// result does not depend on the speaker's reaction time. The rewind stops at the start of the
-    /// talk's current step. It is skipped if the speaker has chosen the time by selecting an event.
+    /// If `command` injects a fault, the run is also rewound to the last election or command, so
+    /// that the result does not depend on the speaker's reaction time. It is never rewound past the
+    /// start of the talk's current step, and not at all if the speaker has selected an event to
+    /// inject at.
     fn take_over_from_talk(&mut self, command: &RunCommand) {
         let Some(cue) = &mut self.cue else { return };
         cue.until = None;

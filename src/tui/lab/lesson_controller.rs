@@ -68,7 +68,8 @@ impl LessonController {
         }
     }
 
-    /// Creates a controller for one review question.
+    /// Creates a controller that asks `card`, one question of a spaced-repetition review. `left`
+    /// holds the remaining questions and the score.
     pub(crate) fn review(card: Card, tutor: Tutor, left: Review) -> LessonController {
         LessonController {
             review: Some((card, left)),
@@ -140,8 +141,9 @@ impl LessonController {
         self.tutor.advance(session, target, moves_max)
     }
 
-    /// Returns the virtual time to advance to in this tick. It is later than `usual` if that is
-    /// needed for the lesson step to finish within `WAIT_MAX_US`.
+    /// Returns the virtual time to advance to in this tick. This is `usual`, the time reached at
+    /// the current speed, unless the lesson step would then take longer than `WAIT_MAX_US` to play.
+    /// In that case it is a later time.
     pub fn hurry(&mut self, from: Instant, usual: Instant, real_us: u64) -> Instant {
         let due = self.tutor.due();
         if self.waited.0 != due {

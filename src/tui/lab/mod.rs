@@ -301,8 +301,8 @@ impl Lab {
         }
         let chain = analysis.chain();
         let asked = chain.finding.clone();
-        // One causal chain can explain several related failures. Drop the cached explanation of
-        // every failure that the new chain covers.
+        // Drop the cached explanations that the new one, `chain`, makes redundant. It can explain
+        // several related failures, so it may replace more than one.
         let is_superseded = |known: &Chain| {
             known.finding.same(&chain.finding)
                 || chain.failures.iter().any(|failure| failure.same(&known.finding))
@@ -313,8 +313,9 @@ impl Lab {
         if done {
             let rest = analysis.rest();
             self.inquiry = None;
-            // `rest` holds the failures that occur even without the faults in this causal chain. If
-            // the user asked about one of them, it has another cause, so analyse it separately.
+            // `rest` holds the failures that occur even without the faults that the analysis
+            // blamed. If the user asked about one of those, it has another cause, so start a new
+            // analysis.
             if let Some(rest) = rest
                 && self.finding_in_question().is_some_and(|asked| rest.holds(&asked))
             {
@@ -322,8 +323,9 @@ impl Lab {
                 self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &rest));
                 return;
             }
-            // Discard explanations that identify no fault, unless an oracle reported the error. An
-            // unreported error with no fault is routine, and the protocol masked it.
+            // Discard an explanation that found no fault, unless an oracle (correctness checker)
+            // reported its error. Any other error without a fault is routine, and the protocol
+            // masked it.
             let is_reported = |chain: &Chain| chain.finding.is_from_oracle();
             self.chains.retain(|chain| !chain.faults.is_empty() || is_reported(chain));
             self.search_for_fix(&asked);
@@ -374,7 +376,8 @@ impl Lab {
         self.faults.iter().any(|(_, stage)| *stage != FaultStatus::Healed)
     }
 
-    /// Returns the selection that the views highlight.
+    /// Returns what the views highlight: the selected trace record if a pane that lists events has
+    /// the focus, and otherwise the selected node or link.
     pub fn shown_target(&self) -> Selection {
         match (self.focus, self.event) {
             (Pane::Events | Pane::Chain | Pane::Timeline, Some(id)) => Selection::Record(id),
@@ -393,9 +396,9 @@ impl Lab {
 
     /// Returns the error or failure that the `w` (why) key explains.
     ///
-    /// The one at the selected trace record comes first. Next is the most serious one that is still
-    /// active, ranked by whether it violates a guarantee, then by severity, then by recency. The
-    /// fallback is the last one raised.
+    /// Prefers the one raised at the selected trace record. Otherwise picks the most serious active
+    /// one, ranked by whether it violates a guarantee, then by severity, then by recency. If none
+    /// is active, picks the last one raised.
     pub fn finding_in_question(&self) -> Option<Finding> {
         let raised = || self.session.signals().filter_map(raised);
         let selected = raised().find(|finding| Some(finding.event) == self.event);

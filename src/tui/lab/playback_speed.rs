@@ -21,14 +21,14 @@ const SPEEDS: [(u64, u64); 11] = [
     (10, 1),
     (UNLIMITED_RATIO, 1),
 ];
-/// The ratio of virtual to wall-clock time that stands for "as fast as possible". No machine can
-/// reach it.
+/// The ratio of virtual to wall-clock time that means "as fast as possible". No machine can reach
+/// it.
 const UNLIMITED_RATIO: u64 = 1_000_000;
 /// Index in `SPEEDS` of the default speed, 1/10 of real time, at which an election of 150 to 300 ms
 /// can be followed by eye.
 const DEFAULT_SPEED: usize = 3;
-/// Automatic playback moves down `SLOWER` entries in `SPEEDS` during important events, and up
-/// `FASTER` entries during idle periods.
+/// How many entries of `SPEEDS` automatic playback slows down by during important events. `FASTER`
+/// is how many it speeds up by during idle periods.
 const SLOWER: usize = 3;
 const FASTER: usize = 1;
 /// Automatic playback moves up this many entries in `SPEEDS` while the cluster starts up.
@@ -97,9 +97,10 @@ impl PlaybackSpeed {
         }
     }
 
-    /// Makes sure that `span` of virtual time plays within `AUDIENCE_WAIT_US`, the longest that a
-    /// talk's audience should wait. If the current speed is too slow, switches to a faster fixed
-    /// speed. Also limits the time spent in slow motion, because an election may never end.
+    /// Speeds up playback if necessary, so that `span` of virtual time plays within
+    /// `AUDIENCE_WAIT_US`, the longest that a talk's audience should wait. Also limits the total
+    /// time in slow motion, because playback slows down during elections and an election may never
+    /// end.
     pub fn take_at_most(&mut self, span: Span) {
         self.slow_motion_left_us = Some(SLOW_MOTION_US);
         let takes = |&(times, over): &(u64, u64)| span.0 * over / times <= AUDIENCE_WAIT_US;

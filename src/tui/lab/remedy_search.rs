@@ -38,8 +38,8 @@ pub struct RemedySearch {
 }
 
 impl RemedySearch {
-    /// Starts a search. Returns `None` if the finding is only a tolerated error or has no causing
-    /// fault.
+    /// Starts searching for a fix to the failure that `chain` explains. Returns `None` if `chain`
+    /// is about a tolerated error, or identifies no fault.
     pub fn begin(session: &Session, chain: &Chain) -> Option<RemedySearch> {
         let fails = chain.finding.grade != Severity::Deviation && !chain.faults.is_empty();
         fails.then(|| RemedySearch {
@@ -88,8 +88,8 @@ impl RemedySearch {
         if !was_known && !self.fix_candidates.work(events_max).is_complete() {
             return false;
         }
-        // Find the causal chain that explains `self.finding`. One chain can cover several related
-        // failures, so check all of them and not only its main one.
+        // Find the explanation (causal chain) of `self.finding`. A chain can explain several
+        // failures, so check its `failures` as well as its main `finding`.
         let covers_failure = |chain: &&Chain| {
             std::iter::once(&chain.finding).chain(&chain.failures).any(|f| f.same(&self.finding))
         };

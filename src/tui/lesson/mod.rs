@@ -311,8 +311,8 @@ fn next_span(text: &str) -> (&str, Option<StyleRole>, &str) {
             return (inside, Some(style), after);
         }
     }
-    // The text does not start with a closed pair of Markdown markers. Return it as plain text up to
-    // the next `*` or backtick, so that an unclosed marker is shown literally.
+    // `text` does not start with a complete styled span such as `*word*`. Return plain text up to
+    // the next `*` or backtick. An unclosed marker is thus shown literally.
     let first = text.chars().next().map_or(0, char::len_utf8);
     let end = text[first..].find(['*', '`']).map_or(text.len(), |at| first + at);
     (&text[..end], None, &text[end..])

@@ -17,16 +17,16 @@ use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident, views};
 
-/// On a screen at least `.0` columns wide, the lesson text is drawn beside its diagram and is `.1`
-/// columns wide.
+/// Widths for drawing the lesson text beside its diagram, in columns: (minimum screen width, width
+/// of the text).
 const SIDE_BY_SIDE_WIDTHS: (u16, u16) = (150, 62);
 /// Maximum width of a line of text. Longer lines are hard to read.
 const TEXT_MAX: u16 = 100;
-/// On a screen at least `TEXT_ROWS_MIN.0` rows tall, the lesson text gets at least
-/// `TEXT_ROWS_MIN.1` rows. This keeps the diagram below the text from jumping between lesson steps.
+/// Minimum height of the lesson text on a tall screen, as (screen rows required, text rows). It
+/// keeps the diagram below the text from jumping up and down between lesson steps.
 const TEXT_ROWS_MIN: (u16, u16) = (30, 9);
-/// Rows to keep for the lesson's diagram. Blank lines between paragraphs are dropped if they would
-/// leave it fewer.
+/// Preferred minimum height of the lesson's diagram, in rows. If the diagram would be shorter, the
+/// blank lines between the text's paragraphs are dropped.
 const FIGURE_ROWS_PREFERRED: u16 = 11;
 
 /// How well a lesson step's text and diagram fitted on the screen.
@@ -86,7 +86,7 @@ pub(in crate::tui) fn draw(
     Fit { hidden_rows, figure }
 }
 
-/// Draws the text, scrolled if it is too long. Returns how many rows do not fit.
+/// Draws the lesson page's text, scrolled if it is too long. Returns how many rows do not fit.
 fn draw_page(
     context: &Context<'_>,
     text: &[Row<'_>],
@@ -139,8 +139,8 @@ fn draw_figure(
         return boards::taxonomy::draw_overview(context.theme, area, buf);
     }
     if incident::is_shown(lab) {
-        // Widen the area by a column on each side, because the incident view adds its own margin.
-        // Also clear the view's key hints, because the lesson page lists the keys.
+        // The incident view adds its own margin, so widen the area by a column on each side. Clear
+        // its key hints, because the lesson page lists the keys.
         let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
         let controls = crate::tui::overview::Controls {
             keys: Vec::new(),

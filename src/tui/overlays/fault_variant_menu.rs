@@ -44,9 +44,8 @@ pub(crate) fn draw(
     let theme = context.theme;
     let width = usize::from(area.width.saturating_sub(4));
     let height = usize::from(area.height).saturating_sub(2);
-    // Use the first layout that fits. The table layout may take two thirds of the height, so that
-    // the cluster stays visible. The run-on layout may fill the screen. Titles alone are the last
-    // resort.
+    // Use the first layout that fits its height limit. `Table` may take two thirds of the height,
+    // so that the cluster stays visible. `Inline` may fill the screen. `Titles` is the last resort.
     let layouts =
         [(Layout::Table, height * 2 / 3), (Layout::Inline, height), (Layout::Titles, usize::MAX)];
     let mut layouts =

@@ -339,11 +339,12 @@ mod tests {
         };
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
         state.home.listed = Some(vec![listed("leader-crash", "raft"), listed("pbft-s1", "pbft")]);
-        // Check twice: first with no run open, then with one, because fault actions are then
-        // available and could change the ranking.
+        // Search twice, first without an open run and then with one. An open run makes the fault
+        // actions available, which could change the ranking.
         for _ in 0..2 {
-            // Each case is (query, expected rank, scenario index). For `raft` and `pbft`, the
-            // glossary term of that name ranks first, so the scenario comes second.
+            // Each case is (query, expected position in the results, index in `home.listed`).
+            // `raft` and `pbft` are also glossary terms, which rank first, so their scenarios come
+            // second.
             for (query, rank, place) in [("raft", 1, 0), ("leader-cr", 0, 0), ("pbft", 1, 1)] {
                 assert_eq!(find(&state, query)[rank].action, Action::Listed(place), "{query}");
             }

@@ -57,8 +57,8 @@ impl Action {
             Action::Next if !lesson.runs() && !in_past => {
                 Some("The lesson has paused the run. Press Enter to continue.")
             }
-            // In a lesson, Enter means "next step" and does not open the selected item. The step is
-            // not complete yet, so tell the learner what to do first.
+            // In a lesson, Enter (`Action::Open`) goes to the next step. It only reaches this code
+            // if the current step is incomplete, so tell the learner what to do first.
             Action::Open if lesson.leads() && !lab.details => Some(lesson.first()),
             Action::NextMilestone if !in_past => Some("In a lesson, press Space to run."),
             Action::Why | Action::Compare | Action::Details | Action::Picture | Action::Observe

@@ -22,7 +22,8 @@ pub enum Start {
         /// The run's display name.
         name: String,
     },
-    /// A new run of a scenario file, which may also define what-if variants.
+    /// A new run of a scenario file. The file may also suggest changes to compare side by side
+    /// (what-ifs).
     Described {
         /// The parsed scenario file.
         described: Box<ScenarioFile>,

@@ -123,14 +123,14 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
     let calls = &summary.calls;
     let is_breach = summary.error.is_some_and(|(finding, _)| finding.grade == Severity::Breach);
     if summary.broken.is_some() || is_breach {
-        // The run's headline has two sentences, and the first normally names the violation. If a
-        // Byzantine node equivocated, the first only reports the conflicting values, which a
-        // protocol may tolerate, so use the second.
+        // Describe the violation with one sentence of the run's two-sentence headline, normally the
+        // first. If a Byzantine node equivocated (`stories`), use the second: the first then only
+        // reports the conflicting values, which a protocol may tolerate.
         let sentence = usize::from(summary.stories.is_some());
         return (StyleRole::Failure, Headline::read(summary).says[sentence].clone());
     }
-    // A service graph has no latency bound for single requests. Describe its outcome with the
-    // second sentence of the run's headline, which states the effect on clients.
+    // A service graph (`flow`) has no per-request latency bound to check. Report the effect on
+    // clients instead, which is the second sentence of the run's headline.
     if summary.flow.is_some() {
         let Headline { ink, says: [_, effect], .. } = Headline::read(summary);
         return (ink, effect);

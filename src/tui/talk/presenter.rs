@@ -151,9 +151,9 @@ impl Presenter {
             lab.pace.take_at_most(until.since(cue.from));
         }
         lab.cue = Some(cue);
-        // Faults that the speaker injects target the leader by default. If there is no leader,
-        // target the node hit by the newest unhealed user-injected fault, provided that it is
-        // running.
+        // Choose the default target for faults that the speaker injects. It is normally the leader.
+        // With no leader, it is the node hit by the latest unhealed user-injected fault, unless
+        // that node is down.
         let by_hand = |(fault, stage): &&(Fault, FaultStatus)| {
             fault.origin == Origin::Hand && *stage != FaultStatus::Healed
         };
@@ -186,8 +186,8 @@ impl Presenter {
         self.votes.get(&self.talk.beats[self.stop.beat].name).filter(|_| self.answer_count() > 0)
     }
 
-    /// Records one round of audience votes, parsed from `text`. After the second round, the results
-    /// of both are shown.
+    /// Records one round of audience votes, parsed from `text`. The audience votes twice on a
+    /// question, and the results of both rounds are shown after the second.
     pub(crate) fn count_votes(&mut self, text: &str) -> Result<(), String> {
         let mut votes = self.votes().cloned().unwrap_or_default();
         votes.count(text, self.answer_count())?;
@@ -240,8 +240,8 @@ impl Presenter {
             return Card { run: String::new(), says, answers: answers.collect(), page };
         }
         let (run, page) = match stop.phase {
-            // Until the answer is revealed, use the question slide. It omits the run's status
-            // headline, because that would give the answer away.
+            // Until the answer is revealed, show the slide that asks the question (`Page::Asks`).
+            // It omits the run's status headline, which would give the answer away.
             _ if question.is_some() && !is_shown => (self.run_title(stop), Some(Page::Asks)),
             _ if is_shown && !step.compares.is_empty() => (
                 String::new(),
@@ -286,8 +286,8 @@ impl Presenter {
         let run = |stop: TalkPosition| &self.talk.beats[stop.beat].run;
         let title = self.talk.run(run(stop)).map_or("", |run| &run.title);
         let before = self.talk.before(stop).filter(|before| *before != TalkPosition::OPENS);
-        // For an incident, omit the "A new run" note. The incident view already says whether it
-        // shows the real events or a what-if variant.
+        // For an incident, do not prefix the title with "A new run". The incident view already says
+        // whether it shows the real events or an altered rerun.
         let is_incident =
             self.talk.run(run(stop)).is_some_and(|run| run.scenario.incident().is_some());
         match !is_incident && before.is_some_and(|before| run(before) != run(stop)) {

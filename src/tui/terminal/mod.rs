@@ -107,8 +107,8 @@ const ENABLE_MOUSE: EnableMouseCapture = EnableMouseCapture;
 /// Sets up the terminal for the UI, and captures the mouse if `mouse` is set.
 pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
     IS_RAW_MODE.store(true, Ordering::Relaxed);
-    // Another program may have changed the terminal mode while this one was stopped. Disable raw
-    // mode first, so that enabling it really applies the settings again.
+    // crossterm does nothing if it believes that raw mode is already on, but another program may
+    // have changed the mode while this one was stopped. Disable raw mode first to force the change.
     let _ = disable_raw_mode();
     enable_raw_mode()?;
     let wiped = Clear(ClearType::All);
@@ -128,8 +128,8 @@ fn set_mouse_capture(mouse: bool) -> io::Result<()> {
 /// Sets up the terminal again after another program used it, and forces a full redraw.
 fn reacquire_terminal(screen: &mut Screen, mouse: bool) -> io::Result<()> {
     set_up_terminal(mouse)?;
-    // Discarding the previous frame marks every cell as changed. `Terminal::clear` would too, but
-    // it queries the cursor position and blocks on the reply.
+    // Discard the previous frame, so that the next draw repaints every cell. `Terminal::clear`
+    // would also do this, but it queries the cursor position and blocks until the terminal replies.
     screen.swap_buffers();
     Ok(())
 }
@@ -253,8 +253,8 @@ async fn suspend(
     }
     restore();
     signals.stop_the_group().await?;
-    // Before taking the terminal back, check for a pending termination signal. A shell that kills a
-    // stopped job also resumes it with `SIGCONT`, but does not hand over the terminal.
+    // If the process was killed while stopped, exit without setting up the terminal again. A shell
+    // resumes a killed job with `SIGCONT` so that it can exit, but does not give it the terminal.
     tokio::select! {
         biased;
         caught = signals.next() => if let Caught::End(signal) = caught {
@@ -303,10 +303,11 @@ const fn supersedes(next: &Event, this: &Event) -> bool {
     )
 }
 
-/// Handles `text`, a burst of key presses that arrived too fast for a person to have typed them. It
-/// is normally treated as a paste. A single line meant for a text field is replayed key by key
-/// instead, because scripts send such lines. The line may start with the key that opens the search
-/// palette, and may end with Enter.
+/// Handles `text`, a burst of key presses that arrived too fast for a person to have typed them.
+///
+/// A burst is normally treated as a paste. The exception is a single line meant for a text field,
+/// such as a script would send, which is replayed key by key. The line may start with the key that
+/// opens the search palette, and may end with Enter.
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
     let is_one_line = !line.contains('\n');

@@ -23,9 +23,10 @@ mod unix {
 
     /// Returns whether a shell with job control could resume the process once it is stopped.
     ///
-    /// Two conditions must hold. The parent must be in the same Unix session. The process must also
-    /// be outside the session leader's process group, which is where a terminal or a script would
-    /// put it. Inside a container, a session that began outside the container has ID 0.
+    /// Two conditions must hold. First, the parent process is in the same Unix session. Second,
+    /// this process is not in the session leader's process group. It would be if a terminal or a
+    /// script had started it directly. Inside a container, a session that began outside the
+    /// container has ID 0.
     pub fn can_be_continued() -> bool {
         let Ok(session) = getsid(None) else { return false };
         getpgrp() != session && getsid(Some(getppid())) == Ok(session)

@@ -162,8 +162,8 @@ impl PageWriter<'_> {
 
     fn named_event(&mut self, name: &str) {
         if let Some(found) = self.tutor.named_events.get(name) {
-            // Skip a match that has a duration but no node. It comes from a predicate such as
-            // `Passed` and only says that time has passed, so there is no event to show.
+            // Show the match only if it is a real event. One with a duration but no node comes from
+            // a predicate such as `Passed`, and only says that time has passed.
             if found.who.is_some() || found.took.is_none() {
                 self.event(found);
             }
@@ -247,13 +247,14 @@ impl PageWriter<'_> {
             evidence = self.write_option_feedback(wrong, &text, Reply::Wrong);
         }
         let to = if chosen == Some(right) { Reply::Right } else { Reply::Told };
-        // Include the correct option's feedback (`reply`) if the learner chose that option. Other
-        // learners see it only if there is no general explanation (`why`) to show instead.
+        // The correct option has two texts. `why` is shown to every learner. `reply` is shown only
+        // to those who chose this option, or to everyone if `why` is empty.
         let reply = if to == Reply::Right || right.why().is_empty() { right.reply() } else { "" };
         let text = format!("{quoted} {}", format!("{reply} {}", right.why()).trim());
         if let Some(event) = self.write_option_feedback(right, &text, to).or(evidence) {
-            // Show the event below the feedback only if the run on screen has reached it. Skip a
-            // match that has a duration but no node: it only says that time has passed.
+            // Show the confirming or refuting event below the feedback, once the run on screen has
+            // reached it. A match with a duration but no node is not a real event: it only says
+            // that time has passed.
             let is_event = event.who.is_some() || event.took.is_none();
             if is_event && event.at <= self.session.clock() {
                 self.event(&event);
@@ -271,8 +272,8 @@ impl PageWriter<'_> {
         let known = self.missing_placeholders.len();
         let text = self.fill_placeholders(text, seen.as_ref());
         if is_absent {
-            // The event that the feedback refers to is missing from the run. Report that once,
-            // instead of each placeholder that it left unfilled.
+            // The event that the feedback refers to is missing from the run. Report it as one
+            // problem, instead of one for each placeholder that could not be filled.
             self.missing_placeholders.truncate(known);
             self.missing_placeholders.push(missing_event_label(choice.text()));
         }
@@ -368,8 +369,8 @@ impl PageWriter<'_> {
         let text: Vec<&str> = replies.chain([explain.text.as_str()]).collect();
         let text = text.join(" ");
         for event in &explain.events {
-            // List each named event below the explanation, except those whose placeholders supply
-            // only a count or a duration.
+            // List the event below the explanation, unless the text uses it only for a count or a
+            // duration, as in `{crash.count}`.
             if !is_used_only_for_numbers(&text, &event.name) {
                 self.named_event(&event.name);
             }
@@ -378,8 +379,8 @@ impl PageWriter<'_> {
         self.write_timelines(&explain.lanes);
     }
 
-    /// Appends one timeline to the page for each entry of `write_timelines`. A timeline starts
-    /// where its run branched off, and ends at the event that the entry's predicate matches.
+    /// Appends one timeline to the page for each entry of `lanes`. A timeline starts where its run
+    /// branched off, and ends at the event that the entry's predicate matches.
     fn write_timelines(&mut self, lanes: &[Named]) {
         let look = self.tutor.predicate_context(self.session);
         let found = lanes.iter().map(|lane| (lane, lane.is.holds(&look)));

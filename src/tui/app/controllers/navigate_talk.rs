@@ -73,9 +73,10 @@ pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
     matches!(state.over, Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
 }
 
-/// Records the audience vote counts typed into the open prompt, and closes the prompt. If the
-/// counts are invalid, shows why and returns `false`. Calling this again then discards them, so a
-/// speaker who has only a presentation remote can still move on.
+/// Records the audience vote counts typed into the open prompt, and closes the prompt.
+///
+/// If the counts are invalid, shows why and returns `false`. A second call then discards them, so
+/// that a speaker who has only a presentation remote can still move on.
 fn submit_counts(state: &mut State) -> bool {
     let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = &state.over else {
         return true;
@@ -159,8 +160,8 @@ fn play(state: &mut State, stop: TalkPosition) {
     let applied = session.commands().len();
     for (at, command) in show.talk.done(stop).into_iter().skip(applied) {
         if at > session.clock().0 + 1 {
-            // A talk step can be animated only if all its commands are due at its start. This
-            // command is due later, so show the step's end state without animation.
+            // Commands can be applied only before playback starts, but this one is due in the
+            // middle of the talk's step. Skip the playback and show the step's end state.
             return stand(state, stop);
         }
         session.apply(command);
@@ -195,8 +196,8 @@ pub(crate) fn pause_if_reached(state: &mut State) {
     }
     let stop = show.stop;
     if lab.session().clock() == until {
-        // Playback stopped exactly at the talk's pause, with all events up to it processed. Cache
-        // this state, so that `stand` does not have to simulate it again.
+        // Playback stopped exactly where the talk pauses. Cache the run's state, so that the call
+        // to `stand` below can show it without simulating it again.
         show.cache_session(lab.session());
     }
     stand(state, stop);

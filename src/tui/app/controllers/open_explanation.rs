@@ -42,8 +42,8 @@ pub(crate) fn open(state: &mut State) {
         lab.focus = Pane::Chain;
     }
     lab.scroll = 0;
-    // A failed request is usually one of many with the same cause. Find the group of related
-    // failures (the episode) that contains `finding`, and analyse the whole group.
+    // Analyse `finding` together with its episode, the group of related failures that contains it.
+    // A failed request is usually one of many with the same cause.
     let found = episodes(lab.session()).into_iter().find(|episode| {
         episode.finding.same(&finding) || episode.also.iter().any(|also| also.same(&finding))
     });
@@ -52,8 +52,8 @@ pub(crate) fn open(state: &mut State) {
         Some(episode) => (episode.finding, episode.also),
         None => (finding, Vec::new()),
     };
-    // Reuse a causal chain from an earlier analysis if possible. First look for one that covers the
-    // failure that the user asked about, then for one about its group of related failures.
+    // Reuse a cached explanation (causal chain) if there is one. Prefer one that covers the failure
+    // that the user asked about. Otherwise accept one for the group of related failures.
     let covers_failure = |chain: &Chain| chain.failures.iter().any(|failure| failure.same(&asked));
     let cached = lab.chains.iter().position(covers_failure);
     let cached = cached.or_else(|| lab.chains.iter().position(|c| c.finding.same(&finding)));
@@ -136,8 +136,8 @@ pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
     true
 }
 
-/// Handles the keys that jump from the explanation panel to the moment at which the failure's
-/// probability rose most steeply, and back again. Returns whether the action was handled.
+/// Handles the two keys that seek to the moment at which the explained failure's probability rose
+/// most steeply, and back to the previous position. Returns whether the action was handled.
 pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
     let is_asked = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return false };

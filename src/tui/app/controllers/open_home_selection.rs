@@ -21,9 +21,9 @@ pub fn list(state: &mut State) {
 pub(crate) fn choose(state: &mut State, index: usize) {
     let entries = entries(&state.context());
     let Some(entry) = entries.get(index) else { return };
-    // Choose which entry is selected afterwards. Opening a sub-list selects its first entry.
-    // Opening an entry in the `Start` section changes that section, so the selection returns to the
-    // top.
+    // Choose the entry to select afterwards. For a sub-list, it is the list's first entry. Opening
+    // an entry of the `Start` section changes which entries that section has, so select the top of
+    // the home screen.
     let next = match entry.target {
         Target::Page(page) => entries.iter().position(|entry| entry.page == page),
         _ => (entry.section == Section::Start).then_some(0),

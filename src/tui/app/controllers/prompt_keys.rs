@@ -38,7 +38,7 @@ fn handle_list_key(state: &mut State, code: Code) {
     }
 }
 
-/// Chooses the list item at index `place`.
+/// Chooses the item at index `place` in the open prompt's list of branches or comparison runs.
 pub(crate) fn choose(state: &mut State, place: usize) {
     match state.over.take() {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),

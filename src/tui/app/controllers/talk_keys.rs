@@ -78,9 +78,9 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
         let is_remote = matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_remote && action != TalkAction::Vote;
     }
-    // `is_shared` is true if the key also has a normal binding, which must keep working while the
-    // speaker experiments with the run. Paging and restart keys do not count: they always control
-    // the talk.
+    // `is_shared` is true if `key` is also bound outside talks. That binding must keep working
+    // while the speaker experiments with the run. The paging and restart keys are exempt: they
+    // always control the talk.
     let is_shared =
         !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
     let has_votes = state.show.as_ref().is_some_and(|show| show.votes().is_some());
@@ -93,8 +93,8 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
     }
 }
 
-/// Returns whether the talk has a question whose answer is not yet revealed, and no overlay would
-/// intercept a key before it reaches the run.
+/// Returns whether the talk is showing a question whose answer is not yet revealed. Returns `false`
+/// while an overlay is open, except for the explanation panel and the share dialog.
 fn has_open_question(state: &State) -> bool {
     let has_question = state.show.as_ref().is_some_and(|show| show.answer_count() > 0);
     let is_open =

@@ -43,8 +43,9 @@ const NEWER_BINDINGS: [Action; 11] = [
 #[derive(Clone, Debug)]
 pub struct Keymap {
     bindings: Vec<(Key, Action)>,
-    /// Index of the non-US keyboard layout whose digit row last matched the user's input. It is
-    /// tried first, because layouts put the same character on different digit keys.
+    /// Index in `DIGIT_ROWS` of the keyboard layout that last matched a key press. This layout is
+    /// tried first, because layouts disagree: `é` is on the 2 key in French and on the 0 key in
+    /// Czech.
     digit_layout: usize,
 }
 
@@ -95,15 +96,15 @@ impl Keymap {
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
         let mut errors = Vec::new();
         let mut changes = file.changes(&mut errors);
-        // A user's keymap may predate some default bindings. If it uses the key of such a binding,
-        // drop the default instead of reporting a conflict.
+        // Some default bindings were added after users wrote their keymaps. If the user's file
+        // binds the same key as one of these, drop the default instead of reporting a conflict.
         self.bindings.retain(|&(key, action)| {
             let is_newer = action.is_for_talks() || NEWER_BINDINGS.contains(&action);
             let mut own = changes.iter().flat_map(BindingOverride::bindings);
             !(is_newer && own.any(|own| conflict(own, (key, action))))
         });
-        // Remove conflicting keys from `changes` one at a time. An action left with no new keys
-        // keeps its old ones, which may conflict in turn, so search again after each removal.
+        // Report and remove conflicting keys one at a time. If an action loses all its new keys, it
+        // keeps its old ones. Those may conflict too, so search again after each removal.
         while let Some((place, key, other)) = self.find_conflict(&changes) {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
@@ -119,8 +120,8 @@ impl Keymap {
         errors
     }
 
-    /// Finds a key that `changes` would bind twice. Returns the index of the offending change, the
-    /// index of the key within that change, and the name of the action that already has the key.
+    /// Finds a key that would be bound to two actions if `changes` were applied. Returns (index in
+    /// `changes`, index of the key in that change, name of the action that already has the key).
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|(_, action)| is_unchanged(*action, changes));
         let id = |action: Action| action.entry().map_or("", |entry| entry.id);

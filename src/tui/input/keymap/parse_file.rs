@@ -74,8 +74,8 @@ impl File<'_> {
                 Ok(entry) => {
                     let before = errors.len();
                     let keys = self.keys(&mut place, keys, errors);
-                    // Record the change unless every listed key was invalid. A list that is empty
-                    // in the file is valid, and unbinds the action.
+                    // If every listed key was invalid, leave the action's bindings unchanged. An
+                    // empty list, `[]`, is valid, and unbinds the action.
                     if !keys.is_empty() || errors.len() == before {
                         changes.push(BindingOverride { entry, keys });
                     }

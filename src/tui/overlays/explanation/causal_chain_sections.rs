@@ -102,14 +102,14 @@ fn error(lab: &Lab, chain: Option<&Chain>) -> Content {
             if is_checked { display_names::error_name(finding.property) } else { "contained" };
         steps.push(Step { at: finding.at, name, text: finding.text.clone() });
     }
-    // A fault can cause several errors, and `shown` is the one that the overview screen displays.
-    // List it even if this causal chain omits it, so that the panel agrees with the overview.
+    // `shown` is the error that the overview screen displays. If a fault in this causal chain
+    // caused it, list it even if the chain omits it, so that the two screens agree.
     let shown = shown.filter(|it| chain.faults.iter().any(|named| Some(named.fault) == it.fault));
     let shown_name = shown.as_ref().map(|shown| shown.name);
     let other = shown.filter(|shown| steps.iter().all(|step| step.name != shown.name));
-    // Name the panel's error section after the error that the overview screen displays, or else
-    // after the first error in the causal chain. A row about any other error starts with that
-    // error's name.
+    // Choose the heading of the panel's error section: the error that the overview screen displays,
+    // or else the first error in the causal chain. Rows about any other error are prefixed with
+    // that error's name.
     let name = match shown_name.or(steps.first().map(|step| step.name)) {
         Some(name) => name,
         None if lab.inquiry.is_some() => "not found yet",

@@ -49,8 +49,8 @@ fn progress_title(lab: &Lab) -> String {
     }
 }
 
-/// A paragraph of the explanation panel. When space is short, paragraphs with the largest `rank`
-/// are dropped first.
+/// A paragraph of the explanation panel. When space is short, paragraphs with the largest
+/// `drop_order` are dropped first.
 struct Paragraph {
     drop_order: u8,
     /// The label or time in the left column; `None` if the text takes the full width.
@@ -77,8 +77,8 @@ impl Paragraph {
     }
 }
 
-/// Converts a section (fault, error or failure) to paragraphs. If space is short, its heading is
-/// kept first, then its last event.
+/// Converts one section of the explanation panel (fault, error or failure) to paragraphs. If space
+/// is short, the earlier events are dropped first, then the last event, then the heading.
 fn paragraphs(Section { label, style, name, events }: Section) -> Vec<Paragraph> {
     let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(0, style, name) };
     let count = events.len();
@@ -96,8 +96,8 @@ pub(crate) fn step_times(lab: &Lab) -> Vec<Instant> {
     events.filter_map(|(at, _)| at).collect()
 }
 
-/// Builds the closing paragraphs of an explanation: what its request ID means, how the cause was
-/// confirmed, and which mechanisms contained the error.
+/// Builds the closing paragraphs of an explanation. They say what a request label such as `c2#4`
+/// means, how the cause was confirmed, and which mechanisms contained the error.
 fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     let mut lines = Vec::new();
     let evidence = lab.session().evidence(&chain.finding);
@@ -173,8 +173,8 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
             format!("Press {key} to rerun with {best}."),
         ));
     }
-    // Describe the failure's probability only if there is a moment at which it rose sharply,
-    // because the paragraph offers a key that jumps to that moment.
+    // Add a paragraph on the failure's probability over time only if it rose sharply at some
+    // moment, because the paragraph offers a key that jumps there.
     if let Some((text, Some(_))) = &search.odds {
         let key = context.keymap.key(Action::NextMilestone);
         lines.push(Paragraph::new(6, StyleRole::Text, format!("{text} Press {key} to go there.")));
@@ -303,8 +303,8 @@ mod tests {
         assert!(!search.said.is_empty(), "{search:?}");
         assert!(search.best.is_some(), "{:?}", search.said);
         app::update(&mut state, Action::Remedy);
-        // The rerun would discard unsaved user commands, so a prompt asks for confirmation. Press
-        // Enter to confirm.
+        // Rerunning with the fix would discard the current unsaved run, so a prompt asks for
+        // confirmation. Press Enter to confirm.
         app::input(&mut state, crate::tui::input::Code::Enter);
         let lab = state.lab.as_ref().expect("another run is open");
         assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);
