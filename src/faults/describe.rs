@@ -144,8 +144,8 @@ impl FaultSpec {
         self.targets().0
     }
 
-    /// Replaces each target of the fault with the one that the callback returns for it. If the
-    /// callback returns `None`, that target is unchanged.
+    /// Maps each target of the fault through the callback `name`. A target for which `name` returns
+    /// `None` is left unchanged.
     #[must_use]
     pub fn aimed(mut self, name: impl Fn(&Target) -> Option<Target>) -> FaultSpec {
         let (one, other) = self.targets_mut();
@@ -180,8 +180,9 @@ impl FaultSpec {
         one.into_iter().chain(other).any(predicate)
     }
 
-    /// Returns the words of a fault description that depend on whether the fault targets one node
-    /// or several: the verb ending, the possessive pronoun, and "clock" or "clocks".
+    /// Returns three words for a fault's description, which agree in number with its target: `["s",
+    /// "its", "clock"]` for one node and `["", "their", "clocks"]` for several. The first is a verb
+    /// ending.
     fn inflections(&self) -> [&'static str; 3] {
         match self.target() {
             Some(Target::Nodes(group)) if group.len() > 1 => ["", "their", "clocks"],

@@ -10,7 +10,7 @@ pub(crate) const CATALOGUE_CAPTION: &str =
     "The nine failure classes, plus silent corruption and configuration faults.";
 
 impl Class {
-    /// Returns the display name: `crash-stop`, `Byzantine`.
+    /// Returns the failure class's display name, such as `crash-stop` or `Byzantine`.
     pub(crate) fn title(&self) -> &'static str {
         match self.name {
             "byzantine" => "Byzantine",
@@ -20,7 +20,8 @@ impl Class {
 }
 
 impl Variant {
-    /// Returns the display name, at most 22 characters long: `receive omission`, `GC pause`.
+    /// Returns the fault variant's display name, such as `receive omission` or `GC pause`. It is at
+    /// most 22 characters long.
     pub(crate) fn title(&self) -> &'static str {
         match self.name {
             "disk kept" => "process restart",

@@ -33,9 +33,9 @@ pub use crate::compat::modules::faults::*;
 #[doc(hidden)]
 pub use crate::compat::types::faults::*;
 
-/// The fault catalogue, ordered by the keyboard shortcuts 1 to 9 of the nine failure classes. It
-/// has two extra entries, for silent corruption and configuration faults. Each shares a shortcut
-/// with the entry before it.
+/// The fault catalogue: the nine failure classes, in the order of their keyboard shortcuts 1 to 9.
+/// Silent corruption and configuration faults are two extra entries. Each of those two shares the
+/// shortcut of the entry before it.
 pub static FAULTS: [&Class; 11] = [
     &classes::crash_stop::CRASH_STOP,
     &classes::crash_recovery::CRASH_RECOVERY,

@@ -240,7 +240,8 @@ fn slow_fault(rng: &mut FaultRng, node: Target) -> FaultSpec {
     }
 }
 
-/// Generates a gray fault. A leak crashes its node within `lasts`, and healing restarts it.
+/// Generates a random gray fault. If it is a memory leak, it is timed to crash its node before
+/// `lasts` has elapsed. Healing the fault restarts that node.
 fn gray_fault(rng: &mut FaultRng, lasts: Span, nodes: u16) -> FaultSpec {
     let node = rng.node(nodes);
     let delay = Span::millis(rng.next_in(10, 500));

@@ -91,7 +91,8 @@ impl FromStr for Shift {
         let span = Span::parse(characters.as_str()).map_err(|_| wrong())?;
         match sign {
             Some('+') => Ok(Shift::forwards(span)),
-            // Editors may replace a hyphen with an en dash or a Unicode minus sign.
+            // Also accept an en dash or a Unicode minus sign, which text editors may substitute for
+            // `-`.
             Some('-' | '\u{2013}' | '\u{2212}') => Ok(Shift::backwards(span)),
             _ => Err(wrong()),
         }
@@ -292,8 +293,9 @@ pub enum FaultSpec {
         /// The fraction of messages dropped.
         rate: Rate,
     },
-    /// Each node runs as two correct instances with one identity, and each instance communicates
-    /// with a different group of peers. All equivocating nodes use the same two groups.
+    /// Equivocation: each target node runs as two correct protocol instances under one address, and
+    /// each instance talks to a different group of peers. All target nodes split their peers into
+    /// the same two groups.
     ///
     /// Each instance follows the protocol, so an equivocating 2PC or 3PC coordinator cannot split
     /// the outcome: each instance receives only some of the votes, and aborts. To send commit to
@@ -351,7 +353,7 @@ pub enum FaultSpec {
         /// The fraction of the node's results that the faulty core corrupts.
         rate: Rate,
     },
-    /// One cause affects every node in a failure domain.
+    /// A correlated fault: all nodes in one failure domain, such as a rack, fail together.
     Correlated {
         /// The kind of failure domain.
         domain: Domain,
@@ -380,8 +382,8 @@ pub enum FaultSpec {
         /// nodes change at once.
         #[serde(default)]
         every: Option<Span>,
-        /// Whether this is a staged rollout, which checks each node after its change and rolls back
-        /// all of them if one is unhealthy.
+        /// Whether the change is applied as a staged rollout. If so, each node's health is checked
+        /// after it is changed, and one unhealthy node rolls the change back on all nodes.
         #[serde(default)]
         guarded: bool,
     },

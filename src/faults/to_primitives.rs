@@ -73,14 +73,14 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
     }
 }
 
-/// Returns when a fault on this target starts: at the next election if the target is the next
-/// leader, otherwise immediately.
+/// Returns when a fault on `target` starts. A fault on `Target::NextLeader` waits until a node
+/// becomes leader. Any other fault starts immediately.
 pub(super) fn start_condition(target: &Target) -> StartCondition {
     if *target == Target::NextLeader { StartCondition::OnLeader } else { StartCondition::NOW }
 }
 
-/// Returns when a fault on a link starts: at the next election if either end is the next leader,
-/// otherwise immediately.
+/// Returns when a fault on a link starts. If either end is `Target::NextLeader`, the fault waits
+/// until a node becomes leader. Otherwise it starts immediately.
 pub(super) fn link_start_condition(from: &Target, to: &Target) -> StartCondition {
     start_condition(from).max(start_condition(to))
 }

@@ -123,16 +123,16 @@ impl Breaker {
                 }
             }
             State::HalfOpen => {}
-            // Ignore the failure of an attempt that was already in flight when the circuit opened,
-            // so that it does not extend the timeout.
+            // The circuit is already open, so the failed attempt must have started before it
+            // opened. Ignore the failure, which would otherwise keep the circuit open for longer.
             State::Open { .. } => return None,
         }
         *state = open;
         Some(Circuit::Open)
     }
 
-    /// Records that an attempt at `node` was cancelled. If it was the trial request, the next
-    /// request takes its place.
+    /// Records that an attempt at `node` was cancelled. A half-open circuit allows only one trial
+    /// request, so if the trial was cancelled, the next request becomes the trial.
     pub(crate) fn record_cancellation(&mut self, node: Address) {
         if let Some(state @ State::HalfOpen) = self.circuits.get_mut(&self.circuit(node)) {
             *state = State::Open { until: Instant::ZERO };

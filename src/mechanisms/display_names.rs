@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer};
 use super::{Mechanism, all, of_switch};
 
 impl Mechanism {
-    /// Returns the display name: `idempotency key`.
+    /// Returns the mechanism's display name, such as `idempotency key`.
     pub(crate) fn title(&self) -> &'static str {
         title(self.name)
     }
@@ -47,7 +47,8 @@ pub(crate) fn setting_title(switch: &str) -> String {
     title.replace('_', " ")
 }
 
-/// Returns the display name of a protocol option that is not a mechanism.
+/// Returns the display name of an on/off protocol setting that does not control a fault-tolerance
+/// mechanism, such as `cooperative termination` for `cooperative`.
 fn option_title(switch: &str) -> &str {
     match switch {
         "acks" => "decision acks",

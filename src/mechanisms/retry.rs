@@ -243,8 +243,8 @@ mod tests {
             retry.called();
             retry.again(1).is_ok()
         });
-        // 1,000 requests at 10% would earn 100 retries. The token bucket starts full, so the first
-        // request adds no tokens, which leaves 99 retries plus the initial reserve.
+        // At 10%, 1,000 requests would earn 100 retries. The budget starts full, so the first
+        // request earns nothing and only 99 are earned. The initial reserve comes on top of those.
         assert_eq!(tries.count(), 99 + RESERVE_TRIES as usize);
         assert_eq!(retry.again(1), Err(NoMore::Budget));
     }

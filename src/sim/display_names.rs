@@ -79,8 +79,8 @@ pub(crate) fn note_text(note: &str) -> &str {
     }
 }
 
-/// Returns the display name for a timer's internal name. The result fits the sentence "the ...
-/// expired".
+/// Returns the display name for a timer's internal name, such as `quorum timeout` for `patience`.
+/// The result can be used in a sentence like "the quorum timeout expired".
 pub(crate) fn timer_title(timer: &str) -> &str {
     match timer {
         "patience" => "quorum timeout",

@@ -127,14 +127,16 @@ impl KeyedRng {
         self.seed
     }
 
-    /// Returns the generator seed for this identity and purpose.
+    /// Returns the seed from which the random value for one event (`identity`) and one use
+    /// (`purpose`) is generated.
     #[inline(always)]
     const fn derive_seed(self, identity: Identity, purpose: Purpose) -> u64 {
         mix(self.seed ^ mix(identity.0 ^ mix(purpose.stream())))
     }
 
-    /// Computes the first output of xoshiro256++ seeded with `key`, without building the generator.
-    /// Nearly every sample needs only this output, which depends on just half of the state.
+    /// Computes the first output of the xoshiro256++ generator seeded with `key`, without building
+    /// the generator. This is a shortcut: nearly every sample needs only the first output, and that
+    /// output depends on just two of the generator's four state words.
     const fn first_output(key: u64) -> u64 {
         let (first, last) = (mix(key), mix(key.wrapping_add(GOLDEN_GAMMA.wrapping_mul(3))));
         first.wrapping_add(last).rotate_left(23).wrapping_add(first)

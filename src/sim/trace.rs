@@ -35,9 +35,8 @@ impl fmt::Display for EventId {
 pub enum CausalParent {
     /// The referenced event directly caused this one.
     Of(EventId),
-    /// The referenced event, such as a message drop or a crash, may have prevented an expected
-    /// message. This deliberately over-approximates: only a rerun without the fault confirms the
-    /// cause.
+    /// The referenced event, such as a message drop or a crash, may have kept an expected message
+    /// from arriving. It is only a candidate cause: a rerun without the fault must confirm it.
     LackOf(EventId),
 }
 

@@ -26,14 +26,15 @@ const ONE_EQUIVOCATOR_OF_THREE: &[Equivocator] = &[Equivocator { node: 1, seen_b
 
 const NO_FAULTS: Limits = Limits { timeouts: 0, crashes: 0, losses: 0 };
 
-/// Builds a model of the Byzantine generals protocol configured for one traitor. A missing message
-/// counts as a default order, so a round ends only after all sent messages have arrived.
+/// Builds a model of the Byzantine generals protocol configured for one traitor. A general that
+/// times out on a message assumes a default order. To keep late messages from being treated that
+/// way, timeouts fire only when no message is in flight.
 fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> ModelSpec<Generals> {
     let spec = GeneralsSpec { depth: Some(1), signatures, ..GeneralsSpec::default() };
     ModelSpec {
         calls: vec![(vec![1], write(10))],
-        // The algorithm has two rounds, and each of up to four nodes ends each round with a
-        // timeout.
+        // Allow 2 × 4 timeouts: the algorithm has two rounds, and each of up to four nodes uses one
+        // timeout to end each round.
         limits: Limits { timeouts: 8, ..NO_FAULTS },
         timing: Pace::Patient,
         byzantine_nodes: traitors,
@@ -263,9 +264,8 @@ fn tendermint(equivocators: &'static [Equivocator]) -> ModelSpec<Tendermint> {
         ..ModelSpec::new(
             Tendermint::new(4, TendermintSpec::default()),
             4,
-            // For `accountability`, the model checks only that no honest node is accused. Whether
-            // Byzantine nodes are accused in time cannot be checked, because the model has no
-            // clock.
+            // `accountability` means that Byzantine nodes are accused in time and honest nodes are
+            // never accused. The model has no clock, so it checks only the second part.
             &["agreement", "validity", "accountability"],
         )
     }

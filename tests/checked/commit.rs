@@ -8,8 +8,9 @@ use crate::model::{Limits, ModelSpec, Pace};
 use crate::{Search, assert_safe, assert_violates, write};
 
 const PROPERTIES: &[&str] = &["AC1 agreement", "AC2 no reversal", "AC3 unanimity"];
-/// The atomic commitment properties including AC4 (no needless abort). AC4 is checked only in
-/// fault-free runs, because a model has no clock to tell how long ago a fault ended.
+/// The atomic commitment properties to check in a model without faults. They include AC4 (no
+/// needless abort). With faults, AC4 depends on how long ago a fault ended, and a model has no
+/// clock to tell that.
 const WITHOUT_FAULTS: &[&str] =
     &["AC1 agreement", "AC2 no reversal", "AC3 unanimity", "AC4 no needless abort"];
 
@@ -36,7 +37,8 @@ fn two_phase_commit_is_atomic() {
     assert_safe("2pc, a lost message", ModelSpec { limits, ..model }, 15_000);
 }
 
-/// Two transactions conflict on one key, so either participant may have to vote NO on either.
+/// Two transactions write the same key. A participant may therefore have to vote NO on one of them,
+/// and the model explores each case.
 #[test]
 fn two_phase_commit_is_atomic_with_conflicting_transactions() {
     let calls = vec![(vec![1], write(10)), (vec![1], write(20))];
@@ -103,9 +105,9 @@ fn three_phase_model() -> ModelSpec<ThreePhaseCommit> {
     }
 }
 
-/// Allows any three timeouts and any two crashes, including the coordinator's. With two
-/// participants, it explores every message order. With three, it delivers messages in synchronous
-/// rounds.
+/// Checks three-phase commit with up to three timeouts and two crashes, which may include the
+/// coordinator's. With two participants, the test explores every message order. With three
+/// participants, it delivers messages in synchronous rounds.
 #[test]
 #[ignore = "a long sweep"]
 fn three_phase_commit_is_atomic() {

@@ -112,8 +112,9 @@ impl<P: Enumerable + Hash> ModelSpec<P> {
         }
     }
 
-    /// Returns the node number for an instance number. They differ only for the second instance of
-    /// an equivocating node.
+    /// Returns the number of the node that runs protocol instance `instance`. The two numbers are
+    /// equal, except that an equivocating node also runs a second instance with a number of its
+    /// own.
     fn node_of(&self, instance: u16) -> u16 {
         if instance <= self.nodes {
             instance
@@ -130,9 +131,10 @@ impl<P: Enumerable + Hash> ModelSpec<P> {
         self.byzantine_nodes.contains(&name) || self.equivocator(name).is_some()
     }
 
-    /// Returns the instance of node `to` that receives a message. An equivocating node runs as two
-    /// instances, and each peer talks to only one of them. Returns `None` if `from` is such an
-    /// instance and `to` is not one of its peers, or if `to` is permanently down.
+    /// Returns which protocol instance of node `to` receives a message from `from`. An equivocating
+    /// node runs as two instances, and each peer talks to only one of them. Returns `None` if
+    /// `from` is an instance of an equivocating node and `to` talks to the other instance. Also
+    /// returns `None` if `to` is permanently down.
     fn route(&self, from: u16, to: u16) -> Option<u16> {
         let name = self.node_of(from);
         let (ours, theirs) = (self.equivocator(name), self.equivocator(to));
@@ -164,8 +166,8 @@ impl<P: Enumerable + Hash> ModelSpec<P> {
     /// Adds the possible actions for a message: deliver it, deliver a forgery, or drop it.
     fn add_message_actions(&self, world: &World<P>, flight: &Flight<P>, moves: &mut Vec<Move<P>>) {
         let lies = self.byzantine_nodes.contains(&flight.0);
-        // A crash can interrupt a broadcast, so a crashed sender's messages may always be lost,
-        // regardless of the limit on losses.
+        // `stopped` is true if the sender has crashed. A crash can interrupt a broadcast, so such a
+        // sender's messages may be lost even after the model's limit on losses is reached.
         let stopped = world.member(flight.0).state.is_none();
         if lies {
             let forgeries = self.forged(world, flight).into_iter();
@@ -211,8 +213,8 @@ impl<P: Protocol + Hash> World<P> {
         self.flights.remove(place.expect("what arrives was on its way"));
     }
 
-    /// In lockstep timing, starts the next round once all messages of the current one are delivered
-    /// or lost.
+    /// Starts the next round of message delivery, once every message of the current round has been
+    /// delivered or lost. Rounds exist only with `Pace::Lockstep`.
     fn advance_round(&mut self) {
         if self.flights.is_empty() {
             std::mem::swap(&mut self.flights, &mut self.next);
@@ -224,7 +226,7 @@ impl<P: Protocol + Hash> World<P> {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Move<P: Protocol> {
     Deliver(Flight<P>),
-    /// Delivers a forgery instead of the message.
+    /// Delivers a forged message (second field) in place of a message in flight (first field).
     Forge(Flight<P>, Shared<P::Msg>),
     Lose(Flight<P>),
     Timeout(u16, P::Timer),
@@ -233,7 +235,8 @@ pub enum Move<P: Protocol> {
     Boot(u16),
 }
 
-/// Cache key of a delivery: receiving instance, digest of its state, sender and message digest.
+/// The key under which the result of delivering a message is cached. Its fields are the receiving
+/// instance, the digest of that instance's state, the sender, and the digest of the message.
 type DeliveryKey = (u16, u64, u16, u64);
 
 /// A model being explored. Nodes and oracles are deterministic, so each of their transitions is
@@ -246,8 +249,8 @@ pub struct Exploration<P: Protocol> {
     oracle_transitions: Mutex<BTreeMap<(u64, u64), Judge>>,
 }
 
-/// The `expect` message for locking a cache. The mutexes cannot be poisoned, because a panic ends
-/// the exploration.
+/// The `expect` message for locking the mutex of a transition cache. A mutex is poisoned only by a
+/// panic, and a panic ends the model check, so locking cannot fail.
 const NO_PANIC: &str = "a panic ends the exploration";
 
 impl<P: Enumerable + Hash> Exploration<P> {
@@ -366,8 +369,8 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
             world.flights.iter().filter(|(_, to, _)| first.is_none_or(|first| *to == first));
         let mut before = None;
         for flight in heard {
-            // Skip a message that equals the previous one, since both would lead to the same
-            // states.
+            // Identical messages in flight lead to the same states, so generate actions only for
+            // the first of them.
             if before.replace(flight) != Some(flight) {
                 checked.add_message_actions(world, flight, moves);
             }

@@ -54,8 +54,8 @@ impl<P: Protocol + Hash> Turn<P> {
         Turn::apply_effects(checked, name, member, out)
     }
 
-    /// Passes an event to the node whose number is `name` and whose state is `member`. Returns
-    /// `None` if the node is down.
+    /// Passes an event to one node and returns the result, or `None` if the node is down. `name` is
+    /// the node's number and `member` is its state before the event.
     pub fn step(
         checked: &ModelSpec<P>,
         name: u16,

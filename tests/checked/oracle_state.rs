@@ -21,7 +21,8 @@ use crate::hashed_value::Digest;
 /// An event and the node or client that emitted it.
 pub type Said = (Option<Address>, EventKind);
 
-/// The state and verdicts of the oracles after the events so far.
+/// The oracles (property checkers) of a model, with their state and the violations that they have
+/// found so far.
 #[derive(Clone, Debug)]
 pub struct Judge {
     oracles: Arc<OracleSet>,
@@ -93,8 +94,9 @@ impl Judge {
     }
 }
 
-/// Returns whether an event can affect one of `properties`. Role changes always can. The model
-/// discards all other events, which would only multiply its states without changing any verdict.
+/// Returns whether an event can affect one of `properties`. A role change always counts as
+/// relevant. The model discards irrelevant events, because they would add states without changing
+/// any verdict.
 pub fn is_relevant(properties: &[&str], note: &ProtocolEvent) -> bool {
     let by = match note {
         ProtocolEvent::Role { .. } => return true,

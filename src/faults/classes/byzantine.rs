@@ -47,7 +47,8 @@ pub const EQUIVOCATE: Variant = Variant {
     make: |target, _| FaultSpec::Equivocate { nodes: target.clone(), second: None },
 };
 
-/// The node inverts its votes and acks, by default for half of its peers.
+/// A Byzantine node that inverts its votes and acks. By default, half of its peers receive the
+/// inverted messages.
 pub const CONTRARY: Variant = Variant {
     letter: 'c',
     name: "contrary answers",

@@ -15,8 +15,8 @@ use crate::sim::{
 pub const TIMERS_FACTOR: u32 = 10;
 /// How long writes stay buffered without fsync. Roughly a kernel's writeback delay.
 pub const FLUSH_AFTER: Span = Span::secs(5);
-/// How long a staged rollout monitors a changed node before its health check, if the fault
-/// specifies no interval.
+/// How long a staged rollout observes a changed node before checking its health. Used if the fault
+/// specifies no interval between nodes.
 pub const WATCHED: Span = Span::secs(1);
 
 const CITATION: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \

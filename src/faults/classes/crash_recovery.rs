@@ -107,9 +107,9 @@ fn crash_recovery_spec(target: &Target, disk: CrashDurability) -> FaultSpec {
     FaultSpec::CrashRecovery { node: target.clone(), disk, down: DOWN }
 }
 
-/// Plans a crash followed by a restart after `down`. The durability mode `disk` decides which
-/// writes the crash loses. It stays in effect until after the restart, so the node recovers from
-/// only the data that survived.
+/// Plans a crash, followed by a restart once `down` has elapsed. The durability mode `disk` decides
+/// which writes the crash loses. That mode stays in effect until after the restart, so the node
+/// recovers only the data that survived.
 pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
     let mut plan =
         if disk == CrashDurability::Durable { Plan::default() } else { set_durability(node, disk) };
@@ -129,9 +129,9 @@ fn set_durability(node: &Target, durability: CrashDurability) -> Plan {
     Plan { steps, ..Plan::default() }
 }
 
-/// Plans a fault in which the next crash loses writes that the disk had confirmed. If `durability`
-/// is `UnsyncedLost`, the plan also makes the disk confirm an fsync while the data is still in its
-/// volatile cache. Without that step, no confirmed write could be lost.
+/// Plans a fault in which the next crash loses writes that the disk had confirmed. `UnsyncedLost`
+/// alone would lose only unconfirmed writes. For that `durability`, the plan therefore also makes
+/// the disk confirm an fsync while the data is still in its volatile cache.
 pub(crate) fn plan_lost_writes(node: &Target, durability: CrashDurability) -> Plan {
     let mut plan = set_durability(node, durability);
     if durability == CrashDurability::UnsyncedLost {

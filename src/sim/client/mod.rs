@@ -92,18 +92,18 @@ impl CallId {
         (client as u64) << 32 | self.serial as u64
     }
 
-    /// Maximum number of outstanding requests per client. A deduplication table must therefore
-    /// remember more than this many request IDs per client, separately for normal load and for
-    /// surge load.
+    /// Maximum number of outstanding requests per client. To detect every retry, a node must
+    /// remember more than this many request IDs per client. It must do so separately for the
+    /// client's normal requests and for the extra requests of a load surge.
     pub const OPEN_MAX: usize = 256;
 
     /// Request serial numbers are divided into ranges of this size, called series. A client's
     /// normal requests use one series, and the extra requests of a load surge use another.
     pub const SERIES: u32 = 100_000_000;
 
-    /// Returns the client and the series that the request belongs to. Series 0 is the client's
-    /// normal load, and series 1 is the load added by a surge. Serials increase over time only
-    /// within a series.
+    /// Returns the request's client and its series (the range that its serial number lies in).
+    /// Series 0 holds the client's normal requests, and series 1 the extra requests of a load
+    /// surge. A higher serial number means a later request only within the same series.
     pub const fn series(self) -> (Address, u32) {
         (self.client, self.serial / CallId::SERIES)
     }
@@ -175,11 +175,14 @@ impl Outcome {
     /// A degraded response: the service skipped an optional dependency. It is encoded as a read of
     /// a sentinel value that no key ever holds.
     pub const IN_PART: Outcome = Outcome::Read(Some(u64::MAX));
-    /// A response from cached data that may be stale.
+    /// The outcome of a request that a service answered from cached data, which may be stale. It is
+    /// encoded as a read of a sentinel value.
     pub const OLD: Outcome = Outcome::Read(Some(u64::MAX - 1));
-    /// The service's host refused or reset the connection.
+    /// The outcome of a request whose connection was refused or reset by the service's host. It is
+    /// encoded as a read of a sentinel value.
     pub(crate) const CONNECTION_REFUSED: Outcome = Outcome::Read(Some(u64::MAX - 2));
-    /// The service has reached its connection limit.
+    /// The outcome of a request to a service that has reached its connection limit. It is encoded
+    /// as a read of a sentinel value.
     pub(crate) const CONNECTION_LIMIT: Outcome = Outcome::Read(Some(u64::MAX - 3));
 
     /// Returns why a request to a service failed, or `None` if it was served.
@@ -219,7 +222,7 @@ pub static CALL: MessageKind = MessageKind {
     nature: MessageClass::Request,
     fields: &["call", "key"],
 };
-/// Display metadata for a response.
+/// Display metadata for a response to a client request.
 pub static ANSWER: MessageKind =
     MessageKind { name: "answer", glyph: '!', nature: MessageClass::Reply, fields: &["call"] };
 
@@ -235,8 +238,8 @@ pub struct Sample {
     pub answered: bool,
 }
 
-/// A health message between nodes, clients and monitors. These messages bypass the protocol: a node
-/// that is up responds to a ping without involving it.
+/// A message about node health, exchanged between nodes, clients and monitors. The protocol never
+/// sees these messages: the simulator answers a ping on behalf of any node that is up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HealthMessage {
     /// A monitor's shallow health check, which tests only that the node is up.
@@ -296,7 +299,8 @@ pub enum ClientEvent {
     Timeout(ClientTimer),
 }
 
-/// A client's timers. Timers of the same variant for different requests are independent.
+/// Identifies one of a client's timers. Each request has its own timers, so arming one for one
+/// request does not affect other requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ClientTimer {
     /// Fires when the client should send its next request.
@@ -417,7 +421,7 @@ pub enum ClientReport {
     },
     /// A mechanism, such as a circuit breaker or retry budget, suppressed an attempt.
     Spared {
-        /// The request ID, with the number of the attempt that was not sent.
+        /// The ID of the request. Its attempt number is that of the attempt that was suppressed.
         call: CallId,
         /// Name of the fault-tolerance mechanism that suppressed the attempt, such as `retry
         /// budget`.

@@ -111,7 +111,7 @@ impl ClientOutbox {
         std::mem::take(&mut self.call_events)
     }
 
-    /// Moves the effect buffer out of the outbox, so that the simulator can apply the effects.
+    /// Takes the collected effects out of the outbox, so that the simulator can apply them.
     pub(crate) fn take_effects(&mut self) -> Vec<ClientEffect> {
         std::mem::take(&mut self.effects)
     }

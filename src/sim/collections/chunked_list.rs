@@ -199,8 +199,8 @@ impl<T: Clone + Ord> Ord for ChunkedList<T> {
     }
 }
 
-/// Hashes only the length and the items. Digests of stored data appear in trace records, so
-/// changing the hash input would change recorded runs.
+/// Hashes only the length and the items, not how they are split into chunks. Keep this hash stable:
+/// trace records contain hashes of stored data, so a change would alter recorded runs.
 impl<T: Clone + Hash> Hash for ChunkedList<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.len().hash(state);

@@ -40,7 +40,8 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
         Some(value)
     }
 
-    /// Removes all entries in hash order. Use only to fill an ordered collection.
+    /// Removes and returns all entries. They come out in hash order, which must not influence a
+    /// run, so use this only to move them into a sorted collection.
     pub(super) fn drain(&mut self) -> impl Iterator<Item = (K, V)> {
         self.0.drain()
     }

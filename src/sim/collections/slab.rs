@@ -1,7 +1,8 @@
 //! A slab: indexed storage for short-lived values.
 //!
-//! Every message passes through two slabs, so the methods are inlined and values are written in
-//! place. The `slab` crate instead passes the value to a function that copies it.
+//! Every simulated message passes through two slabs, so speed matters. This implementation inlines
+//! its methods and writes values in place. The `slab` crate is not used because it makes an extra
+//! copy of each inserted value.
 
 use std::ops::{Index, IndexMut};
 
@@ -31,8 +32,8 @@ impl<T> Slab<T> {
     #[inline(always)]
     pub fn insert(&mut self, value: T) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| self.grow());
-        // A free slot holds `None`, so `mem::forget` leaks nothing here. It only saves the check
-        // for whether the old value needs to be dropped.
+        // Store `value` and forget the slot's old content. That content is always `None`, so
+        // nothing leaks, and forgetting it saves the check for whether it needs to be dropped.
         std::mem::forget(self.entries[slot as usize].replace(value));
         slot
     }

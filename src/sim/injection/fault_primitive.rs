@@ -32,8 +32,8 @@ impl fmt::Display for FaultId {
 }
 
 impl From<FaultId> for Identity {
-    /// Converts a fault's ID to the key from which the random values of the fault's events are
-    /// derived.
+    /// Converts a fault's ID to an `Identity`, the key that seeds the random values of the fault's
+    /// events.
     fn from(fault: FaultId) -> Identity {
         Identity(u64::from(fault.0))
     }
@@ -330,7 +330,8 @@ pub enum FaultPrimitive {
     },
 }
 
-/// Borrows the selectors of a primitive, mutably if the primitive is borrowed mutably.
+/// Expands to references to a fault primitive's node selectors: its main selector, and for `Link`
+/// also the receivers. The references are mutable if `$this` is a mutable reference.
 macro_rules! selectors {
     ($this:expr) => {
         match $this {

@@ -22,8 +22,8 @@ pub enum TriggerEvent {
     Leads,
     /// The leader appends a log entry or begins a transaction.
     Proposes,
-    /// The leader learns that an entry or a transaction is committed. If there is no leader, any
-    /// node counts.
+    /// The leader learns that a log entry or a transaction is committed. While there is no leader,
+    /// a commit on any node triggers the fault.
     Commits,
     /// A node suspects another.
     Suspects,
@@ -84,7 +84,7 @@ impl Choice {
 pub(crate) struct AwaitingTrigger {
     pub fault: FaultId,
     pub injected: EventId,
-    /// The trigger event and the number of occurrences remaining.
+    /// The event that the fault is waiting for, and how many more times it must occur.
     pub remaining: Trigger,
     pub plan: Plan,
 }
@@ -110,8 +110,8 @@ impl ProtocolEvent {
 }
 
 impl Kernel {
-    /// Some faults start only after a protocol event, such as a vote or a commit, has occurred a
-    /// given number of times. Updates their counts for an event from node `me`.
+    /// Counts a protocol event from node `me`, such as a vote or a commit, towards the triggers of
+    /// deferred faults. A deferred fault starts once its trigger event has occurred often enough.
     pub(crate) fn check_node_triggers(&mut self, me: Address, note: &ProtocolEvent) {
         if self.awaiting_trigger.is_empty() {
             return;
@@ -136,8 +136,8 @@ impl Kernel {
         self.count_trigger(event);
     }
 
-    /// Some faults start only after a given number of client retries or acknowledged writes.
-    /// Updates their counts for a client's report.
+    /// If a client reports a retry or an acknowledged write, counts it towards the triggers of
+    /// deferred faults. A deferred fault starts once its trigger event has occurred often enough.
     pub(crate) fn check_client_triggers(&mut self, note: &ClientReport) {
         match note {
             ClientReport::Retried { .. } => self.count_trigger(TriggerEvent::Retries),
@@ -148,8 +148,9 @@ impl Kernel {
         }
     }
 
-    /// Counts one occurrence of a trigger event. Faults whose count is reached start after the
-    /// events already queued for this instant.
+    /// Counts one occurrence of `event` for each deferred fault that is waiting for it. If this was
+    /// the last occurrence that a fault needed, the fault starts after the events already queued
+    /// for this instant.
     pub(crate) fn count_trigger(&mut self, event: TriggerEvent) {
         for awaited in &mut self.awaiting_trigger {
             if awaited.remaining.occasion == event {
@@ -164,8 +165,8 @@ impl Kernel {
         }
     }
 
-    /// Returns the nodes that `choice` currently describes, skipping crashed ones. Returns `None`
-    /// if there is no leader or no node matches.
+    /// Returns the nodes that match `choice` now, such as two followers. Crashed nodes are skipped.
+    /// Returns `None` if there is no leader or no node matches.
     pub(crate) fn resolve_choice(&self, choice: Choice) -> Option<Vec<Address>> {
         let leader = self.leader()?;
         let up = (1..=self.node_count as u16).map(Address::Node);

@@ -1,10 +1,10 @@
 //! Emits trace records with their causal parents: events that happened, and messages that failed to
 //! arrive.
 //!
-//! A timeout fires because a message did not arrive, but the kernel does not know which. It
-//! therefore lists as causes the node's dropped messages and the event that stopped the peer it
-//! last received from. This over-approximates. A counterfactual run without the fault confirms or
-//! refutes each candidate.
+//! A timeout fires because a message did not arrive, but the kernel does not know which message. It
+//! therefore lists every likely cause: the node's dropped messages, and any event that stopped the
+//! peer that the node last heard from. Some of these candidates are irrelevant. A rerun without the
+//! fault confirms or refutes each one.
 
 use super::Kernel;
 use super::host::TimerKey;
@@ -17,11 +17,12 @@ use crate::sim::trace::{
     CausalParent, Causes, DropReason, EventId, EventKind, Record, TraceLevel, TraceSink,
 };
 
-/// Limits the causes listed for one timeout: at most this many dropped messages (the most recent),
-/// and this many stopped peers.
+/// Maximum number of dropped messages that the trace lists as possible causes of one timeout. The
+/// most recent are kept. The same limit applies separately to stopped peers.
 const MISSING_CAUSES_MAX: usize = 8;
 
-/// Returns whether the trace includes messages. If it does not, causes need not be computed.
+/// Returns whether `sink` records messages. Causal links are kept only at that trace level, so
+/// callers can skip computing them otherwise.
 pub(super) fn keeps_messages(sink: &TraceSink) -> bool {
     sink.keep == TraceLevel::Everything
 }
@@ -65,7 +66,8 @@ impl TraceSink {
 }
 
 impl Kernel {
-    /// Emits a record and returns its ID, which does not depend on the trace level.
+    /// Emits a trace record and returns its ID. The ID is the same at every trace level, even if
+    /// the sink does not keep the record.
     #[inline]
     pub(crate) fn emit(
         &mut self,
@@ -83,8 +85,8 @@ impl Kernel {
         id
     }
 
-    /// Consumes the next record ID without storing a record, so that IDs are the same at every
-    /// trace level.
+    /// Allocates the next trace record ID without storing a record. Omitted records must still use
+    /// up an ID, so that each event has the same ID at every trace level.
     pub(super) fn skip_record(&mut self) -> EventId {
         let id = EventId(self.record_count);
         self.record_count =

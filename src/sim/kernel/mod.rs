@@ -40,7 +40,8 @@ use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::{Instant, Span};
 use super::trace::{Causes, EventId, EventKind, TraceSink};
 
-/// The type-erased form of a `Setup`, from which a kernel is built.
+/// Everything needed to build a kernel. Like `Setup`, but with the protocol and client types
+/// erased.
 pub(super) struct KernelSetup {
     pub program: Box<dyn Program>,
     pub is_service_graph: bool,
@@ -277,8 +278,8 @@ impl Sim for Kernel {
         self.now = at;
         self.process_pending(pending, sink);
         if self.event_count == events {
-            // The queue entry had no effect (for example, its timer was canceled), so move virtual
-            // time back to where it was.
+            // The popped event had no effect (for example, it was a canceled timer), so it must not
+            // advance virtual time. Restore the previous time.
             self.now = before;
         }
         true

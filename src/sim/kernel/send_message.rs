@@ -144,8 +144,8 @@ impl Kernel {
             (altered_by.or(route.equivocation), from.state_corrupted_by);
         let slow = from.impaired_since.filter(|_| self.is_service_graph).map(|(_, id)| id);
         let others = [released_by, altered_by, corrupted_by.or(self.influencing_fault), slow];
-        // List a service's ongoing degradations, such as a full queue, as causes of every message
-        // that it sends.
+        // If the sender is a service, list its ongoing degradations (such as a full queue) in the
+        // trace as causes of this message.
         let mut degradations = SmallVec::<[EventId; 2]>::new();
         if self.is_service_graph {
             degradations.extend(from.degradations.start_events());
@@ -221,9 +221,10 @@ impl Kernel {
         };
         match travel {
             DeliveryOutcome::Lost(why, primitive) => {
-                // Borrow a clone of `envelope` for speed. Borrowing the original would keep it on
-                // the stack instead of in registers, even in the common case in which the message
-                // is delivered.
+                // Pass a reference to a clone of `envelope`, as an optimization. Taking the address
+                // of the original would force the compiler to keep it on the stack instead of in
+                // registers, which would slow down the common case in which the message is
+                // delivered.
                 self.drop_message(&envelope.clone(), why, primitive, sink);
             }
             DeliveryOutcome::Arrives { at, duplicate_at, delayed_by } => {
@@ -235,8 +236,9 @@ impl Kernel {
                     self.queue.push(duplicate_at, PendingEvent::Deliver(copy));
                 }
                 self.queue.push(at, PendingEvent::Deliver(envelope));
-                // If a fault delayed a message to or from a monitor, record the delay as a possible
-                // cause of that monitor's probe timeouts, as is done for a loss.
+                // A delayed message can make a monitor's health probe time out, just as a lost one
+                // can. If either end is a monitor, record a fault's delay as a possible cause of
+                // its timeouts.
                 for (who, peer) in [(from, to), (to, from)] {
                     if let (Address::Monitor(_), Some(applied)) = (who, delayed_by) {
                         self.record_missed_message(who, applied, peer);
@@ -246,8 +248,8 @@ impl Kernel {
         }
     }
 
-    /// Decides whether and when a message arrives, applying the sender's faults, then the base
-    /// network, then link faults.
+    /// Decides whether and when a message arrives. Applies the sender's faults first, then the
+    /// network's normal loss and latency, and finally any faults on the link.
     #[inline(always)]
     fn decide_delivery(&self, from: Address, to: Address, identity: Identity) -> DeliveryOutcome {
         let rng = self.rng;

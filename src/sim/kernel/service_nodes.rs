@@ -22,8 +22,8 @@ use crate::sim::rng::{Identity, mix};
 use crate::sim::time::{Instant, Span};
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
-/// Limits the causes listed for one trace record: at most this many dropped messages (the most
-/// recent), and this many stopped or degraded services.
+/// Maximum number of dropped messages that the trace lists as possible causes of one event. The
+/// most recent are kept. The same limit applies separately to stopped or degraded services.
 const MISSING_CAUSES_MAX: usize = 8;
 
 /// Maximum number of degradations tracked per service. The oldest are kept.
@@ -38,7 +38,7 @@ enum Degradation {
     Impaired(&'static str),
     /// The instance is starting.
     Starting,
-    /// The service has stopped calling this dependency.
+    /// The service suspects that this dependency has failed, and has stopped calling it.
     DependencySuspected(Address),
 }
 
@@ -91,8 +91,9 @@ impl Degradations {
 }
 
 impl Kernel {
-    /// If a fault has slowed this service and the timer models its processing time, lengthens the
-    /// timer. Returns the resulting duration and the fault event responsible, if any.
+    /// Applies slowdown faults to a service's timer of duration `wait`. Only a timer that models
+    /// the processing of a request is lengthened. Returns the resulting duration and the fault
+    /// event responsible, if any.
     pub(super) fn extend_work_timer(
         &self,
         me: Address,
@@ -108,9 +109,9 @@ impl Kernel {
         }
     }
 
-    /// Returns the possible causes of a service becoming degraded: its own crash or slowdown, and
-    /// its stopped, slow or degraded dependencies. The result is empty if `note` does not report
-    /// the start of a degradation, or if the trace omits messages.
+    /// If `note` reports that service `me` has become degraded, returns the possible causes: a
+    /// crash or slowdown of `me` itself, and any dependency that is stopped, slow or degraded.
+    /// Returns no causes for other events, or if the trace level omits messages.
     pub(super) fn degradation_causes(
         &self,
         me: Address,
@@ -139,8 +140,9 @@ impl Kernel {
         self.emit(sink, Some(me), because, EventKind::Call(event));
     }
 
-    /// Mixes the outcome of a request into the run's hash. The rest of the hash reflects timing,
-    /// which can be the same for an error and a success.
+    /// Mixes the outcome of a request into the run's hash. Without this, the hash would reflect
+    /// only the timing of events, and could not tell an error from a success that took equally
+    /// long.
     pub(super) fn hash_outcome(&mut self, report: &ClientReport, identity: Identity) {
         let outcome = match *report {
             ClientReport::GaveUp { .. } => 1,
@@ -167,16 +169,16 @@ impl Kernel {
     }
 
     /// If the sender or receiver of a message has taken its network links down, returns the trace
-    /// event at which it did so. The caller must then drop the message. Operators' commands are
-    /// exempt, because they are typed at the console.
+    /// event at which it did so. The caller must then drop the message. Returns `None` for an
+    /// operator's command, which is typed at the console and so does not need the network.
     pub(super) fn link_down(&self, envelope: &Envelope) -> Option<EventId> {
         let mut ends = [envelope.from, envelope.to].into_iter().filter(|end| end.is_node());
         let since = ends.find_map(|end| self.nodes[end.index()].degradations.disconnected())?;
         (self.describe(envelope.payload).kind.nature != MessageClass::Control).then_some(since)
     }
 
-    /// Handles a repair by the operators: schedules all active faults to heal right after the
-    /// current event, except software bugs, which a repair does not fix.
+    /// Simulates a repair by the operators: schedules all active faults to heal right after the
+    /// current event. Software bugs are left active, because a repair does not fix them.
     pub(super) fn queue_repairs(&mut self) {
         let nodes = (1..=self.node_count as u16).map(Address::Node);
         let bugs: Vec<_> = nodes.filter_map(|node| self.bug(node)).map(|bug| bug.fault).collect();
@@ -195,8 +197,9 @@ impl Kernel {
         let target = self.program.awaited(me.index(), timer).unwrap_or(me);
         let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
         let nodes = self.nodes.iter().take(self.node_count).zip(1..);
-        // For this service, the awaited service and its dependencies, find the latest message that
-        // each lost since the timer was armed.
+        // Look for lost messages that may explain the timeout. Check `me`, the service that it
+        // awaits, and that service's dependencies. From each, take the latest loss since the timer
+        // was armed.
         let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || is_on_path(Address::Node(*k)));
         let newest = lacks.filter_map(|(node, _)| {
             let mut newest =

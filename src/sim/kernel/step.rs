@@ -219,8 +219,9 @@ impl Kernel {
         holds.omission_fault(Direction::Receive, envelope.identity, self.rng)
     }
 
-    /// Returns whether a request needs gray-failure handling: its target drops or delays some
-    /// requests, or has already delayed this one.
+    /// Returns whether a gray fault may affect this request. That is the case if the receiver has
+    /// an active fault that drops or delays requests, or if such a fault has already delayed this
+    /// request.
     fn may_be_gray(&self, call: &Envelope) -> bool {
         let may_be_request = matches!(call.payload, Payload::Request(..)) || self.is_service_graph;
         may_be_request
@@ -239,7 +240,8 @@ impl Kernel {
             if incarnation == node.incarnation {
                 return Some(call);
             }
-            // The node crashed while it was delaying the request, so the request is lost.
+            // A gray fault delayed this request, and the receiving node crashed during the delay.
+            // The request is therefore lost.
             self.drop_at_receiver(&call, DropReason::Down, None, sink);
             return None;
         }

@@ -39,14 +39,14 @@ fn describe_response(call: CallId, outcome: Outcome) -> MessageSummary {
 }
 
 impl MessageSummary {
-    /// Returns the requested operation if this summarizes a client request.
+    /// If this is the summary of a client request, returns the requested operation.
     pub fn asks(&self) -> Option<Op> {
         let [_, key, writes, value] = self.values;
         let op = if writes == 0 { Op::Read { key } } else { Op::Write { key, value } };
         (*self.kind == CALL).then_some(op)
     }
 
-    /// Returns the outcome if this summarizes a response to a client.
+    /// If this is the summary of a response to a client, returns the response's outcome.
     pub fn answers(&self) -> Option<Outcome> {
         let [_, what, number, _] = self.values;
         let outcome = match what {

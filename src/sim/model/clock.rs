@@ -16,9 +16,9 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Maximum drift: twice the true speed.
+    /// Largest allowed drift, at which the clock runs twice as fast as true time.
     pub const DRIFT_PPM_MAX: i32 = 1_000_000;
-    /// Minimum drift: half the true speed.
+    /// Most negative allowed drift, at which the clock runs half as fast as true time.
     pub const DRIFT_PPM_MIN: i32 = -500_000;
 
     /// Returns the offset from true time, in microseconds.

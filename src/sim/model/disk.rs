@@ -121,7 +121,8 @@ impl<P: Protocol> Disk<P> {
         self.synced > before
     }
 
-    /// Persists the cached writes that are due by `now`.
+    /// Flushes writes from the disk's volatile cache to durable storage, if their flush time is
+    /// `now` or earlier.
     pub fn settle(&mut self, now: Instant) {
         while let Some((_, delta)) = self.cached.pop_front_if(|(due, _)| *due <= now) {
             self.persist(&delta);
@@ -183,9 +184,10 @@ impl<P: Protocol> Disk<P> {
 
 /// The object-safe interface through which the kernel uses a disk.
 pub(crate) trait AnyDisk {
-    /// Acknowledges all writes up to `up_to`. If `cached` is `None`, they become durable
-    /// immediately. Otherwise they stay in the volatile cache until that time. Returns the latest
-    /// acknowledged sequence number, or `None` if there was no new write.
+    /// Acknowledges all writes up to sequence number `up_to`. If `cached` is `Some(time)`, they
+    /// stay in the disk's volatile cache until `time`. If it is `None`, they become durable
+    /// immediately. Returns the latest acknowledged sequence number, or `None` if there was no new
+    /// write.
     fn confirm(&mut self, now: Instant, up_to: WriteId, cached: Option<Instant>)
     -> Option<WriteId>;
     /// Simulates a crash, in which `durability` decides which writes survive. Returns the number of

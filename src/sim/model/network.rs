@@ -30,7 +30,7 @@ pub enum Latency {
     },
 }
 
-/// Resolution of the random number used to sample an exponential tail.
+/// Number of distinct random values from which an exponentially distributed duration is sampled.
 pub const TAIL_STEPS: u64 = 1 << 24;
 
 /// Converts `drawn`, uniform in `1..=TAIL_STEPS`, to an exponentially distributed duration with the
@@ -76,8 +76,8 @@ pub struct LinkImpairment {
     pub delay: Option<Latency>,
 }
 
-/// Prints the struct under the name `Fate`, because JSON traces contain this debug output and must
-/// stay compatible.
+/// Prints the struct under the name `Fate` instead of `LinkImpairment`. This debug output is part
+/// of the JSON trace format, which must not change.
 impl std::fmt::Debug for LinkImpairment {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Fate")

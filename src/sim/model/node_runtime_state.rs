@@ -101,8 +101,9 @@ impl ArmedTimer {
     /// is paused or busy and has not handled it yet.
     pub const PARKED: Instant = Instant(u64::MAX);
 
-    /// Reschedules the timer. Returns whether its existing queue entry is early enough to be
-    /// reused.
+    /// Reschedules the timer with the expiry in `armed`. Returns `true` if the timer can keep its
+    /// existing entry in the event queue, because that entry is still pending and is not later than
+    /// the new expiry.
     pub fn reschedule(&mut self, armed: &ArmedTimer) -> bool {
         let keeps = self.scheduled_for <= armed.due && self.scheduled_for > armed.armed_at;
         *self = ArmedTimer {
@@ -179,7 +180,8 @@ pub(crate) struct Node {
     pub last_vote: Option<Vote>,
     /// Recently sent messages, kept while a replay fault is active.
     pub replay_history: VecDeque<(Address, MessageHandle)>,
-    /// The fault that corrupted the disk, and the corruption event.
+    /// If a bit has been flipped on the node's disk, the fault responsible and the trace event of
+    /// the flip.
     pub corrupted_by: Option<(FaultId, EventId)>,
     /// The event that corrupted the node's state. It is a cause of everything that the node sends
     /// afterwards.

@@ -360,7 +360,8 @@ impl Kernel {
         };
         let shed = self.drop_at_receiver(envelope, DropReason::Shed, works_on, sink);
         self.record_containment(me, "load shedding", from, shed, sink);
-        // Send the rejection at once: it does not wait in the queue or for the disk.
+        // Send the `Busy` response directly, without waiting in the node's work queue or for its
+        // pending disk writes.
         let answer = Payload::Response(call, Outcome::Busy);
         let because = || Causes::from_slice(&[CausalParent::Of(shed)]);
         self.transmit(Envelope::new(me, from, answer, identity.child(9)), &because, sink);
@@ -388,8 +389,9 @@ impl Kernel {
         self.refresh_impaired();
     }
 
-    /// Reports that the bulkhead let a peer message through while the request queue was full.
-    /// Reported once per overload.
+    /// Records in the trace that a peer's message was processed although the request queue was
+    /// full. The credit goes to the bulkhead, which gives requests a separate queue. Recorded once
+    /// per overload.
     pub(crate) fn report_bulkhead_pass(
         &mut self,
         me: Address,
@@ -405,7 +407,8 @@ impl Kernel {
         }
     }
 
-    /// Completes the work that finished while the node was paused.
+    /// Call when a paused node resumes. If processing of an event was due to finish during the
+    /// pause, schedules it to finish now.
     pub(crate) fn resume_workers(&mut self, me: Address) {
         let node = &mut self.nodes[me.index()];
         let incarnation = node.incarnation;
@@ -416,8 +419,8 @@ impl Kernel {
         }
     }
 
-    /// Returns the send event of the message that a node is currently processing, if any. That
-    /// message is what the node's queued requests are waiting behind.
+    /// If node `me` is processing a message, returns the ID of the trace event that sent that
+    /// message. The node's queued requests are waiting behind it.
     pub(crate) fn blocking_message(&self, me: Address) -> Option<EventId> {
         self.nodes[me.index()].workers.iter().rev().find_map(Worker::current_message)
     }

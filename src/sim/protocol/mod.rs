@@ -51,11 +51,12 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     /// A change to the durable state. Saving deltas avoids rewriting a whole log.
     type Delta: Clone + Debug + Send + Sync;
 
-    /// Whether the nodes are interdependent services, each with its own workers.
+    /// Whether the nodes are services that call each other, rather than replicas of one protocol.
     ///
-    /// If so, a slow node still accepts every event and only its work takes longer, and a timeout
-    /// is attributed to all services that the response depends on. `works`, `awaited` and `needs`
-    /// are called only for services.
+    /// For services, a slowdown fault lengthens only the processing of requests, and the node still
+    /// accepts every event at once. A timeout is attributed to all services that the awaited
+    /// response depends on. The methods `works`, `awaited` and `needs` are called only for
+    /// services.
     const SERVICES: bool = false;
 
     /// Starts a node. `disk` is its durable state, or `None` if the disk is empty.
@@ -183,7 +184,8 @@ pub struct Calls {
 }
 
 impl Default for Calls {
-    /// Sends to one node and accepts its response.
+    /// Returns the default policy: a client sends each request to one node, and needs only that
+    /// node's response.
     fn default() -> Calls {
         Calls { asks: Asks::One, matching: 1 }
     }
@@ -294,7 +296,7 @@ pub struct MessageKind {
     pub fields: &'static [&'static str],
 }
 
-/// A message's kind and up to four field values.
+/// A compact description of a message for traces and the UI: its kind and up to four field values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageSummary {
     /// The message's display metadata.
@@ -361,8 +363,8 @@ pub struct Terminology {
     /// The phrase displayed when a node learns that a log entry is decided. `#` is replaced by the
     /// entry's index.
     pub settles: &'static str,
-    /// The entries of `Report::rows` with this name are also shown in the node's box in the cluster
-    /// diagram. Empty to show none.
+    /// Selects extra details to show in a node's box in the cluster diagram: the entries of
+    /// `Report::rows` whose name equals this string. An empty string selects none.
     pub card: &'static str,
     /// Protocol-specific display names for roles, which override the defaults from `Role::word`.
     pub roles: &'static [(Role, &'static str)],
@@ -394,8 +396,8 @@ impl Terminology {
         if self.epoch.is_empty() { String::new() } else { format!("{} {number}", self.epoch) }
     }
 
-    /// Formats an epoch as a suffix with a leading space, such as `in term 4`. Empty if the
-    /// protocol has no epochs.
+    /// Formats an epoch for appending to a sentence: `" in term 4"`, with a leading space. Empty if
+    /// the protocol has no epochs.
     pub fn within(&self, number: u64) -> String {
         match self.epoch {
             "" => String::new(),

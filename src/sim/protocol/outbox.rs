@@ -40,8 +40,8 @@ pub struct Outbox<P: Protocol> {
     call_events: Vec<CallEvent>,
     /// Whether the protocol has read the node's local clock while handling the current event.
     clock_was_read: AtomicBool,
-    /// `None` if the node has no software bug; otherwise whether handling the current event
-    /// activated the bug.
+    /// Whether handling the current event activated the node's software bug, or `None` if the node
+    /// has no bug.
     bug_activated: Option<bool>,
 }
 
@@ -191,9 +191,9 @@ impl<P: Protocol> Outbox<P> {
         self.call_events.push(event);
     }
 
-    /// Moves the collected effects to `effects`. Events that exist only for the trace are appended
-    /// last. An effect's index seeds its random values, so tracing must not shift the other
-    /// effects.
+    /// Moves the collected effects to `effects`, followed by the events that exist only for the
+    /// trace. Those events must come last: an effect's random values depend on its position in the
+    /// list, and tracing must not change them.
     #[inline]
     pub(crate) fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
         if P::SERVICES {

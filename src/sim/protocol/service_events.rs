@@ -58,7 +58,8 @@ pub enum ProbeFailure {
     Starting,
     /// The process hung.
     Hung,
-    /// The probe checks a dependency, and its call to that service failed for the given reason.
+    /// The health probe called a dependency, and that call failed. Holds the dependency's address
+    /// and the reason for the failure.
     Call(Address, CallFailure),
 }
 

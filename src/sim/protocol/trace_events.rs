@@ -36,9 +36,9 @@ pub enum Role {
     Primary,
     /// A replica that follows the primary.
     Backup,
-    /// Coordinates a transaction, or is the commander of the Byzantine generals.
+    /// Atomic commit: coordinates a transaction. Byzantine generals: is the commander.
     Coordinator,
-    /// Votes on a transaction, or is a lieutenant of the Byzantine generals.
+    /// Atomic commit: votes on a transaction. Byzantine generals: is a lieutenant.
     Participant,
     /// Votes on proposals, and takes turns as the proposer.
     Validator,
@@ -180,8 +180,8 @@ pub enum ProtocolEvent {
     },
     /// The node replaced its stored value of a key with this version.
     Holds(StoredVersion),
-    /// The node now holds these key-value pairs, which it either restored from disk or had when it
-    /// took over in a failover.
+    /// The node reports the versioned values that it holds, either after restoring them from disk
+    /// or when it takes over in a failover.
     Found(Arc<[StoredVersion]>),
     /// The node suspects that another has failed.
     Suspects(Address),
@@ -191,7 +191,7 @@ pub enum ProtocolEvent {
     Buries(Address),
     /// The coordinator began a transaction and requested the participants' votes.
     TransactionBegan {
-        /// The transaction, identified by its request and attempt.
+        /// The transaction ID, which is the ID of the client request attempt that started it.
         transaction: CallId,
         /// Number of participants that must vote.
         participants: u16,
@@ -211,8 +211,8 @@ pub enum ProtocolEvent {
         /// `true` for commit, `false` for abort.
         commit: bool,
     },
-    /// The node replaced or updated its data with state produced by a primary, which may be the
-    /// node itself.
+    /// In primary-backup replication, the node replaced or updated its data with state from a
+    /// primary. That primary may be the node itself.
     Stored {
         /// The epoch of the primary that produced the state.
         epoch: u64,

@@ -225,8 +225,8 @@ fn lost_write_after_amnesia_blames_all_three_faults() {
     ];
     let mut scenario = scenario(3, RaftSpec::default(), faults);
     scenario.until = Span::secs(3);
-    // Search for a seed that loses writes. That happens only if the two nodes with wiped disks
-    // elect a leader before the partition heals.
+    // Search for a seed with which acknowledged writes are lost. That happens only if n2 and n3,
+    // whose disks were wiped, elect a leader before the partition heals.
     let mut sessions = (1..20).map(|seed| play(scenario.clone(), seed));
     let loses = |session: &Session| findings(session).iter().any(|f| f.property == "durable");
     let session = sessions.find(loses).expect("acknowledged writes are lost");

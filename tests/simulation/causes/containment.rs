@@ -1,5 +1,5 @@
-//! Checks that the causal chain names each fault-tolerance mechanism in a run in which it contains
-//! an error.
+//! Checks that cause analysis gives credit to fault-tolerance mechanisms: if a mechanism stops an
+//! error from spreading, the causal chain must name that mechanism.
 
 use std::collections::BTreeSet;
 

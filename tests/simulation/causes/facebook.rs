@@ -16,8 +16,8 @@ fn scenario() -> Scenario {
     read_scenario(NAME, builtin::find(NAME).expect("it comes along")).expect("it is good")
 }
 
-/// Runs a scenario with the incident's seed, and returns its impairment and repair events as (time,
-/// service, description).
+/// Runs a scenario with the seed stored for the Facebook incident. Returns each event in which a
+/// service was impaired or repaired, as (time, service, description).
 fn service_events(scenario: &Scenario) -> Vec<(u64, String, &'static str)> {
     let names = Names::of(scenario);
     let seed = Incident::find(NAME).expect("it comes along").seed;
@@ -50,8 +50,8 @@ fn cascade_matches_the_documented_timeline() {
     let minute = |service| {
         first(&events, service).unwrap_or_else(|| panic!("nothing of {service}: {events:?}"))
     };
-    // `minute` counts from 15:30. In the real outage, the backbone failed at 15:38, DNS between
-    // 15:40 and 15:52, and the engineers' tools by 16:10.
+    // This test follows Facebook's 2021 outage, and `minute` counts minutes since 15:30. The real
+    // backbone failed at 15:38, DNS between 15:40 and 15:52, and the engineers' tools by 16:10.
     assert_eq!(minute("backbone"), 8);
     let sites = events.iter().filter(|(_, who, _)| who == "dns").map(|(at, ..)| at / 1_000_000);
     let sites: Vec<u64> = sites.collect();
@@ -139,7 +139,8 @@ fn mitigations_rank_in_the_expected_order() {
     let order =
         ["audit works", "out-of-band works", "dns fails static", "as it happened", "no ramp"];
     assert!(order.map(lost).is_sorted(), "{rows:?}");
-    // If DNS keeps working, most requests are still lost, because the backbone network is down.
+    // The "dns fails static" variation keeps DNS working. It must still lose most requests, because
+    // the backbone network is down.
     assert!(number("dns fails static", "names_gone_min") < 1.0 && lost("dns fails static") > 50.0);
     assert!((27.0..=36.0).contains(&number("as it happened", "resolver_load")), "{rows:?}");
     let dips = |change| number(change, "second_dip_percent");

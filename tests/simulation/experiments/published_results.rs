@@ -188,8 +188,8 @@ fn adversarial_scheduler_prevents_a_decision() {
     }
 }
 
-/// Paxos and Raft also decide under a random scheduler in large clusters, where a round takes more
-/// message deliveries.
+/// If messages are delivered in random order, Paxos and Raft must reach a decision even with 25
+/// nodes, where each round needs many more deliveries.
 #[test]
 fn random_scheduler_decides_in_large_clusters() {
     for protocol in ["protocol=paxos", "protocol=raft"] {
@@ -213,7 +213,8 @@ fn an_outcome_is_the_same_on_any_number_of_threads() {
     }
 }
 
-/// The error for incompatible parameters names them and says what was expected.
+/// If an experiment is given incompatible parameters, the error must name them and say what was
+/// expected.
 #[test]
 fn incompatible_parameters_are_reported() {
     for (name, settings, expected) in [
@@ -243,7 +244,8 @@ fn atomic_commit_message_complexity() {
             let rows = run("messages", 1, 1, &settings).rows;
             let counts: Vec<f64> = rows.iter().map(|row| number(row, "messages")).collect();
             assert_eq!(counts, [f64::from(without * n), f64::from(with * n)], "{name} of {n}");
-            // The expected number of message delays includes the client's request and response.
+            // A message delay is one network hop. The expected count, `delays`, includes one hop
+            // for the client's request and one for the response.
             let all = rows.iter().all(|row| number(row, "delays") - f64::from(delays) == 0.0);
             assert!(all, "{name}: {rows:?}");
         }
@@ -266,14 +268,14 @@ fn locks_are_held_until_coordinator_recovery_or_termination() {
     assert!(number(cooperative, "helpless") > 0.0, "{cooperative:?}");
     assert_eq!(number(cooperative, "blocked"), number(cooperative, "helpless"), "{cooperative:?}");
     assert_eq!(number(three, "blocked"), 0.0, "{three:?}");
-    // Blocked participants release their locks soon after the coordinator restarts, as soon as they
-    // next ask it for the decision.
+    // After the coordinator restarts, blocked participants learn the decision the next time they
+    // ask for it. They must therefore release their locks quickly.
     assert!(number(alone, "freed_median_ms") <= 250.0, "{alone:?}");
 }
 
-/// A burst of 350 requests always clears, but one of 400 causes a retry storm that never does,
-/// although the service could handle either in twenty seconds. With cancellation or backoff, bursts
-/// of any size clear.
+/// The service drains a burst of 350 requests, but a burst of 400 causes a permanent retry storm.
+/// Without retries, it could handle either burst in twenty seconds. With cancellation or backoff,
+/// it recovers from larger bursts too.
 #[test]
 fn burst_at_the_threshold_causes_a_permanent_retry_storm() {
     let outcome = run("retry-storm", 4, 1, &["burst=350;400"]);
@@ -296,7 +298,8 @@ fn common_cause_failures_limit_the_benefit_of_replication() {
     for row in &outcome.rows {
         let column = |name: &str| row.number(name).expect("a number");
         let (measured, formula) = (column("unavailability_ppm"), column("formula_ppm"));
-        // The measurement may differ from the formula by three standard errors of 20,000 trials.
+        // Allow for sampling noise: the measured unavailability may differ from the formula by
+        // three standard errors. Both values are in parts per million, and there are 20,000 trials.
         let stderr = (formula * 1e6 / 20_000.0).sqrt();
         assert!((measured - formula).abs() <= 3.0 * stderr + 1.0, "{row:?}");
     }
@@ -399,8 +402,8 @@ fn authenticator_complexity_matches_published_results() {
         let points = [4, 7, 13, 25, 49].map(|n: u32| {
             let rows = run("messages", 1, 1, &[protocol, &format!("nodes={n}")]).rows;
             let sent = number(&rows[0], "messages");
-            // The simulator counts n − 1 messages per broadcast or round of votes. Scale that to n,
-            // to include the message that a node sends to itself.
+            // The simulator does not count messages that a node sends to itself, but the paper
+            // does. Scale each broadcast or round of votes from n − 1 messages to n.
             let received = sent * f64::from(n) / f64::from(n - 1);
             (libm::log(f64::from(n)), libm::log(received))
         });

@@ -79,8 +79,8 @@ fn both_instances_of_an_equivocator_share_one_address() {
 
 #[test]
 fn equivocation_is_harmless_if_only_one_version_is_seen() {
-    // n2 sends its conflicting messages only to n3, which has crashed. To the remaining node, n2
-    // therefore looks honest.
+    // n2 equivocates, but only n3 would receive the conflicting messages, and n3 has crashed. n1
+    // sees a single consistent version, so safety must hold.
     let faults = "(id: \"down\", at: \"0s\", fault: CrashStop(node: Node(\"n3\"))), (id: \"two\", \
                   at: \"1s\", fault: Equivocate(nodes: Node(\"n2\"), second: Node(\"n3\")))";
     for seed in 1..=20 {
@@ -134,8 +134,9 @@ fn checksum_catches_corrupt_messages_but_not_a_faulty_cpu() {
         let runs = (1..=10).map(|seed| play(&scenario(3, plain, faults), seed).0);
         runs.filter(|trial| property_state(trial, "linearizable") == State::Violated).count()
     };
-    // With a faulty CPU core, clients see wrong values directly. With corruption in transit, they
-    // see them only after a follower that stored a corrupt entry becomes leader.
+    // Without checksums, both faults must violate linearizability. A faulty CPU core corrupts
+    // responses directly. Corruption in transit reaches only the followers' logs, so the test must
+    // also crash the leader to make a follower serve the corrupt data.
     assert!(breaks(core) > 0, "what a leader computes wrongly is answered");
     let crash = format!("{transit}, (id: \"later\", at: \"3s\", fault: CrashStop(node: Leader))");
     assert!(breaks(&crash) > 0, "what followers took in wrongly is answered by the next leader");

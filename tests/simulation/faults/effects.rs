@@ -163,8 +163,8 @@ fn first_data_loss(records: &[Record]) -> Option<(Option<Address>, Instant)> {
     gone.map(|record| (record.who, record.at))
 }
 
-/// Nodes that skip fsync work normally, even with two of five down, until one loses power. A
-/// process crash alone loses nothing, because the operating system still has the writes.
+/// Skipping fsync has no visible effect until a node loses power, even if two of five nodes are
+/// down. A process crash alone loses nothing, because the operating system still has the writes.
 #[test]
 fn unsynced_writes_are_lost_only_on_power_failure() {
     let hurry = FaultSpec::Config {
@@ -278,7 +278,8 @@ fn a_gray_link_spares_the_peers() {
     assert!(lost > 0);
 }
 
-/// A monitor's links fail independently of the clients' links.
+/// A fault on a monitor's own link makes it report a healthy node as unhealthy, although the
+/// clients' links are unaffected.
 #[test]
 fn a_monitor_whose_own_link_fails_raises_a_false_alarm() {
     let alarms = |fault: &str| {

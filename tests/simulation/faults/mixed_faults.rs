@@ -38,8 +38,8 @@ const SAFE: [ProtocolConfig; 9] = [
     setting("HotStuff()", (4, 10)),
     setting("TwoPhaseCommit()", (2, 7)),
     setting("PrimaryBackup(fencing: true)", (3, 6)),
-    // This configuration omits the `Retry` mechanism, because a quorum store would treat a retry
-    // sent to another coordinator as a second write.
+    // This configuration runs without client retries. A quorum store would treat a retried write
+    // that reaches a different coordinator node as a second write.
     ProtocolConfig {
         protocol: "QuorumStore(ask_first: true, wait_for_repair: true)",
         nodes: (1, 7),
@@ -60,8 +60,8 @@ const CONDITIONAL: [ProtocolConfig; 8] = [
     setting("PhiAccrual()", (2, 8)),
 ];
 
-/// Each random schedule consists of crashes, omissions, timing faults and partitions, plus one
-/// fault from one of these classes.
+/// Fault classes from which each random schedule draws one extra fault. The rest of a schedule
+/// consists of crashes, omissions, timing faults and partitions.
 const EXTRA_CLASSES: [&str; 3] = ["gray", "overload", "correlated"];
 /// Fault classes that can violate safety. They are used only in tests that do not check safety.
 const UNSAFE_CLASSES: [&str; 3] = ["byzantine", "silent corruption", "configuration"];

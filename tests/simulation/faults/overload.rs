@@ -53,7 +53,8 @@ fn contained(chain: &Chain, by: &str) -> Option<bool> {
     chain.containment.iter().find(|containment| containment.by == by)?.confirmed
 }
 
-/// The overload outlasts its trigger, and only mechanisms that remove the retry load end it.
+/// A retry storm keeps the cluster overloaded after the load surge that triggered it has ended.
+/// Only mechanisms that remove the retry load let the cluster recover.
 #[test]
 fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
     let storm = scenario("raft-v9-retry-storm");
@@ -125,13 +126,15 @@ fn staged_rollout_stops_at_the_first_unhealthy_node() {
     assert_eq!(contained(&chain, "staged rollout"), Some(true), "{explanation:#?}");
 }
 
-/// Requests to a crashed node time out until the breaker opens. After that it is rarely tried.
+/// Requests to a crashed node time out until the client's circuit breaker opens. After that, the
+/// client rarely tries that node.
 #[test]
 fn circuit_breaker_avoids_a_crashed_node() {
     let tried = |breaker: bool| {
         let mut crashed = scenario("minority-crash");
         if let WorkloadSpec::Register(spec) = &mut crashed.workload {
-            // Make clients pick nodes round robin, so that they keep trying the crashed node.
+            // Make clients retry quickly and pick nodes in turn, so that they keep trying the
+            // crashed node.
             spec.retry = RetrySpec::Fixed { wait: Span::millis(1), attempts: 10 };
             spec.pick = faultlab::workloads::EndpointPolicy::InTurn;
         }

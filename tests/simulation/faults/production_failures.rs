@@ -192,8 +192,8 @@ fn resumed_node_may_fire_timers_before_reading_its_inbox() {
 
 #[test]
 fn partial_pre_vote_rollout_helps_only_on_the_partitioned_node() {
-    // Partitions n5 from 3 s to 5 s, and counts the leaders elected afterwards. Without pre-vote,
-    // n5 rejoins with a higher term and forces the leader to step down.
+    // The closure `back` partitions n5 from 3 s to 5 s, and counts the leaders elected afterwards.
+    // Without pre-vote, n5 rejoins with a higher term and forces the leader to step down.
     let back = |own: &str| {
         let more = format!(
             "faults: [{own}(id: \"cut\", at: \"3s\", until: \"5s\", \

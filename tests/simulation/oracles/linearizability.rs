@@ -367,7 +367,7 @@ fn random_trace(rng: &mut TestRng, records: u32) -> Vec<Record> {
     run.collect()
 }
 
-/// Number of nodes in a random trace.
+/// Number of nodes that appear in the randomly generated test traces.
 const NODES: u16 = 4;
 
 fn end(rng: &mut TestRng, call: CallId, op: Op) -> ClientReport {
@@ -423,9 +423,9 @@ fn noise(record: &Record) -> Record {
     Record { who: Some(Address::Node(2)), what, ..record.clone() }
 }
 
-/// A clone of an `OracleSet` must report the same findings as a set that was never cloned. Neither
-/// events that the original observes after the cloning, nor additional message records in the
-/// trace, may change them.
+/// A clone of an `OracleSet` must report the same findings as a set that was never cloned. The
+/// clone must not be affected by events that the original observes later, or by extra message
+/// records in the trace.
 #[test]
 fn forked_oracle_set_gives_the_same_signals() {
     let mut heard: BTreeSet<&'static str> = BTreeSet::new();

@@ -11,7 +11,7 @@ use faultlab::sim::{Address, EventKind, Instant, ProtocolEvent, TraceLevel};
 /// Maximum number of trace records per run. Exceeding it indicates an endless message loop.
 const RECORDS_MAX: usize = 400_000;
 
-/// The result of a run.
+/// The outcome of one simulated run: the verdict on each property, and the accused nodes.
 struct Run {
     verdicts: Vec<Verdict>,
     /// Nodes that an honest node has accused of Byzantine behaviour.

@@ -120,8 +120,8 @@ fn hotstuff_survives_faults_within_its_tolerance() {
 }
 
 /// Runs each Tendermint and `HotStuff` scenario of the fault tolerance matrix with many seeds, and
-/// checks its expected outcome. A fault that is tolerated must also be tolerated at other injection
-/// times, and so must random faults of the same class.
+/// checks its expected outcome. If a scenario's fault is tolerated, the test also injects it at
+/// other times and tries random faults of the same class. Those must be tolerated too.
 #[test]
 #[ignore = "a long sweep"]
 fn matrix_cells_are_as_expected_for_many_seeds() {

@@ -39,8 +39,9 @@ fn rumour_residue_matches_published_results() {
         assert_eq!((found.len(), published.len()), (5, 5));
         for (row, line) in found.iter().zip(&published) {
             let k = number(row, "k");
-            // With k = 1, the blind variant (table 2 of Demers et al.) dies out after about forty
-            // messages, so its results are too noisy for the traffic and timing checks.
+            // With k = 1, the "blind" variant of rumour spreading (table 2 of Demers et al.) stops
+            // after about forty messages. That sample is too small, so skip the traffic and timing
+            // checks.
             let is_noisy = k < 1.5 && variant[0] == "counts=blind";
             let share = if k < 3.5 { 0.1 } else { 0.35 };
             let what = |column: &str| format!("{column}, {}, k = {k}", variant[0]);
@@ -58,9 +59,9 @@ fn rumour_residue_matches_published_results() {
     }
 }
 
-/// If nodes start to spread a rumour as soon as they receive it, the residue (the fraction of nodes
-/// never reached) matches the differential equation in Demers et al. (1987), but not the paper's
-/// table.
+/// In this variant, nodes start to spread a rumour as soon as they receive it. The fraction of
+/// nodes never reached must then match the differential equation in Demers et al. (1987). The
+/// paper's table does not apply to this variant.
 #[test]
 fn immediate_updates_match_the_differential_equation() {
     let (found, published) = rows("rumour", 60, &["knows=now", "k=1;2;3"]);
@@ -195,9 +196,9 @@ fn suspicion_reduces_false_deaths_of_slow_nodes() {
     assert_eq!(declared_dead("Swim()", "9s"), 20, "longer than a suspicion lasts");
 }
 
-/// No node may be declared dead if a partition heals before the suspicion timeout. The partition
-/// may drop all gossip about a suspected node, but the node that suspects it probes it again before
-/// the timeout.
+/// No node may be declared dead if a partition heals before SWIM's suspicion timeout. This holds
+/// even if the partition drops all gossip about a suspicion, because the suspecting node probes the
+/// suspect again before the timeout.
 #[test]
 fn partition_shorter_than_the_suspicion_timeout_causes_no_false_death() {
     let cut = "(id: \"cut\", at: \"3s\", until: \"4s\", fault: Partition(kind: Complete, isolate: \

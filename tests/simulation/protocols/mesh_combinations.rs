@@ -19,8 +19,8 @@ impl Random {
         mix(self.0) % bound
     }
 
-    /// Picks at most one RON setting at random from each group of alternatives, usually none, and
-    /// joins them.
+    /// Builds a random, comma-separated list of RON settings. Each element of `groups` lists
+    /// alternatives. One of them is picked with probability 1/3, and otherwise none.
     fn settings(&mut self, groups: &[&[&str]]) -> String {
         let mut pick = |group: &&[&str]| {
             let index = self.below(group.len() as u64 * 3) as usize;
@@ -134,8 +134,8 @@ fn every_request_ends_and_frees_its_workers_and_connections() {
             ControlFlow::Continue(())
         });
         assert_eq!(open, 0, "{text}");
-        // Skip the leak check for a service graph that is still busy. Retries around a dependency
-        // cycle can give a message queue more work than it can finish before the run ends.
+        // Skip the leak check below if requests were still being sent in the last 5 s. Retries
+        // around a dependency cycle can keep a message queue busy until the run ends.
         if last_request > Instant(scenario.until.0 - 5_000_000) && text.contains("message_queue") {
             still_busy += 1;
             continue;

@@ -82,7 +82,8 @@ fn run(services: &str, faults: &[&str], until: u32) -> Run {
 const ALWAYS: Range<f64> = 0.0..f64::MAX;
 
 impl Run {
-    /// Returns the fraction that failed among the requests that began in `period`, in seconds.
+    /// Returns the failure rate (0 to 1) of the requests that began in `period`. `period` is in
+    /// seconds.
     fn failed(&self, period: Range<f64>) -> f64 {
         let within = self.requests.iter().filter(|it| period.contains(&it.began));
         mean(within.map(|it| f64::from(it.outcome.is_none())))
@@ -179,7 +180,8 @@ fn a_gray_fault_applies_to_calls_between_services() {
 #[test]
 fn a_retry_budget_below_one_percent_is_not_rounded_down() {
     let run = run(&chain(1_000, "attempts: 2, retry_budget: 0.005", "error_rate: 1.0"), &[], 20);
-    // The number of retries is 0.5% of the requests, plus the ten that the budget starts with.
+    // Calls to `db` (n2) minus calls to `api` (n1) is the number of retries. The budget allows 0.5%
+    // of the requests to be retried, plus an initial reserve of ten.
     assert_near(run.received[&2] - run.received[&1] - 10.0, run.received[&1] * 0.005);
 }
 
@@ -220,8 +222,8 @@ fn a_deadline_bounds_all_attempts_and_the_calls_below_it() {
     assert_near(unbounded.percentile_millis(100), 5_000.0);
     let bounded = run(&graph(r#"deadline: "2500ms""#), &hang, 200);
     assert_near(bounded.percentile_millis(100), 2_500.0);
-    // Without the deadline, each request has five attempts that time out. With it, only two do,
-    // because the deadline cuts the third attempt short.
+    // Each attempt times out after 1 s. Without the deadline, a request has five such timeouts.
+    // With the 2.5 s deadline it has only two, because the third attempt is cut short.
     assert_near(
         bounded.failures(CallFailure::Timeout),
         unbounded.failures(CallFailure::Timeout) * 2.0 / 5.0,
@@ -361,7 +363,8 @@ fn a_backlog_grows_by_the_excess_rate_while_producers_see_no_error() {
 #[test]
 fn failed_messages_are_redelivered_until_they_are_dead_lettered() {
     let settings = r#"visibility_timeout: "100ms", max_deliveries: 3"#;
-    // One worker is enough, because a failed message occupies no worker while it awaits redelivery.
+    // The consumer needs only one worker, because a failed message does not hold a worker while it
+    // awaits redelivery.
     let run = run(&queue(500, settings, "workers: 1, error_rate: 0.5"), &[], 60);
     assert_near(run.calls_per_request(2), 1.0 + 0.5 + 0.25);
     assert_near(run.count(|it| *it == CallEvent::DeadLettered) / run.requests.len() as f64, 0.125);
@@ -497,8 +500,8 @@ fn a_failover_strands_the_writes_since_the_last_fetch() {
         fault: ChannelOmission(from: Node("standby"), to: Node("db"), rate: 1.0)"#;
     let run = run(services, &[cut], 15);
     assert_near(run.times_of(|it| *it == InstanceEvent::Promoted)[0], 7.0);
-    // Count the writes that the old primary accepted but never replicated. It accepts them for
-    // about 5 s, from the link failure until it learns that the standby was promoted.
+    // Count the writes that the old primary (`db`) accepted but never replicated. The link is down
+    // from 5 s to 10 s, and `db` keeps accepting writes until it then learns of the failover.
     let stranded = run.instances.iter().find_map(|(_, event)| match event {
         InstanceEvent::Demoted { stranded } => Some(f64::from(*stranded)),
         _ => None,

@@ -97,8 +97,8 @@ fn random_scenario(seed: u64) -> Scenario {
     let nodes = [4, 5, 6, 7, 10][rng.below(5) as usize];
     let first = rng.below(nodes);
     let mut faults = String::new();
-    // Make f consecutive replicas faulty, so that a view change can pass from one faulty primary to
-    // the next.
+    // Choose the f faulty replicas consecutively. Replicas become primary in order, so this lets a
+    // view change replace one faulty primary with another.
     for k in 0..(nodes - 1) / 3 {
         let bad = (first + k) % nodes;
         for index in 0..=rng.below(2) {

@@ -38,8 +38,8 @@ fn membership_changes_complete_despite_a_partition_or_crash() {
     for seed in 1..=10 {
         let session = run_builtin("raft-members-partition", seed);
         assert_eq!(members(&session), nodes(&[1, 2, 3, 4]), "seed {seed}");
-        // This scenario removes n2 and n3. n3 has crashed by then, so it still considers itself a
-        // member.
+        // This scenario removes n2 and n3 from the cluster. n3 has crashed and never learns of its
+        // removal, so `members` still lists it.
         let session = run_builtin("raft-members-joint", seed);
         assert_eq!(members(&session), nodes(&[1, 3, 4, 5]), "seed {seed}");
     }

@@ -88,7 +88,8 @@ fn session_and_trial_give_the_same_run_and_findings() {
             ControlFlow::Continue(())
         });
         let mut session = Session::new(scenario, seed);
-        // Advance in 50 ms increments: the result must match the run that advanced all at once.
+        // Advance the session in 50 ms steps. The result must match `trial`, which ran in a single
+        // step.
         for piece in 1..=100 {
             session.advance_to(Instant(piece * 50_000), u64::MAX);
         }
@@ -203,8 +204,8 @@ fn command_in_the_past_creates_a_branch_and_keeps_the_original() {
     session.switch_branch(0);
     assert_eq!((session.frontier(), session.digest()), old);
     assert_eq!(session.branch(), "main");
-    // Switch back to the branch that was created by changing the past. It must be identical to a
-    // fresh run with the same inputs.
+    // The test changed the past above, which created a second branch of the run. Switch back to
+    // that branch: it must be identical to a fresh run with the same inputs.
     session.switch_branch(0);
     let mut trial = Trial::with(&steady(), 9, session.journal().to_vec(), TraceLevel::Nothing);
     trial.run(Instant(2_000_000), |_, _| ControlFlow::Continue(()));

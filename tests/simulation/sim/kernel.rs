@@ -214,13 +214,14 @@ fn gray_node_drops_or_delays_requests_but_not_peer_messages() {
             "n{who} heard n{from}"
         );
     }
-    // If one fault sets two request delays, the second (20 ms) replaces the first (90 ms). The
-    // response therefore arrives at 28 ms instead of the usual 8 ms.
+    // One fault sets two request delays here, and the second (20 ms) replaces the first (90 ms).
+    // The response normally arrives at 8 ms, so it now arrives at 28 ms.
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 90), gray(Rate::ALWAYS, 20)]);
     run(&mut world, &mut sink, 50);
     assert_eq!(returned_at(&sink.records), Some(Instant(28_000)));
-    // A request that is still delayed when the process crashes is not handled after the restart.
+    // Delay a request by 20 ms, and crash and restart the node during that delay. The request must
+    // be lost, so the client gets no response.
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 20)]);
     run(&mut world, &mut sink, 5);
@@ -302,8 +303,8 @@ fn durability_mode_decides_what_a_crash_loses() {
 
 #[test]
 fn write_cache_loses_acknowledged_writes_on_power_failure() {
-    // The disk acknowledges the write at 7 ms, and flushes it from its cache `after` ms later.
-    // Power fails at 9.5 ms, so the write survives only if it is flushed at 8 ms.
+    // The disk acknowledges the write at 7 ms, but makes it durable only `after` ms later. Power
+    // fails at 9.5 ms, so the write survives with `after` = 1 and is lost with `after` = 5.
     for (after, kept) in [(1, true), (5, false)] {
         let unsynced = |setup: &mut Setup<_, _>| setup.disk.mood = CrashDurability::UnsyncedLost;
         let (mut world, mut sink) = new_world(TraceLevel::Everything, unsynced);
@@ -451,8 +452,8 @@ fn slow_node_processes_events_sequentially() {
     let slow = FaultPrimitive::Service { node: only(2), time: Span::millis(4) };
     inject(&mut world, &mut sink, 5, vec![slow]);
     run(&mut world, &mut sink, 23);
-    // n2 takes 4 ms per event. It handles its timer (due at 10 ms) at 14 ms, and the two heartbeats
-    // that arrive at 11 ms at 18 and 22 ms.
+    // n2 takes 4 ms per event, one event at a time. Its own timer occupies it from 10 to 14 ms. Two
+    // heartbeats arrive at 11 ms and must wait, so n2 finishes them at 18 ms and 22 ms.
     let at: Vec<u64> = world.state(node(2)).received.iter().map(|heard| heard.1.0).collect();
     assert_eq!(at, [18_000, 22_000]);
     let first = world.state(node(1)).received.iter().find(|heard| heard.0 == node(2));
@@ -466,8 +467,8 @@ fn clock_drift_affects_timers_but_a_clock_step_does_not() {
     let step = FaultPrimitive::Clock { node: only(2), step_us: 3_600_000_000, drift_ppm: 0 };
     inject(&mut world, &mut sink, 12, vec![fast, step]);
     run(&mut world, &mut sink, 110);
-    // n1 sends heartbeats at 10 and 20 ms, because those timers were armed before the fault. Its
-    // clock then runs twice as fast, so it sends 18 more at 5 ms intervals.
+    // n1's first two heartbeats (10 and 20 ms) use timers armed before the fault. After that its
+    // clock runs at double speed, so it sends one every 5 ms, which makes 18 more by 110 ms.
     assert_eq!(world.state(node(1)).heartbeats_sent, 2 + 18);
     assert_eq!(world.state(node(2)).heartbeats_sent, 11);
     let last = world.state(node(2)).received.last().expect("it heard").1;

@@ -165,8 +165,8 @@ fn full_queue_drops_requests_and_reports_overload_and_recovery() {
     // dropped, as are the heartbeats that arrive while the queue is full.
     assert_eq!(answers(&sink.records).len(), 5);
     assert!(dropped(&sink.records, DropReason::Overflow) >= 3);
-    // The overload begins at 2 ms, and ends when the queue is half empty. Timers and heartbeats are
-    // queued too, so that happens only at 52 ms, when the last request is finished.
+    // The queue overflows at 2 ms, and the overload ends once the queue is half empty. Timers and
+    // heartbeats keep refilling the queue, so that takes until the last request finishes at 52 ms.
     let [(2, ProtocolEvent::Overloaded { waiting: 4 }), (52, ProtocolEvent::Relieved)] =
         notes(&sink.records)[..]
     else {
@@ -212,8 +212,8 @@ fn expired_request_is_dropped_unserved() {
         (service.deadlines, service.patience) = (true, Span::millis(25));
     });
     run(&mut world, &mut sink, 100);
-    // The requests are sent at 1 ms and expire at 26 ms. The third starts in time, at 22 ms. The
-    // fourth would start at 32 ms, so it is dropped, as is the fifth.
+    // Five requests are sent at 1 ms, expire at 26 ms and take 10 ms each. The first three start in
+    // time, at 2, 12 and 22 ms. The other two would start at 32 ms or later, and are dropped.
     assert_eq!(answers(&sink.records).len(), 3);
     assert_eq!(dropped(&sink.records, DropReason::Expired), 2);
 }

@@ -36,7 +36,8 @@ pub(crate) struct SecondInstance {
     public_address: Address,
     /// The instance's internal address, which locates it in `Kernel::nodes`.
     internal_address: Address,
-    /// The peers that communicate with this second instance instead of the first.
+    /// The peers that communicate with the equivocating node's second protocol instance. All other
+    /// peers communicate with its first instance.
     seen_by: Vec<Address>,
 }
 
@@ -52,8 +53,8 @@ impl SecondInstance {
     }
 }
 
-/// The destination of a message: the node instance that receives it. If the sender is equivocating,
-/// the route also holds the trace event that applied that fault.
+/// Says which protocol instance receives a message, since an equivocating node runs two. If the
+/// sender is equivocating, `equivocation` is the trace event that applied that fault.
 pub(crate) struct Route {
     pub to: Address,
     pub equivocation: Option<EventId>,
@@ -163,8 +164,8 @@ impl Kernel {
         let second_instances: Vec<SecondInstance> =
             self.second_instances.extract_if(.., |instance| instance.fault == fault).collect();
         for body in second_instances.into_iter().map(|instance| instance.internal_address.index()) {
-            // Shut down the equivocating node's second instance and mark it as gone, so that
-            // messages still in flight to it are discarded.
+            // An equivocating node runs a second protocol instance, whose index is `body`. Shut it
+            // down and set `is_retired`, so that messages still in flight to it are discarded.
             self.program.disarm_all(body);
             self.program.disk_mut(body).crash_in(CrashDurability::Wiped, self.now);
             let node = &mut self.nodes[body];
@@ -175,9 +176,10 @@ impl Kernel {
         }
     }
 
-    /// Chooses which instance of the receiver gets a message. An equivocating node runs as two
-    /// instances, and each peer talks to only one of them. Returns `None` if `from` is such an
-    /// instance and `to` is not one of its peers.
+    /// Returns the route of a message: which protocol instance of node `to` receives it. An
+    /// equivocating node runs as two instances, and each peer talks to only one of them. Returns
+    /// `None` if `from` is an instance of an equivocating node and `to` talks to the other
+    /// instance.
     #[inline]
     pub(crate) fn route(&self, from: Address, to: Address) -> Option<Route> {
         if self.second_instances.is_empty() {
@@ -187,8 +189,8 @@ impl Kernel {
         let ours = self.second_instances.iter().find(|instance| instance.public_address == name);
         let theirs = self.second_instances.iter().find(|instance| instance.public_address == to);
         let second = ours.is_some_and(|instance| instance.internal_address == from);
-        // Two nodes that equivocate under the same fault collude: their first instances talk to
-        // each other, and so do their second ones.
+        // `share` is true if the sender and receiver equivocate under the same fault. They then
+        // collude: first instance talks to first instance, and second to second.
         let share = ours.zip(theirs).is_some_and(|(a, b)| a.fault == b.fault);
         if let Some(instance) = ours.filter(|_| !share)
             && instance.is_seen_by(to) != second

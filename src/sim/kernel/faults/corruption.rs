@@ -77,8 +77,9 @@ impl Kernel {
         }
     }
 
-    /// Applies CPU and in-transit bit flips to an outgoing message. Returns the fault event
-    /// responsible and whether a checksum can detect the flip.
+    /// Flips bits in an outgoing message if the sender has a faulty CPU or corrupts messages in
+    /// transit. If a bit was flipped, returns the fault event responsible and whether a checksum
+    /// can detect the flip.
     pub(crate) fn corrupt_message(
         &mut self,
         me: Address,

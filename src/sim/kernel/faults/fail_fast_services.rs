@@ -104,8 +104,8 @@ impl Kernel {
         self.transmit(envelope, &because, sink);
     }
 
-    /// Reacts to a change in a service's process state as its host would: resets the connections of
-    /// a killed process, and schedules the restart of a hung one.
+    /// Simulates the machine that hosts a service when the service's process changes state. If the
+    /// process was killed, resets its connections. If it hangs, schedules its restart.
     pub(super) fn supervise(
         &mut self,
         who: Address,

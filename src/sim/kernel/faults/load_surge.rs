@@ -82,8 +82,8 @@ impl Kernel {
     }
 }
 
-/// Returns the key from which the random values are derived for the extra requests that client
-/// `who` sends under `fault`.
+/// Returns the key that seeds the random values of a load surge's extra requests. Each combination
+/// of surge (`fault`) and client (`who`) has its own key.
 fn surge_identity(fault: FaultId, who: Address) -> Identity {
     Identity(mix(2 << 32 | u64::from(fault.0))).child(who.index() as u64)
 }

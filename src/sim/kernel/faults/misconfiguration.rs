@@ -156,8 +156,8 @@ impl Kernel {
         is_match
     }
 
-    /// Adds a response to the node's count of served requests, unless it is a rejection or a
-    /// redirect without a known target.
+    /// Counts a request as served by node `me`, unless `outcome` is a rejection or a redirect that
+    /// names no node.
     pub(crate) fn count_response(&mut self, me: Address, outcome: Outcome) {
         let good = !matches!(outcome, Outcome::Redirect(None) | Outcome::Refused | Outcome::Busy);
         self.nodes[me.index()].counters.served += u64::from(good);

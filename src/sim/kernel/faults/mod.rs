@@ -224,8 +224,8 @@ impl Kernel {
                 node.faults.process_faults.retain(|active| active.fault != fault);
                 self.update_process_state(who, healed, sink);
             }
-            // Remove the fault's effect on disk durability only now, after any restart. The node
-            // must boot from the disk as the fault left it.
+            // If the fault changes which writes survive a crash, undo that change last. The code
+            // above may restart the node, which must boot from the disk as the fault left it.
             let node = &mut self.nodes[k];
             node.faults.durability_faults.retain(|active| active.fault != fault);
             node.durability =
@@ -388,7 +388,8 @@ impl Kernel {
         Some(primitive)
     }
 
-    /// Replaces the selectors for the peers that a Byzantine node deceives with addresses.
+    /// Returns a copy of `lie` in which each selector of deceived peers, such as "half of the other
+    /// nodes", is resolved to concrete addresses.
     fn resolve_byzantine(&self, lie: &Lie, byzantine_nodes: &[Address]) -> Option<Lie> {
         let name = |target: &NodeSelector| match target {
             NodeSelector::OtherHalf => {

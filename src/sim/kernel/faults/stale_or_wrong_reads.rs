@@ -14,7 +14,7 @@ use crate::sim::kernel::Kernel;
 use crate::sim::time::Rate;
 use crate::sim::trace::EventId;
 
-/// The first key of the range reserved for health checks.
+/// Keys from this number upwards are reserved for the requests that health checks send.
 pub const CHECKED_KEYS: u64 = 1_000_000;
 /// Offset that a faulty node adds to a read result to make it wrong. It exceeds any value that
 /// clients write, so the result is a value that nobody wrote.

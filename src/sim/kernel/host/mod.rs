@@ -132,8 +132,8 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
 
     /// Returns a summary of a message.
     fn describe(&self, handle: MessageHandle) -> MessageSummary;
-    /// Consumes a message addressed to a client or monitor, and returns the equivalent health
-    /// message, if any.
+    /// Converts a protocol message that is addressed to a client or monitor into a health message,
+    /// and releases `handle`. Returns `None` if the message has no such equivalent.
     fn take_health_message(&mut self, handle: MessageHandle) -> Option<HealthMessage>;
     /// Copies a message and returns the new handle.
     fn copy(&mut self, handle: MessageHandle) -> MessageHandle;

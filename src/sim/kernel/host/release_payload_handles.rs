@@ -23,7 +23,8 @@ impl Kernel {
         }
     }
 
-    /// Releases the resources of an effect that will not be applied.
+    /// Discards an effect that will not be applied, and frees the message, timer handle or disk
+    /// write that it refers to.
     pub(crate) fn discard_effect(&mut self, effect: &HostEffect) {
         match *effect {
             HostEffect::Send { handle, .. } => self.program.discard(handle),
@@ -43,8 +44,8 @@ impl Kernel {
         }
     }
 
-    /// Gives a cloned queue event its own copy of the message or timer key that it refers to, since
-    /// each handle must have a single owner.
+    /// Call after cloning a queued event. Replaces the clone's message or timer handle with a new
+    /// copy, because each handle must have a single owner.
     pub(crate) fn duplicate_handles(&mut self, pending: &mut PendingEvent) {
         match pending {
             PendingEvent::Deliver(envelope) => {

@@ -22,7 +22,7 @@ const SEQUENCE_BITS: u32 = 40;
 /// Maximum number of pending events, many times what 1,000 nodes need.
 const PENDING_MAX: u32 = 1 << SLOT_BITS;
 
-/// Number of ticks in a wheel.
+/// Number of ticks (time slots) in a timing wheel.
 const TICKS: usize = 64 * u16::BITS as usize;
 
 /// A priority queue of events. The events live in a slab, so only 16-byte entries are sorted.
@@ -181,7 +181,8 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
         first
     }
 
-    /// Advances the wheel to the tick of an entry just popped from the queue.
+    /// Moves the timing wheel's current tick forward to the time of `entry`, which was just popped
+    /// from the event queue.
     #[inline]
     fn advance_wheel(&mut self, entry: Entry) {
         self.tick = self.tick.max(Self::tick_of(entry));
@@ -217,8 +218,8 @@ mod tests {
     fn entry_just_beyond_wheel_does_not_wrap_around() {
         for tick in [16, 2_048] {
             for last in 1_020..1_030 {
-                // Each wheel holds one entry per tick, so the second entry at time zero overflows
-                // from the near wheel into the far one.
+                // A timing wheel holds only one entry per tick. Schedule two events at time zero,
+                // so that the second overflows from the queue's `near` wheel into its `far` wheel.
                 let instants = [0, 0, 500 * tick, last * tick].map(Instant);
                 let mut queue = Queue::new();
                 instants.iter().for_each(|at| queue.push(*at, ()));
@@ -229,9 +230,8 @@ mod tests {
 
     #[test]
     fn matches_a_sorted_list() {
-        // `spread` is how far ahead events are scheduled, in microseconds. The values include
-        // 16,384 (exactly the range of the near timing wheel) and values just beyond the range of
-        // each wheel.
+        // `spread` is how far ahead events are scheduled, in microseconds. The queue has two timing
+        // wheels, which reach about 16 ms and 2 s ahead, so include values around those boundaries.
         for (seed, spread) in
             (0..).zip([1, 40, 2_000, 16_384, 16_500, 40_000, 2_100_000, 9_000_000])
         {
@@ -240,8 +240,9 @@ mod tests {
             for made in 0..20_000_u64 {
                 let salt = mix(seed << 32 | made);
                 if salt % 100 < if made % 2_000 < 1_000 { 55 } else { 40 } {
-                    // Sometimes schedule an event earlier than the last one popped. The simulator
-                    // does this too, because popping a canceled timer does not advance its clock.
+                    // Sometimes schedule an event earlier than the last one popped. This also
+                    // happens in real runs: popping a canceled timer does not advance the
+                    // simulator's clock.
                     let back = if salt.is_multiple_of(7) { spread / 2 } else { 0 };
                     let at = Instant(now.saturating_sub(back) + mix(salt) % spread);
                     queue.push(at, made);

@@ -35,8 +35,9 @@ pub(crate) struct Envelope {
     pub identity: Identity,
     /// The event that delayed the message, if any.
     pub delayed_by: Option<EventId>,
-    /// Set if a gray failure delayed this request at its receiver. Holds the receiver's incarnation
-    /// number at that time, which reveals whether the receiver crashed during the delay.
+    /// Set if a gray fault delayed this request at its receiver. Holds the receiver's incarnation
+    /// number when the delay began. If that number has changed by the end of the delay, the
+    /// receiver crashed in between.
     pub delayed_in_incarnation: Option<u32>,
     /// The fault event that corrupted the message in transit, which a checksum can detect.
     pub corrupted_by: Option<EventId>,

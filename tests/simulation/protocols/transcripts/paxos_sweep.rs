@@ -98,7 +98,7 @@ impl Inspectable for MultiPaxos {
     }
 }
 
-/// Tracks the chosen values by inspecting disks.
+/// Tracks which values Paxos has chosen, by reading the accepted proposals from the nodes' disks.
 #[derive(Default)]
 struct DiskChecker {
     promised: BTreeMap<u16, Ballot>,

@@ -11,7 +11,7 @@ use super::stepped_cluster::SteppedCluster;
 
 const SEEDS: u64 = 300;
 const MOVES: u64 = 800;
-/// All requests use one key, which exposes stale reads.
+/// The key that all requests use. With a single key, every read can reveal a stale value.
 const KEY: u64 = 1;
 
 struct RandomRun {
@@ -121,8 +121,9 @@ impl RandomRun {
         if let Some(value) = value {
             self.cluster.request(&[node], call, Op::Write { key: KEY, value });
         } else {
-            // Give each read attempt a unique ID, so that its response is checked against the
-            // writes that were acknowledged before that attempt.
+            // Give each read attempt a unique ID, because `floors` is keyed by that ID. It records
+            // the last write acknowledged before the attempt, which the response must not be older
+            // than.
             let call = CallId { attempt: self.serial as u16, ..call };
             self.floors.insert(call, self.last_acked_index);
             self.cluster.request(&[node], call, Op::Read { key: KEY });

@@ -100,8 +100,9 @@ fn run_on<P: Scriptable>(
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<()> {
     match name {
-        // timeout NODE [NAME]: fires the node's oldest armed timer whose name contains NAME;
-        // without NAME, fires the timer that is waiting for a message
+        // timeout NODE [NAME]: fires the node's oldest armed timer whose name contains NAME.
+        // Without NAME, fires its oldest timeout for an expected message, such as an election
+        // timeout
         "timeout" => {
             let node = next_node(args)?;
             let timer = timer_of(cluster, node, args.next_pos().map(|name| name.value.as_str()))?;

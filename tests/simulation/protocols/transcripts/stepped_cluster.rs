@@ -425,7 +425,7 @@ impl<P: Scriptable> SteppedCluster<P> {
     }
 }
 
-/// Formats a run of similar protocol events as one line.
+/// Formats consecutive, similar protocol events as one transcript line.
 fn format_events<P: Scriptable>(node: u16, run: &[ProtocolEvent]) -> String {
     let epoch_word = P::EPOCH;
     match (&run[0], &run[run.len() - 1]) {
