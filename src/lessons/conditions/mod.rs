@@ -279,9 +279,8 @@ impl Predicate {
                 let matches = parts.iter().filter_map(|part| part.holds(look));
                 matches.min_by_key(|found| found.record)
             }
-            // `Not` holds when nothing matches, so it has no event to return. Use the earliest
-            // possible record, `look.since`, so that an enclosing `All`, which returns its latest
-            // match, picks a real event instead.
+            // `Not` has no event to return, so use the earliest record, `look.since`. An enclosing
+            // `All` returns its latest match, and will therefore pick a real event instead.
             Predicate::Not(part) => {
                 let holds = part.holds(look).is_none();
                 holds.then(|| Match { record: look.since, at: look.since_at, ..look.match_now() })

@@ -42,9 +42,8 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         return drawn;
     }
     buf.set_style(area, state.theme.ink(StyleRole::Text));
-    // Reserve rows at the bottom: one for the footer and one for the status message, which gets two
-    // on a narrow terminal. If the terminal is too short for that, the message covers the last row
-    // of the panes.
+    // Reserve one row at the bottom for the footer and one for the status message (two if the
+    // terminal is narrow). On a very short terminal, the message covers the panes' last row.
     let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
     let wanted = if is_narrow { 3 } else { 2 };
     let status_rows = (area.height - HEIGHT_MIN).min(wanted);
