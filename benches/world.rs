@@ -28,6 +28,7 @@ const ROUNDS: usize = 5;
 
 /// Duration, in simulated seconds, of the benchmark that imitates an interactive run.
 const LIVE_SECONDS: u64 = 20;
+/// Frames per simulated second in that benchmark.
 const FRAMES: u64 = 30;
 
 fn scenario() -> Scenario {

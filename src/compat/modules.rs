@@ -147,7 +147,7 @@ pub mod experiments {
     };
     pub use crate::experiments::mechanism_effects as remedies;
     pub use crate::experiments::parameter_sweep as sweep;
-    pub use crate::experiments::published_figures as published;
+    pub use crate::experiments::reference_values as published;
     pub use crate::experiments::studies::{
         commit_blocking, common_cause, flp, incident_what_ifs as outage, message_cost as messages,
         partition_divergence as divergence, phi_threshold as phi, raft_election,

@@ -10,7 +10,7 @@
 //! counts what happens. Formulas are shown for comparison and never feed into a measurement.
 //!
 //! To add an experiment, create a file in `studies/` and list it in `EXPERIMENTS`. Put reference
-//! figures and their source in `published_figures/`.
+//! figures and their source in `reference_values/`.
 
 #[cfg(feature = "terminal")]
 pub(crate) mod audit;
@@ -19,13 +19,13 @@ pub mod harness;
 pub mod matrix;
 pub mod mechanism_effects;
 pub mod parameter_sweep;
-pub mod published_figures;
+pub mod reference_values;
 pub mod studies;
 
 pub use harness::parameter::{Parameter, Settings};
 pub use harness::table::{Cell, Row};
 pub use harness::trials::Trials;
-pub use published_figures::Published;
+pub use reference_values::Published;
 use serde::Serialize;
 
 #[doc(hidden)]

@@ -11,8 +11,8 @@
 pub mod address;
 pub mod client;
 pub(crate) mod collections;
-pub(crate) mod display_names;
 pub mod dyn_world;
+pub(crate) mod event_and_timer_text;
 pub mod injection;
 pub(crate) mod kernel;
 pub mod model;

@@ -5,13 +5,13 @@ use faultlab::lab::{RunSource, decode};
 use faultlab::lessons::{LESSONS, read_lesson};
 use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::touch_buttons::Button;
-use faultlab::tui::app::{draw, controllers, touch_buttons};
+use faultlab::tui::app::{controllers, draw, touch_buttons};
 use faultlab::tui::export::html;
 use faultlab::tui::export::svg::Paper;
 use faultlab::tui::home::user_lessons::in_a_line;
 use faultlab::tui::input::{Code, Event, Held, Key, Mouse};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::screen_context::{Place, builtin_content};
+use faultlab::tui::screen_context::{OpenScreen, builtin_content};
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -117,7 +117,7 @@ impl Page {
     pub fn open(opened: StartupOptions) -> Page {
         storage::set_today(opened.today);
         let damaged = opened.kept.and_then(|kept| storage::merge_progress(&kept).err());
-        let mut options = Options { notice: damaged, ..shelf::options() };
+        let mut options = Options { notice: damaged, ..storage::options() };
         options.reduced_motion = opened.calm;
         options.theme = opened.theme.unwrap_or(options.theme);
         let state = State::new(Start::Home, options).expect("no keymap of one's own");
@@ -175,11 +175,11 @@ impl Page {
         if std::mem::take(&mut self.state.quit) {
             // A web page cannot quit, so go to the home screen instead. The run stays open and
             // nothing is lost, so the user is not asked to confirm.
-            if self.state.place == Place::Home {
+            if self.state.place == OpenScreen::Home {
                 self.state.say("this is the home screen; close the tab to quit");
             }
             (self.state.over, self.state.show, self.state.at_once) = (None, None, false);
-            self.state.place = Place::Home;
+            self.state.place = OpenScreen::Home;
         }
     }
 
@@ -261,7 +261,8 @@ impl Page {
             theme: state.theme.name.clone(),
             busy: state.is_busy(),
             cursor: state.drawn.cursor.map(|at| (at.x, at.y)),
-            panes: state.lab.as_ref().is_some_and(|lab| lab.details) && state.place == Place::Lab,
+            panes: state.lab.as_ref().is_some_and(|lab| lab.details)
+                && state.place == OpenScreen::Lab,
             talk: state.show.is_some(),
             says: draw::aloud(state),
             buttons: are_new.then(|| {

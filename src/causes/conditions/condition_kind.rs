@@ -247,7 +247,8 @@ pub(crate) enum ExplainedFailures {
 /// The priority with which a contributing condition is listed in an explanation, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Importance {
-    /// The condition shows which rule or assumption of the protocol led to the failure.
+    /// The decisive condition: it names the protocol rule or the broken assumption behind the
+    /// failure.
     Key,
     /// The condition shows how the fault's effects propagated.
     Supporting,

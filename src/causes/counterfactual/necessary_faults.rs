@@ -153,8 +153,8 @@ mod tests {
         (1..=count).map(|k| (FaultId(k), STRONG)).collect()
     }
 
-    /// Runs `decide` on faults 1 to `count` and returns the causes. `comes` is a mock rerun that
-    /// returns whether the finding occurs. Its argument tells it whether a given fault is present.
+    /// Returns which of the faults 1 to `count` are causes. `comes(is_present)` mocks a rerun with
+    /// the faults for which `is_present(id)` is true, and returns whether the finding occurs.
     fn causes(count: u32, comes: impl Fn(&dyn Fn(u32) -> bool) -> bool) -> Vec<(u32, Confirmed)> {
         let ask = |gone: &BTreeSet<FaultId>| {
             let there = comes(&|k| !gone.contains(&FaultId(k)));

@@ -6,7 +6,7 @@ use crate::lab::Scenario;
 use crate::lab::scenario::overrides;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::display_names;
-use crate::sim::display_names::{format_thousands, join_with_and};
+use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 
 /// Writes one setting as a command-line argument, quoted for a shell if necessary.
 fn argument((name, value): (&str, &str)) -> String {

@@ -14,7 +14,7 @@ use crate::lab::Session;
 use crate::mechanisms;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::format_count;
-pub(super) use crate::sim::display_names::join_with_and;
+pub(super) use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{FaultId, Instant, Rate};
 
 /// Maximum number of lines in the text of a fault → error → failure chain.

@@ -64,7 +64,8 @@ struct Reached {
 /// The backward slice of a finding: the trace records and faults that causally precede it.
 #[derive(Clone, Debug, Default)]
 pub struct Slice {
-    /// The candidate faults, ordered by strength and then by path length.
+    /// The candidate faults, those with the strongest evidence first. Ties go to the shorter causal
+    /// path.
     pub proposals: Vec<Proposal>,
     reached: BTreeMap<EventId, Reached>,
 }

@@ -9,8 +9,8 @@ use serde::Serialize;
 
 use crate::cli::output::multi_seed_summary::Summary;
 use crate::cli::output::run_json::Outcome;
-use crate::cli::output::service_graph::Internals;
-use crate::cli::output::service_graph::service_levels_json::Levels;
+use crate::cli::output::service_metrics::Internals;
+use crate::cli::output::service_metrics::service_levels_json::Levels;
 use crate::cli::output::trace_json;
 use crate::cli::report::{Report, Source};
 use crate::cli::resolve_run_argument::RunSource;

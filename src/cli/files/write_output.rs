@@ -63,7 +63,8 @@ mod stream {
     /// Folders that list a process's open file descriptors by number.
     const FD_DIRECTORIES: [&str; 2] = ["/dev/fd", "/proc/self/fd"];
 
-    /// Returns a handle to the open stream that `path` refers to, or `None` if it refers to none.
+    /// If `path` names a stream that this process already has open, such as `/dev/stdout`, returns
+    /// a handle to it.
     pub fn open(path: &Path) -> Option<io::Result<File>> {
         let named = fs::metadata(path).ok()?;
         let own = [duplicate_fd(&io::stdout()), duplicate_fd(&io::stderr())].into_iter().flatten();

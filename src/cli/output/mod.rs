@@ -9,6 +9,6 @@ pub(crate) mod talk_handout;
 
 pub(crate) mod multi_seed_summary;
 pub(crate) mod run_json;
-pub(crate) mod service_graph;
+pub(crate) mod service_metrics;
 pub(crate) mod text_layout;
 pub(crate) mod trace_json;

@@ -6,8 +6,8 @@ use std::fmt::{self, Display};
 
 use serde_json::{Value, json};
 
-use super::service_graph::service_level_tables::objective_name;
-use super::service_graph::service_levels_json;
+use super::service_metrics::service_level_tables::objective_name;
+use super::service_metrics::service_levels_json;
 use super::text_layout::{count, definitions, paragraph, table, wrap_hanging};
 use crate::cli::run_seeds::SeedResult;
 use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use unicode_width::UnicodeWidthStr;
 
-pub(crate) use crate::sim::display_names::{format_thousands, join_with_and};
+pub(crate) use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::tui::widgets::split_long_words::fragments;
 pub(crate) use crate::tui::widgets::styled_row::padded;
 

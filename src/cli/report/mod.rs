@@ -6,9 +6,9 @@
 mod collect_run_data;
 mod count_impact;
 mod describe_faults;
-mod footnotes;
 mod format_times_and_ids;
 mod group_violations;
+mod harmless_faults_and_errors;
 mod incident_section;
 mod incorrect_reads;
 mod passed_checks;

@@ -2,7 +2,7 @@
 
 use super::Note;
 use super::collect_run_data::Request;
-use super::footnotes::NAMED_MAX;
+use super::harmless_faults_and_errors::NAMED_MAX;
 use super::incident_section::ReportContext;
 use super::service_summary::Services;
 use crate::experiments::harness::request_counts::RequestOutcome;

@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::format_times_and_ids::reformat_times_and_ids;
 use super::service_summary::Services;
 use super::{Expectations, IncidentSection, Report, Requests, Stage, TimelineEntry};
-use crate::cli::output::service_graph::{levels_chart, service_level_tables};
+use crate::cli::output::service_metrics::{levels_chart, service_level_tables};
 use crate::cli::output::text_layout::{WIDTH, format_thousands, paragraph, wrap_hanging};
 use crate::oracles::finding::format_over_bound;
 

@@ -20,7 +20,7 @@ pub(crate) enum FaultKind {
     Hang,
     /// Every request takes this much longer.
     Slowdown(Span),
-    /// This fraction of requests fails at once.
+    /// This fraction of requests immediately returns an error.
     Errors(Rate),
     /// One instance disappears without refusing connections.
     ReplicaLoss,

@@ -2,7 +2,7 @@
 
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::sim::Span;
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 
 /// Maximum number of steps in a range that has no explicit step.
 const DEFAULT_STEPS_MAX: i64 = 12;

@@ -111,9 +111,9 @@ impl Difference {
         let worse = pairs.iter().filter(|pair| raises(pair, 25)).count();
         let with = pairs.iter().map(|pair| values(pair).0).sum();
         let without = pairs.iter().map(|pair| values(pair).1).sum();
-        // A mechanism may help or hurt under only one variant of a failure class. Too few pairs of
-        // runs would then show the effect overall. So also accept the effect if one variant has at
-        // least two pairs, and each of its pairs shows a change of over 75%.
+        // An effect that is limited to one fault variant is diluted in the total. So also accept it
+        // if a variant has at least two pairs of runs (mechanism on and off), and the measured
+        // value differs by over 75% in each pair.
         let in_one_variant = |differs: &dyn Fn(&Pair, u64) -> bool| {
             pairs.iter().any(|first| {
                 let mut same = pairs.iter().filter(|pair| pair.variant == first.variant);

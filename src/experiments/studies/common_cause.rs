@@ -8,7 +8,7 @@
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
 use crate::experiments::harness::statistics::share;
 use crate::experiments::harness::table::{Cell, Row};
-use crate::experiments::published_figures::{Published, common_cause as published};
+use crate::experiments::reference_values::{Published, common_cause as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::scenario::PlannedFault;

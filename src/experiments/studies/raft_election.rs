@@ -14,7 +14,7 @@ use crate::experiments::harness::idle_client::Silent;
 use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings};
 use crate::experiments::harness::statistics::Sample;
 use crate::experiments::harness::table::{Cell, Row};
-use crate::experiments::published_figures::{Published, raft_election as published};
+use crate::experiments::reference_values::{Published, raft_election as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::raft::{Raft, RaftSpec};
 use crate::sim::model::disk::DiskSpec;

@@ -9,7 +9,7 @@
 
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
 use crate::experiments::harness::table::{Cell, Row};
-use crate::experiments::published_figures::{Published, rumour as published};
+use crate::experiments::reference_values::{Published, rumour as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::gossip::{ExchangeDirection, Gossip, GossipSpec};
 use crate::sim::model::disk::DiskSpec;

@@ -12,7 +12,7 @@ use crate::experiments::harness::idle_client::Silent;
 use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings, written};
 use crate::experiments::harness::statistics::share;
 use crate::experiments::harness::table::{Cell, Row};
-use crate::experiments::published_figures::{Published, split_vote as published};
+use crate::experiments::reference_values::{Published, split_vote as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::raft::{Raft, RaftSpec};
 use crate::sim::model::disk::DiskSpec;

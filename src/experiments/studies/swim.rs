@@ -7,7 +7,7 @@
 use crate::experiments::harness::idle_client::Silent;
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
 use crate::experiments::harness::table::{Cell, Row};
-use crate::experiments::published_figures::{Published, swim as published};
+use crate::experiments::reference_values::{Published, swim as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::swim::{Health, Swim, SwimSpec};
 use crate::sim::model::disk::DiskSpec;

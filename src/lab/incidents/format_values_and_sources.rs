@@ -7,7 +7,7 @@ use super::format::{
 };
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Instant;
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 
 /// A segment of a text template: literal text or a placeholder.
 pub(super) enum TemplateSegment<'a> {

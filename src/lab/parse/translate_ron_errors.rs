@@ -4,7 +4,7 @@ use ron::Error;
 
 use crate::protocols::mesh::renamed_fields;
 use crate::sim::Address;
-use crate::sim::display_names::join_with_and;
+use crate::sim::event_and_timer_text::join_with_and;
 
 /// The "expected …" part of the error message for a value that should have been a string.
 pub(crate) const EXPECTED_STRING: &str = "text in quotes";

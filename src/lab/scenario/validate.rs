@@ -12,7 +12,7 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::oracles::{ORACLES, Severity};
 use crate::protocols::{ProtocolSpec, TIMER_MIN};
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{Span, SpanRange};
 use crate::workloads::health_monitor::MONITORS_MAX;
 use crate::workloads::{RegisterSpec, RetrySpec, WorkloadSpec};

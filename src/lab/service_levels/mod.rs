@@ -11,7 +11,9 @@ mod stats;
 
 use std::ops::Range;
 
-pub(crate) use objectives::{Indicator, ObjectiveResult, REQUESTS_MIN, Status, Value};
+#[cfg(feature = "terminal")]
+pub(crate) use objectives::REQUESTS_MIN;
+pub(crate) use objectives::{Indicator, ObjectiveResult, Status, Value};
 pub(crate) use recorder::Recorder;
 pub(crate) use recovery::Recovery;
 pub(crate) use stats::{Stats, percentile};

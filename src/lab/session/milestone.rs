@@ -262,8 +262,8 @@ impl Milestone {
         found
     }
 
-    /// Returns the milestone for a finding that an oracle raised. Returns `None` for any other
-    /// signal, and for a repeated anomaly about the same node.
+    /// Creates a timeline marker if an oracle's `signal` reports a new finding. Returns `None` if
+    /// it repeats a tolerated error, such as a false suspicion, that was just marked for that node.
     pub(super) fn of_signal(
         signal: &Signal,
         moves: u64,

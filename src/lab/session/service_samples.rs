@@ -13,7 +13,7 @@ use super::track_service_calls::CallMeter;
 use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::ServiceGraph;
-use crate::sim::display_names::{
+use crate::sim::event_and_timer_text::{
     COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING_UP,
     RESTORING, STOPPED,
 };

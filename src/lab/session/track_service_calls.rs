@@ -16,8 +16,8 @@ use crate::sim::{
 const BUCKET: Span = Span::millis(100);
 /// The period over which calls are counted.
 const WINDOW: Span = Span::secs(2);
-/// The longer period over which calls are counted if traffic is low: at most `RARE_MAX` calls in
-/// this period. With so few calls, statistics over the normal `WINDOW` would flicker.
+/// Replaces `WINDOW` when traffic is low, so that statistics do not flicker. Traffic is low if this
+/// period has at most `RARE_MAX` calls.
 const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);
 const RARE_MAX: u32 = 30;
 /// Calls to a service count as stalled if one of them has been waiting this long, and no call has

@@ -3,7 +3,7 @@
 
 use super::service_events;
 use super::trace_record::describe;
-use crate::sim::display_names::timer_title;
+use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{
     Address, ClientReport, EventKind, MessageSummary, ProtocolEvent, Record, Role, Terminology,
 };

@@ -9,7 +9,7 @@ use crate::lab::session::Session;
 pub use crate::lab::session::command::asked_for;
 use crate::lab::session::command::{Fault, FaultStatus};
 use crate::oracles::finding::{format_count, format_exact};
-use crate::sim::display_names::join_with_and;
+use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Content, CorruptionSite, CrashDurability, LieKind, Rate, Span};
 use crate::{faults, mechanisms};
 

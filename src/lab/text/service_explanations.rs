@@ -6,7 +6,7 @@
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::protocols::mesh::config_value_types::ServiceTime;
 use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
-use crate::sim::display_names::{format_thousands, join_with_and};
+use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
 /// A caller and a callee in a service graph, for describing the calls between them.

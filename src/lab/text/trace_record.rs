@@ -5,7 +5,7 @@ use super::fault_descriptions::{asked_for, contained, remark};
 use super::{client_reports, fault_primitives, message_label, service_events};
 use crate::mechanisms;
 use crate::oracles::finding::format_count;
-use crate::sim::display_names::{note_text, timer_title};
+use crate::sim::event_and_timer_text::{note_text, timer_title};
 use crate::sim::{
     Address, CallId, ClientReport, DropReason, EventKind, MessageClass, MessageSummary,
     ProcessState, ProtocolEvent, Record, Span, StoredVersion, Terminology,

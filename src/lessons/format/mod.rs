@@ -321,8 +321,8 @@ impl Tag {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Label {
-    /// Name of this lesson step. Later steps use it to refer to the event that the learner
-    /// classified.
+    /// Name by which later lesson steps refer to the event that the learner labels in this step as
+    /// a fault, an error or a failure.
     pub name: String,
     /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
     /// from where that one ended.

@@ -8,7 +8,7 @@ use crate::lab::Scenario;
 use crate::lab::text::durations::instant;
 use crate::lessons::conditions::{Match, NamedEvents};
 use crate::sim::Span;
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 
 /// An attribute of an event that a placeholder can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
 use crate::oracles::Signal;
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{Instant, ProcessState, Span};
 
 /// The label and value of a lesson metric, such as the number of elections, in one run.

@@ -7,7 +7,7 @@
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::progress::message_backlog::VIOLATIONS;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::display_names::note_text;
+use crate::sim::event_and_timer_text::note_text;
 use crate::sim::protocol::trace_events::LOCKED_OUT;
 use crate::sim::{Address, EventKind, ProcessState, ProtocolEvent, Record};
 

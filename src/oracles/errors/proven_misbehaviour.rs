@@ -47,7 +47,7 @@ impl Oracle for ProvenMisbehaviour {
         };
         let Some(who) = record.who else { return };
         if self.accused.insert(culprit) {
-            let proof = crate::sim::display_names::note_text(proof);
+            let proof = crate::sim::event_and_timer_text::note_text(proof);
             let text = format!("{who} has evidence against {culprit}: {proof} at height {slot}");
             out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
         }

@@ -5,7 +5,7 @@
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::display_names::{BACKLOG, DEAD_LETTERS};
+use crate::sim::event_and_timer_text::{BACKLOG, DEAD_LETTERS};
 use crate::sim::{Address, EventKind, Instant, ProtocolEvent, Record};
 
 pub(crate) static KIND: Kind = Kind {

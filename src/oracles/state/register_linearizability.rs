@@ -198,9 +198,9 @@ impl Register {
         self.zones.push(Zone { value, first, last });
     }
 
-    /// Checks whether `zone` overlaps or lies within an earlier forward zone (an interval
-    /// throughout which the register must have held another value). Forward zones are disjoint, so
-    /// only the last one that starts before `zone` needs checking.
+    /// Fails if `zone`, the time interval of one value, conflicts with an earlier interval in which
+    /// the register must have held a different value (a forward zone). Forward zones are disjoint,
+    /// so only the latest needs checking.
     fn check_earlier_zones(&self, zone: &Zone) -> Result<(), Violation> {
         let begins = zone.last.invoked_at.min(zone.first.responded_at);
         match self.forward_zones.get_prev(&begins).and_then(|(_, other)| self.zones.get(*other)) {

@@ -12,7 +12,7 @@ use super::instance::state::WorkOrigin;
 use super::message::Message;
 use super::resolved_graph::ResolvedService;
 use crate::sim::ProtocolEvent;
-use crate::sim::display_names::OUTAGE_NOTICED;
+use crate::sim::event_and_timer_text::OUTAGE_NOTICED;
 use crate::sim::protocol::trace_events::LOCKED_OUT;
 
 impl Step<'_> {

@@ -14,7 +14,7 @@ use super::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::MessageClass;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
-use crate::sim::display_names::DISCONNECTED;
+use crate::sim::event_and_timer_text::DISCONNECTED;
 use crate::sim::model::node_runtime_state::ArmedTimer;
 use crate::sim::protocol::service_events::{CallEvent, InstanceEvent};
 use crate::sim::protocol::trace_events::ProtocolEvent;

@@ -211,8 +211,8 @@ pub enum ProtocolEvent {
         /// `true` for commit, `false` for abort.
         commit: bool,
     },
-    /// In primary-backup replication, the node replaced or updated its data with state from a
-    /// primary. That primary may be the node itself.
+    /// Primary-backup: the node stored new data, either its own as primary or data that the primary
+    /// sent.
     Stored {
         /// The epoch of the primary that produced the state.
         epoch: u64,

@@ -15,7 +15,7 @@ use crate::experiments::mechanism_effects::{
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::mechanisms;
 use crate::sim::Span;
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 use crate::tui::input::action::Arrow;
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::paragraphs::{Prose, split_top};

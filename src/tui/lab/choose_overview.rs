@@ -17,7 +17,7 @@ use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 
-/// Whose point of view the screen shows: a node's, a client's or a monitor's. The screen then hides
+/// The node, client or monitor whose point of view the screen shows. The screen then hides
 /// everything that this observer cannot know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Viewpoint {

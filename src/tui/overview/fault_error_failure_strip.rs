@@ -120,9 +120,8 @@ fn fault_column(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width:
     let is_short = name.width() <= usize::from(width);
     let variant = if is_short { "" } else { faults::variant(spec).title() };
     let short = if is_short { "" } else { fault_descriptions::mark(spec) };
-    // `is_implied` means that the fault's subtype name can be omitted to save space. This holds for
-    // an active crash-recovery with a durable disk, which the text "restarts in …" already
-    // identifies.
+    // While the node is down, "restarts in …" already implies a crash-recovery with a durable disk,
+    // so the name of the fault variant can be omitted to save space.
     let is_plain = matches!(spec, FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. });
     let is_implied = is_plain && shown_fault.stage == FaultStatus::Active;
     let is_other = |(fault, stage): &&(Fault, FaultStatus)| {

@@ -5,7 +5,7 @@ use crate::lab::session::request_log::Status;
 use crate::lab::{Incident, Session, incidents};
 use crate::oracles::Severity;
 use crate::sim::Instant;
-use crate::sim::display_names::format_thousands;
+use crate::sim::event_and_timer_text::format_thousands;
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::Row;

@@ -11,7 +11,7 @@ use crate::lab::Session;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::message_label;
 use crate::oracles::{Severity, Signal, State, Verdict, display_names};
-use crate::sim::display_names::timer_title;
+use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
 use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::event_glyphs::{life_mark, role_mark};

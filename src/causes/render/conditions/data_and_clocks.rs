@@ -7,7 +7,7 @@ use crate::lab::text::fault_descriptions::remark;
 use crate::oracles::finding::format_exact;
 use crate::oracles::finding_facts::Request;
 use crate::sim::Span;
-use crate::sim::display_names::note_text;
+use crate::sim::event_and_timer_text::note_text;
 
 pub(super) const SENTENCES: &[SentenceWriter] = &[storage_sentence, transaction_sentence];
 

@@ -5,7 +5,7 @@ use crate::causes::conditions::cluster_state::{Impairment, Trigger};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::lab::scenario::{FailureDetection, QuorumRule};
 use crate::oracles::finding::format_exact;
-use crate::sim::display_names::{join_with_and, timer_title};
+use crate::sim::event_and_timer_text::{join_with_and, timer_title};
 use crate::sim::{Address, Role};
 
 pub(super) const SENTENCES: &[SentenceWriter] =

@@ -11,7 +11,7 @@ use crate::causes::conditions::select_relevant::Step;
 use crate::lab::text::{message_label, service_explanations};
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::client::ANSWER;
-use crate::sim::display_names::{format_thousands, join_with_and};
+use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, CorruptionSite, DropReason, LieKind, Span};
 
 pub(super) const SENTENCES: &[SentenceWriter] =

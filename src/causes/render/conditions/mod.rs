@@ -15,7 +15,7 @@ use crate::lab::text::service_explanations::Edge;
 use crate::oracles::errors::false_suspicion;
 use crate::oracles::finding::format_exact;
 use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::display_names::{format_thousands, join_with_and};
+use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, Terminology};
 
 /// Maximum number of nodes listed by name. The rest are counted.

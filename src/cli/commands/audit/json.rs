@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::findings_text::{caller_and_callee, settings};
 use super::{fault_id, service};
-use crate::cli::output::service_graph::service_levels_json::{judgement, stats};
+use crate::cli::output::service_metrics::service_levels_json::{judgement, stats};
 use crate::experiments::audit::{Audit, FaultKind, FaultResult, Fix, SearchResult};
 use crate::lab::service_levels::{GroupServiceLevel, ObjectiveResult, Recovery};
 use crate::lab::{Replay, Session};

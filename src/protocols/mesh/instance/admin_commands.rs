@@ -8,7 +8,7 @@ use std::mem;
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Answer, CommandSpec, Kind, Mesh, Message, Timer};
-use crate::sim::display_names::{COMMAND_ABORTED, COMMAND_REJECTED, DISCONNECTED, STOPPED};
+use crate::sim::event_and_timer_text::{COMMAND_ABORTED, COMMAND_REJECTED, DISCONNECTED, STOPPED};
 use crate::sim::{Address, Event, ProtocolEvent, Span};
 
 impl Step<'_> {

@@ -3,7 +3,7 @@
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Answer, Stale, Timer};
-use crate::sim::display_names::{COLD_CACHE, STALE_CACHE};
+use crate::sim::event_and_timer_text::{COLD_CACHE, STALE_CACHE};
 use crate::sim::{Instant, ProtocolEvent, Span};
 
 /// Number of times that a cache is revalidated within one time to live (TTL).

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Message, NeedSpec};
-use crate::sim::display_names::AT_CONNECTION_LIMIT;
+use crate::sim::event_and_timer_text::AT_CONNECTION_LIMIT;
 use crate::sim::{Address, Instant, ProtocolEvent, Span};
 
 /// The default time after which a pool closes an idle connection, as in `HikariCP`.

@@ -11,7 +11,7 @@ use super::Step;
 use super::durable_state::{DiskContents, DiskWrite};
 use super::state::{Request, WorkOrigin};
 use crate::protocols::mesh::{Answer, Kind, ResolvedService, Timer};
-use crate::sim::display_names::{BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, REDELIVERING};
+use crate::sim::event_and_timer_text::{BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, REDELIVERING};
 use crate::sim::{CallEvent, CallFailure, Instant, ProtocolEvent, Span};
 
 /// Delay before the queue retries a message that no consumer was available to receive.

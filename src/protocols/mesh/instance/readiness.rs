@@ -4,7 +4,7 @@ use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::Message;
 
-use crate::sim::display_names::{RAMPING_UP, SELF_UNHEALTHY};
+use crate::sim::event_and_timer_text::{RAMPING_UP, SELF_UNHEALTHY};
 use crate::sim::rng::mix;
 use crate::sim::{Instant, ProtocolEvent, Span};
 

@@ -12,7 +12,7 @@ use super::spec::{MeshSpec, NeedSpec, PartSpec, RepairsSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_mesh_validate::*;
 use crate::protocols::InvalidSetting;
-use crate::sim::display_names::{format_thousands, join_with_and};
+use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, Span};
 
 /// Maximum length of a name in a service graph file, in characters.

@@ -13,7 +13,7 @@ use crate::causes::{CauseAnalysis, Chain, Progress, explain_pending_request};
 use crate::lab::text::message_label;
 use crate::oracles::finding_facts;
 use crate::sim::Instant;
-use crate::sim::display_names::join_with_and;
+use crate::sim::event_and_timer_text::join_with_and;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;

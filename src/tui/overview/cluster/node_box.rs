@@ -12,7 +12,7 @@ use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::Subject;
 use crate::oracles::finding::format_count;
-use crate::sim::display_names::timer_title;
+use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::error_and_failure_types::{BACKLOG_MIN, FaultEffect};
 use crate::tui::overview::summary::quorum_counts::Votes;

@@ -1,8 +1,8 @@
 //! The captions to the right of the sequence diagram's rows. A caption may be about 26 columns
 //! wide, or 19 if its row also shows a vote count.
 
+use super::build_rows::Message;
 use super::quorum_counts::QuorumReached;
-use super::rows::Message;
 use crate::lab::text::{diagram_captions, message_label};
 use crate::sim::client::CALL;
 use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role, Terminology};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
+use super::build_rows::RowContent;
 use super::node_states::{NodeState, StateHistory};
-use super::rows::RowContent;
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
 use crate::sim::{Address, WorldSnapshot};

@@ -1,21 +1,21 @@
 //! The sequence diagram: a lifeline for each node and for the clients, with time running downwards
 //! and each message as a labelled arrow.
 //!
-//! `trace_window` reads part of the trace, `rows` turns it into rows, `row_priority` ranks them,
-//! `quorum_counts` counts votes and acknowledgements, and `select_rows` chooses the rows that fit.
-//! `columns` positions the lifelines, `node_states` tracks process state and leadership, `captions`
-//! provides the text on the right, and `paint` draws.
+//! `trace_window` reads part of the trace, `build_rows` turns it into rows, `row_priority` ranks
+//! them, `quorum_counts` counts votes and acknowledgements, and `select_rows` chooses the rows that
+//! fit. `columns` positions the lifelines, `node_states` tracks process state and leadership,
+//! `captions` provides the text on the right, and `paint` draws.
 //!
 //! The diagram keeps no state. It shows the selected event if there is one, and otherwise follows
 //! the run.
 
+mod build_rows;
 mod captions;
 mod columns;
 mod node_states;
 mod paint;
 mod quorum_counts;
 mod row_priority;
-mod rows;
 mod select_rows;
 #[cfg(test)]
 mod tests;
@@ -64,10 +64,10 @@ fn draw_window(
         return;
     }
     let history = StateHistory::read(window);
-    let paths = rows::read_message_paths(window);
-    let diagram_rows = rows::build_rows(window, &paths, &history);
+    let paths = build_rows::read_message_paths(window);
+    let diagram_rows = build_rows::build_rows(window, &paths, &history);
     let rows = usize::from(area.height - HEADER_HEIGHT);
-    let find = |id: Option<EventId>| id.and_then(|id| rows::find(&diagram_rows, id));
+    let find = |id: Option<EventId>| id.and_then(|id| build_rows::find(&diagram_rows, id));
     let (selected, opened) = (find(options.event), find(opened));
     let page = Page::new(window, &diagram_rows, rows);
     let View { lines, above, below } = select_rows::view(window, page, selected, opened);

@@ -4,11 +4,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
+use super::build_rows::{DiagramRow, Message, RowContent};
 use super::captions;
 use super::columns::{Column, Columns};
 use super::node_states::StateHistory;
 use super::quorum_counts::QuorumCount;
-use super::rows::{DiagramRow, Message, RowContent};
 use super::select_rows::{Line, is_crash};
 use super::trace_window::TraceWindow;
 use crate::lab::text::message_label;

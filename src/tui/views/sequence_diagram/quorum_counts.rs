@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::build_rows::{DiagramRow, Message, Reaction, RowContent, reactions};
 use super::row_priority::Priority;
-use super::rows::{DiagramRow, Message, Reaction, RowContent, reactions};
 use super::trace_window::TraceWindow;
 use crate::lab::trace_queries::pair_sends_and_deliveries::End;
 use crate::sim::{Address, MessageSummary};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use super::build_rows::Message;
 use super::node_states::StateHistory;
-use super::rows::Message;
 use super::trace_window::TraceWindow;
 use crate::sim::client::CALL;
 use crate::sim::{

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::build_rows::{DiagramRow, RowContent};
 use super::row_priority::Priority;
-use super::rows::{DiagramRow, RowContent};
 use super::trace_window::TraceWindow;
 use crate::sim::client::ANSWER;
 use crate::sim::{ClientReport, EventId, EventKind, Instant, ProcessState, Record, Span};

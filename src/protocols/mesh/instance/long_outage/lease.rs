@@ -8,7 +8,7 @@ use crate::protocols::mesh::Timer;
 use crate::protocols::mesh::instance::Step;
 use crate::protocols::mesh::instance::state::WorkOrigin;
 use crate::sim::Span;
-use crate::sim::display_names::NO_LEASE;
+use crate::sim::event_and_timer_text::NO_LEASE;
 
 /// Maximum number of times that the delay between lease renewal attempts doubles, so that the delay
 /// fits in 64 bits.

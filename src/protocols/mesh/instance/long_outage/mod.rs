@@ -8,7 +8,7 @@ mod staged_updates;
 
 use super::Step;
 use crate::protocols::mesh::Answer;
-use crate::sim::display_names::{CRASH_LOOP, DEMOTED, LAGGING, NO_LEASE, PAUSED};
+use crate::sim::event_and_timer_text::{CRASH_LOOP, DEMOTED, LAGGING, NO_LEASE, PAUSED};
 use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary, ProtocolEvent};
 
 /// A message for replication, an update rollout or an operator's action.

@@ -6,7 +6,7 @@
 use super::{Control, RecoveryTimer};
 use crate::protocols::mesh::instance::Step;
 use crate::protocols::mesh::{Action, ActionSpec, DiskWrite, Message, Timer};
-use crate::sim::display_names::{CRASH_LOOP, DIVERGED, PAUSED, RESTORING};
+use crate::sim::event_and_timer_text::{CRASH_LOOP, DIVERGED, PAUSED, RESTORING};
 use crate::sim::{Address, InstanceEvent, Instant, Span};
 
 /// How far a team of operators has got through its scripted incident response.

@@ -9,7 +9,7 @@ use super::Control;
 use super::RecoveryTimer::{Failover, Replicate};
 use crate::protocols::mesh::instance::Step;
 use crate::protocols::mesh::{Message, ReplicaSpec, Timer};
-use crate::sim::display_names::{DEMOTED, DIVERGED, LAGGING};
+use crate::sim::event_and_timer_text::{DEMOTED, DIVERGED, LAGGING};
 use crate::sim::{Address, InstanceEvent, Instant, Span};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

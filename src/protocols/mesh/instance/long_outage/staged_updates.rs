@@ -9,7 +9,7 @@ use super::Control;
 use super::RecoveryTimer::{Poll, Release};
 use crate::protocols::mesh::instance::Step;
 use crate::protocols::mesh::{DiskWrite, Message, Timer};
-use crate::sim::display_names::CRASH_LOOP;
+use crate::sim::event_and_timer_text::CRASH_LOOP;
 use crate::sim::{Address, InstanceEvent, Span};
 
 /// The progress of an update's rollout, as tracked by the service that publishes it.
