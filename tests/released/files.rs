@@ -1,6 +1,6 @@
 //! Files, as a tool beside the program reads and writes them.
 
-use faultlab::files::{self, ReadResult};
+use faultlab::files::{self, Kept};
 use faultlab::lessons::Progress;
 
 #[test]
@@ -8,21 +8,18 @@ fn a_file_is_written_whole_and_what_is_damaged_is_set_aside() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let path = folder.path().join("deep/progress.json");
     assert!(files::read_if_there(&path, 100).is_ok_and(|found| found.is_none()));
-    assert!(matches!(files::read_kept(&path, Progress::read), ReadResult::Nothing));
+    assert!(matches!(files::read_kept(&path, Progress::read), Kept::Nothing));
     files::write(&path, &Progress::default().write()).expect("it can be written");
-    assert!(matches!(files::read_kept(&path, Progress::read), ReadResult::Read(_)));
+    assert!(matches!(files::read_kept(&path, Progress::read), Kept::Read(_)));
     assert!(files::read(&path, 3).is_err_and(|error| error.to_string().contains("3 bytes")));
     assert_eq!(files::read_bytes(&path, 1).map(|bytes| bytes.len()).ok(), Some(2));
 
     files::write(&path, "{").expect("it can be written");
-    let ReadResult::Damaged(line) = files::read_kept(&path, Progress::read) else {
+    let Kept::Damaged(line) = files::read_kept(&path, Progress::read) else {
         panic!("half a file is damaged");
     };
     assert!(line.contains("progress.json"), "{line}");
-    assert!(
-        matches!(files::read_kept(&path, Progress::read), ReadResult::Nothing),
-        "it stands aside"
-    );
+    assert!(matches!(files::read_kept(&path, Progress::read), Kept::Nothing), "it stands aside");
 }
 
 #[test]

@@ -78,7 +78,7 @@ fn a_lesson_is_led_through_step_by_step_and_taken_up_later() {
     assert!(tutor.make(&mut run, stop).is_err(), "first one predicts");
     tutor.step(&mut run, Input::Digit(2)).expect("an answer");
     tutor.step(&mut run, Input::Digit(3)).expect("how sure");
-    assert_eq!((tutor.step_index(), tutor.screen(&run).kind), (2, "do"));
+    assert_eq!((tutor.at(), tutor.screen(&run).kind), (2, "do"));
 
     let mut progress = Progress::default();
     progress.lessons.insert("mine".to_owned(), tutor.progress(&run));
@@ -86,7 +86,7 @@ fn a_lesson_is_led_through_step_by_step_and_taken_up_later() {
     let kept = read.lessons.remove("mine").expect("it was put in");
     assert_eq!(kept.answers["guess"].misconception.as_deref(), Some("every node is needed"));
     let (mut again, mut run) = Tutor::resume(lesson, kept);
-    assert_eq!(again.step_index(), 2);
+    assert_eq!(again.at(), 2);
     again.step(&mut run, Input::Skip).expect("it is shown how");
     assert!(again.is_closed() && !again.is_missed());
 }

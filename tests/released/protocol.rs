@@ -4,9 +4,9 @@ use faultlab::oracles::{Bounds, Panel, Signal, State};
 use faultlab::sim::disk::DiskSpec;
 use faultlab::sim::{
     Address, CallId, Client, ClientEvent, ClientNote, ClientOutbox, ClientTimer, Cue, Detail,
-    Event, FaultId, Glance, Input, Instant, Keep, Latency, Lever, LinkImpairment, MessageKind,
-    Mood, Nature, Network, Note, Op, Outbox, Outcome, Plan, Protocol, Rate, Report, Role, Service,
-    Setup, Sim, Span, Tape, Ticket, TimerKind, Topology, What, Whom, World,
+    Event, Fate, FaultId, Glance, Input, Instant, Keep, Latency, Lever, MessageKind, Mood, Nature,
+    Network, Note, Op, Outbox, Outcome, Plan, Protocol, Rate, Report, Role, Service, Setup, Sim,
+    Span, Tape, Ticket, TimerKind, Topology, What, Whom, World,
 };
 
 /// The lowest node that is heard leads, and tells the others what clients write. It is wrong on
@@ -224,7 +224,7 @@ fn a_lever_breaks_it_and_the_oracles_see_it() {
     let [alone, others] = [vec![1], vec![2, 3]]
         .map(|nodes| Whom::Only(nodes.into_iter().map(Address::Node).collect()));
     let cut = |from: &Whom, to: &Whom| {
-        let fate = LinkImpairment { loss: Rate::ALWAYS, ..LinkImpairment::default() };
+        let fate = Fate { loss: Rate::ALWAYS, ..Fate::default() };
         (Cue::NOW, Lever::Link { from: from.clone(), to: to.clone(), fate })
     };
     let plan = Plan { steps: vec![cut(&alone, &others), cut(&others, &alone)], ..Plan::default() };

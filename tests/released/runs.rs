@@ -96,7 +96,7 @@ fn a_leader_that_stops_has_a_successor() {
     session.make(Act::Heal(id));
     session.advance_to(session.clock() + Span::secs(1), 1_000_000);
     assert_eq!(session.inspect(first, 4).expect("it is a node").node.life, Life::Up);
-    assert_eq!(session.commands().len(), 2);
+    assert_eq!(session.acts().len(), 2);
     let led = session.milestones().filter(|milestone| milestone.kind() == Kind::Election);
     let led: Vec<Address> = led
         .filter_map(|milestone| match milestone.what {

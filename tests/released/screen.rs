@@ -4,11 +4,10 @@ use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use faultlab::lab::{Replay, Session, read_scenario};
 use faultlab::sim::{Address, Instant};
 use faultlab::tui::action::{ACTIONS, Action};
-use faultlab::tui::picture::{ExportPalette, svg};
-use faultlab::tui::state::{OpenScreen, Over};
+use faultlab::tui::picture::{Paper, svg};
+use faultlab::tui::state::{Over, Place};
 use faultlab::tui::{
-    Eyes, HomeEntry, Moment, Options, Room, Selection, Shared, Start, State, Theme, app, frame,
-    views,
+    Eyes, Listed, Moment, Options, Room, Selection, Shared, Start, State, Theme, app, frame, views,
 };
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -43,9 +42,9 @@ fn run() -> Session {
 #[test]
 fn two_keys_from_the_start_the_leader_is_down() {
     let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
-    assert_eq!(state.place, OpenScreen::Home);
+    assert_eq!(state.place, Place::Home);
     press(&mut state, KeyCode::Enter);
-    assert_eq!(state.place, OpenScreen::Lab);
+    assert_eq!(state.place, Place::Lab);
     for _ in 0..100 {
         app::tick(&mut state, 100_000, &mut || false);
     }
@@ -70,7 +69,7 @@ fn a_program_lists_opens_and_keeps_runs_of_its_own() {
     let options = Options {
         listing: || {
             let (name, line) = ("mine".to_owned(), "A run of mine".to_owned());
-            vec![HomeEntry { room: Room::Scenario, name, protocol: "raft", line }]
+            vec![Listed { room: Room::Scenario, name, protocol: "raft", line }]
         },
         open: |_, name| {
             let scenario = read_scenario(name, CUT_OFF).map_err(|report| report.to_string())?;
@@ -117,7 +116,7 @@ fn a_moment_is_drawn_and_printed() {
     let (mut buffer, mut hits) = (Buffer::empty(Rect::new(0, 0, 120, 36)), Vec::new());
     views::draw(&moment, &eyes, buffer.area, &mut buffer, &mut hits);
     assert!(text(&buffer).contains("n5") && !hits.is_empty());
-    let picture = svg(&buffer, &ExportPalette::DARK);
+    let picture = svg(&buffer, &Paper::DARK);
     assert!(picture.starts_with("<svg") && picture.contains("n5"));
 }
 

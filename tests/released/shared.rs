@@ -28,7 +28,7 @@ fn a_word_opens_the_run_where_it_was_left() {
     let opened = replay.open().expect("it is the same run");
     assert_eq!(opened.digest(), session.digest());
     assert_eq!((opened.clock(), opened.in_past()), (Instant(3_000_000), true));
-    assert_eq!(opened.commands(), session.commands());
+    assert_eq!(opened.acts(), session.acts());
     let later = replay.play_to(Instant(6_000_000)).expect("it goes on");
     assert_eq!(later.clock(), Instant(6_000_000));
 }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use faultlab::experiments::lattice::{ARROWS, Claim};
-use faultlab::experiments::matrix::{ExpectedOutcome, cells, judge, sweep};
+use faultlab::experiments::matrix::{Demand, cells, judge, sweep};
 use faultlab::experiments::{self, Cell, EXPERIMENTS, Trials};
 use faultlab::lab::{Trial, read_scenario};
 use faultlab::oracles::{ORACLES, Signal, State};
@@ -29,7 +29,7 @@ fn a_run_is_watched_record_by_record_and_broken_off() {
     let found = found.expect("the old leader goes on believing");
     assert!(!reached && leaders >= 2);
     assert!(found.at > Instant(5_000_000) && found.at <= trial.world().now());
-    let verdicts = trial.oracles().verdicts(trial.world().now());
+    let verdicts = trial.panel().verdicts(trial.world().now());
     assert!(verdicts.iter().any(|verdict| verdict.state == State::Violated));
 }
 
@@ -70,7 +70,7 @@ fn a_cell_of_the_table_is_played_and_varied() {
     let cells = cells().expect("they come with the program");
     let named = |name: &str| cells.iter().find(|cell| cell.name == name).expect("it is a cell");
     let survives = named("paxos-s1-acceptor-restarts");
-    assert_eq!((survives.protocol, survives.demand()), ("paxos", ExpectedOutcome::Survive));
+    assert_eq!((survives.protocol, survives.demand()), ("paxos", Demand::Survive));
     let found = survives.play();
     assert!(found.state == State::Held && found.as_expected);
     assert_eq!(judge(&survives.scenario, 1), found);
