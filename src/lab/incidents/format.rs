@@ -1,4 +1,4 @@
-//! The incident file format. `docs/incidents.md` describes it for authors.
+//! The incident file format. `docs/writing-incidents.md` describes it for authors.
 
 use std::sync::OnceLock;
 

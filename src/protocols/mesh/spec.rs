@@ -1,7 +1,7 @@
 //! The scenario file format for a service graph: services and their dependencies.
 //!
-//! Defaults represent an unconfigured system and are not recommendations. `docs/mesh.md` compares
-//! them with those of common products.
+//! Defaults represent an unconfigured system and are not recommendations. `docs/service-graphs.md`
+//! compares them with those of common products.
 //!
 //! Replays store a hash of the serialised scenario, so that text must not change between releases.
 //! A renamed field is therefore still written under its original name (see `renamed_fields`). A

@@ -207,10 +207,10 @@ fn builtin_meshes_meet_their_expectations_for_every_seed() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
-/// Every example in `docs/mesh.md` parses and meets its expectations.
+/// Every example in `docs/service-graphs.md` parses and meets its expectations.
 #[test]
 fn documented_examples_meet_their_expectations() {
-    let page = include_str!("../../../docs/mesh.md");
+    let page = include_str!("../../../docs/service-graphs.md");
     let examples =
         page.split("```").skip(1).step_by(2).filter_map(|code| code.strip_prefix("ron\n"));
     let mut count = 0;

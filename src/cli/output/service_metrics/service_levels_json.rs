@@ -1,4 +1,4 @@
-//! Service levels and objectives as JSON. `docs/slo.md` describes the fields.
+//! Service levels and objectives as JSON. `docs/json.md` describes the fields.
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
