@@ -1,50 +1,47 @@
-//! Terminal input on non-Unix platforms, using crossterm's event stream.
+//! The thread that reads the terminal on other platforms than Unix, using crossterm.
 
-use std::io;
+use std::time::{Duration, Instant};
+use std::{io, thread};
 
-use crossterm::event::{Event, EventStream};
-use futures_util::StreamExt;
+use crossterm::event;
 use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
 
-use super::EVENTS_MAX;
 use super::keymap::Keymap;
+use super::{EVENTS_MAX, TimedEvent};
 
-/// A stream of terminal events.
+/// How often the reader thread checks whether its `Input` was dropped.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A stream of terminal events. Dropping it stops the reader thread.
 #[derive(Debug)]
 pub struct Input {
-    task: JoinHandle<()>,
-    events: mpsc::Receiver<Event>,
+    events: mpsc::Receiver<TimedEvent>,
 }
 
 impl Input {
-    /// Starts reading terminal events. A single task owns crossterm's event stream, because the
-    /// stream loses keys if it is polled with a waker that is then dropped.
+    /// Starts the reader thread.
     ///
     /// # Errors
-    /// Never fails on this platform.
+    /// Fails if the thread cannot be created.
     pub fn open(_: &Keymap) -> io::Result<Input> {
         let (sender, events) = mpsc::channel(EVENTS_MAX);
-        let task = tokio::spawn(async move {
-            let mut stream = EventStream::new();
-            while let Some(Ok(event)) = stream.next().await {
-                if sender.send(event).await.is_err() {
-                    break;
-                }
-            }
-        });
-        Ok(Input { task, events })
+        thread::Builder::new().name("input".to_owned()).spawn(move || listen(&sender))?;
+        Ok(Input { events })
     }
 
-    /// Waits for events and appends all that are available. Appends none if the terminal has
-    /// closed.
-    pub async fn next(&mut self, events: &mut Vec<Event>) -> usize {
+    /// Like [`Input::next`], with the time at which each event was read.
+    pub(crate) async fn next_timed(&mut self, events: &mut Vec<TimedEvent>) -> usize {
         self.events.recv_many(events, EVENTS_MAX).await
     }
 }
 
-impl Drop for Input {
-    fn drop(&mut self) {
-        self.task.abort();
+/// Reads until the terminal fails or the `Input` is dropped.
+fn listen(sender: &mpsc::Sender<TimedEvent>) -> io::Result<()> {
+    while !sender.is_closed() {
+        if event::poll(POLL_INTERVAL)? {
+            let event = event::read()?;
+            let _ = sender.blocking_send((Instant::now(), event));
+        }
     }
+    Ok(())
 }

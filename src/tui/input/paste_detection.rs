@@ -6,10 +6,9 @@
 
 use std::time::{Duration, Instant};
 
-use crossterm::event::Event as TerminalEvent;
 use tokio::time::timeout;
 
-use super::{Code, Event, Input, Modifiers};
+use super::{Code, Event, Input, Modifiers, TimedEvent};
 
 /// Minimum number of characters for a burst of key presses to count as a paste. Consecutive
 /// identical characters count once, because a held key can also arrive as a burst over a slow
@@ -37,23 +36,23 @@ pub(crate) enum InputItem {
 /// paste, it first waits for the remaining characters.
 pub(crate) async fn detect_pastes(
     input: &mut Input,
-    batch: &mut Vec<TerminalEvent>,
+    batch: &mut Vec<TimedEvent>,
 ) -> Vec<InputItem> {
     let began = Instant::now();
     let mut splitter = Splitter::default();
     loop {
-        batch.drain(..).for_each(|event| splitter.push(Event::from(&event)));
-        let (pause, delay) =
-            if splitter.is_burst() { (PAUSE_MAX, DELAY_MAX.1) } else { (GAP_MAX, DELAY_MAX.0) };
+        batch.drain(..).for_each(|(at, event)| splitter.push(at, Event::from(&event)));
+        let delay = if splitter.is_burst() { DELAY_MAX.1 } else { DELAY_MAX.0 };
         let waits = !splitter.text.is_empty() && began.elapsed() < delay;
-        if !waits || !matches!(timeout(pause, input.next(batch)).await, Ok(1..)) {
+        if !waits || !matches!(timeout(splitter.gap_max(), input.next_timed(batch)).await, Ok(1..))
+        {
             splitter.flush();
             return splitter.arrivals;
         }
     }
 }
 
-/// Splits events that arrived together into pasted text and ordinary events.
+/// Splits events into pasted text and ordinary events.
 #[derive(Default)]
 struct Splitter {
     arrivals: Vec<InputItem>,
@@ -62,11 +61,16 @@ struct Splitter {
     text: String,
     /// Number of characters in `text`, counting a run of identical characters (a held key) once.
     non_repeat_chars: usize,
+    /// When the last character of `text` was read.
+    last_read: Option<Instant>,
 }
 
 impl Splitter {
-    fn push(&mut self, event: Event) {
+    fn push(&mut self, at: Instant, event: Event) {
         if let Some(c) = character(&event) {
+            if self.last_read.replace(at).is_some_and(|last| at - last > self.gap_max()) {
+                self.flush();
+            }
             self.non_repeat_chars += usize::from(!self.text.ends_with(c));
             self.text.push(c);
             self.keys.push(event);
@@ -80,6 +84,11 @@ impl Splitter {
 
     const fn is_burst(&self) -> bool {
         self.non_repeat_chars >= BURST_MIN
+    }
+
+    /// Returns the longest gap after which a character still continues `text`.
+    const fn gap_max(&self) -> Duration {
+        if self.is_burst() { PAUSE_MAX } else { GAP_MAX }
     }
 
     fn flush(&mut self) {
@@ -105,5 +114,41 @@ fn character(event: &Event) -> Option<char> {
         // Windows reports the `AltGr` key as Ctrl plus Alt.
         (Code::Char(c), held) if held.control == held.alt => Some(c),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Splits texts that are all waiting in the queue. Each comes with the milliseconds that passed
+    /// before each of its characters was read.
+    fn split(texts: &[(u64, &str)]) -> Vec<InputItem> {
+        let (mut splitter, mut at) = (Splitter::default(), Instant::now());
+        for (gap, text) in texts {
+            for c in text.chars() {
+                at += Duration::from_millis(*gap);
+                splitter.push(at, Code::Char(c).into());
+            }
+        }
+        splitter.flush();
+        splitter.arrivals
+    }
+
+    fn keys(text: &str) -> Vec<InputItem> {
+        text.chars().map(|c| InputItem::Event(Code::Char(c).into())).collect()
+    }
+
+    #[test]
+    fn keys_typed_while_the_program_was_busy_are_not_a_paste() {
+        assert_eq!(split(&[(40, "1w.,8850t")]), keys("1w.,8850t"));
+        assert_eq!(split(&[(1, "1w.,8850t")]), [InputItem::Burst("1w.,8850t".into())]);
+    }
+
+    #[test]
+    fn a_paste_may_pause_but_does_not_swallow_the_keys_around_it() {
+        let items = split(&[(0, "w"), (300, "F"), (0, "L3-4q8s"), (60, "5"), (0, "H"), (300, "q")]);
+        let paste = vec![InputItem::Burst("FL3-4q8s5H".into())];
+        assert_eq!(items, [keys("w"), paste, keys("q")].into_iter().flatten().collect::<Vec<_>>());
     }
 }

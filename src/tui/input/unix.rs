@@ -1,20 +1,20 @@
 //! The thread that reads the terminal, on Unix.
 
-use std::io::ErrorKind;
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::UnixStream;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{io, process, thread};
 
 use crossterm::event::{Event, KeyCode, KeyModifiers};
-use filedescriptor::{Error, POLLIN, poll, pollfd};
 use nix::errno::Errno;
+use nix::sys::select::{FdSet, select};
+use nix::sys::time::{TimeVal, TimeValLike};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 
-use super::EVENTS_MAX;
 use super::keymap::Keymap;
 use super::parser::Parser;
+use super::{EVENTS_MAX, TimedEvent};
 use crate::tui::input::restore_terminal;
 use crate::tui::input::restore_terminal::HANGUP_EXIT_CODE;
 
@@ -30,7 +30,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// A stream of terminal events. Dropping it stops the reader thread.
 #[derive(Debug)]
 pub struct Input {
-    events: mpsc::Receiver<Vec<Event>>,
+    events: mpsc::Receiver<Vec<TimedEvent>>,
     resized: Signal,
     _open: UnixStream,
 }
@@ -53,9 +53,8 @@ impl Input {
         Ok(Input { events, resized, _open: open })
     }
 
-    /// Waits for events and appends all that are available. Appends none if the terminal has
-    /// closed.
-    pub async fn next(&mut self, events: &mut Vec<Event>) -> usize {
+    /// Like [`Input::next`], with the time at which each event was read.
+    pub(crate) async fn next_timed(&mut self, events: &mut Vec<TimedEvent>) -> usize {
         let mut batches = Vec::new();
         tokio::select! {
             biased;
@@ -68,7 +67,7 @@ impl Input {
                 // Report a resize even if the new size cannot be read, because the next frame
                 // queries the size again.
                 let (width, height) = crossterm::terminal::size().unwrap_or_default();
-                events.push(Event::Resize(width, height));
+                events.push((Instant::now(), Event::Resize(width, height)));
                 1
             }
         }
@@ -87,7 +86,7 @@ enum StopReason {
 /// Reads until Ctrl-c is pressed, the terminal closes or the `Input` is dropped.
 fn listen(
     mut parser: Parser,
-    sender: &mpsc::Sender<Vec<Event>>,
+    sender: &mpsc::Sender<Vec<TimedEvent>>,
     closed: &UnixStream,
 ) -> StopReason {
     let terminal = io::stdin();
@@ -95,7 +94,7 @@ fn listen(
     let mut events = Vec::new();
     loop {
         let pause = parser.waits().then_some(PAUSE_MAX);
-        match wait_readable([terminal.as_raw_fd(), closed.as_raw_fd()], pause) {
+        match wait_readable([terminal.as_fd(), closed.as_fd()], pause) {
             Err(_) => return StopReason::Exit(HANGUP_EXIT_CODE),
             Ok([_, true]) => return StopReason::InputDropped,
             Ok([false, false]) => parser.silence(&mut events),
@@ -108,7 +107,8 @@ fn listen(
         }
         let interrupt = events.iter().position(is_interrupt);
         events.truncate(interrupt.map_or(usize::MAX, |at| at + 1));
-        let batch = std::mem::take(&mut events);
+        let now = Instant::now();
+        let batch: Vec<_> = events.drain(..).map(|event| (now, event)).collect();
         // Drop these key events if the queue to the UI is nearly full. Its last slot is reserved so
         // that Ctrl-c always gets through.
         if !batch.is_empty() && (interrupt.is_some() || sender.capacity() > 1) {
@@ -121,14 +121,17 @@ fn listen(
 }
 
 /// Waits until a file is readable or `pause` has elapsed. Waits indefinitely if `pause` is `None`.
-fn wait_readable(files: [RawFd; 2], pause: Option<Duration>) -> io::Result<[bool; 2]> {
-    let mut files = files.map(|fd| pollfd { fd, events: POLLIN, revents: 0 });
+///
+/// Uses `select`, because `poll` does not support terminals on macOS.
+fn wait_readable(files: [BorrowedFd<'_>; 2], pause: Option<Duration>) -> io::Result<[bool; 2]> {
     loop {
-        match poll(&mut files, pause) {
-            Ok(_) => return Ok(files.map(|file| file.revents != 0)),
-            Err(Error::Poll(error) | Error::Io(error))
-                if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) => return Err(io::Error::other(error)),
+        let mut readable = FdSet::new();
+        files.iter().for_each(|file| readable.insert(*file));
+        let mut timeout = pause.map(|pause| TimeVal::microseconds(pause.as_micros() as i64));
+        match select(None, &mut readable, None, None, &mut timeout) {
+            Ok(_) => return Ok(files.map(|file| readable.contains(file))),
+            Err(Errno::EINTR) => {}
+            Err(error) => return Err(error.into()),
         }
     }
 }
@@ -143,7 +146,7 @@ fn is_interrupt(event: &Event) -> bool {
 fn force_exit_if_stuck(ended: &StopReason, closed: &UnixStream) {
     let StopReason::Exit(code) = ended else { return };
     let has_ended =
-        wait_readable([closed.as_raw_fd(); 2], Some(EXIT_TIMEOUT)).is_ok_and(|[ended, _]| ended);
+        wait_readable([closed.as_fd(); 2], Some(EXIT_TIMEOUT)).is_ok_and(|[ended, _]| ended);
     if !has_ended {
         // Lock stdout so that no frame is drawn after the terminal is restored.
         let _lock = io::stdout().lock();

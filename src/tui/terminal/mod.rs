@@ -14,12 +14,8 @@ use std::time::{Duration, Instant};
 use std::{io, panic};
 
 use color_eyre::eyre::Result;
-#[cfg(not(unix))]
-use crossterm::event::EnableMouseCapture;
-use crossterm::event::{DisableMouseCapture, EnableBracketedPaste};
+use crossterm::event::EnableBracketedPaste;
 use crossterm::execute;
-#[cfg(unix)]
-use crossterm::style::Print;
 use crossterm::terminal::{
     Clear, ClearType, EnterAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
@@ -36,7 +32,9 @@ use super::input::paste_detection::{self, InputItem};
 use super::input::{Code, Event, Input, Mouse};
 use super::screen_context::startup_options::{Options, Start};
 use crate::tui::app::controllers;
-use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, IS_RAW_MODE, restore};
+use crate::tui::input::restore_terminal::{
+    HANGUP_EXIT_CODE, IS_RAW_MODE, restore, set_mouse_capture,
+};
 use crate::tui::screen_context::OpenScreen;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
@@ -97,13 +95,6 @@ impl Drop for TerminalGuard {
     }
 }
 
-/// Enables mouse reporting for clicks and drags only. crossterm's own command also reports every
-/// movement, which is not needed.
-#[cfg(unix)]
-const ENABLE_MOUSE: Print<&str> = Print("\x1b[?1000h\x1b[?1002h\x1b[?1015h\x1b[?1006h");
-#[cfg(not(unix))]
-const ENABLE_MOUSE: EnableMouseCapture = EnableMouseCapture;
-
 /// Sets up the terminal for the UI, and captures the mouse if `mouse` is set.
 pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
     IS_RAW_MODE.store(true, Ordering::Relaxed);
@@ -111,18 +102,10 @@ pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
     // have changed the mode while this one was stopped. Disable raw mode first to force the change.
     let _ = disable_raw_mode();
     enable_raw_mode()?;
-    let wiped = Clear(ClearType::All);
-    execute!(io::stdout(), EnterAlternateScreen, wiped, EnableBracketedPaste)?;
-    set_mouse_capture(mouse)
-}
-
-/// Captures the mouse, or releases it so that the terminal can select text.
-fn set_mouse_capture(mouse: bool) -> io::Result<()> {
-    if mouse {
-        execute!(io::stdout(), ENABLE_MOUSE)
-    } else {
-        execute!(io::stdout(), DisableMouseCapture)
-    }
+    execute!(io::stdout(), EnterAlternateScreen, Clear(ClearType::All))?;
+    // Old Windows consoles refuse this, and paste detection then does its job.
+    let _ = execute!(io::stdout(), EnableBracketedPaste);
+    set_mouse_capture(&mut io::stdout(), mouse)
 }
 
 /// Sets up the terminal again after another program used it, and forces a full redraw.
@@ -189,7 +172,7 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                     dirty = true;
                 }
             },
-            read = input.next(&mut batch) => {
+            read = input.next_timed(&mut batch) => {
                 if read == 0 {
                     return Ok(HANGUP_EXIT_CODE);
                 }
@@ -216,7 +199,7 @@ async fn event_loop(state: &mut State) -> Result<u8> {
         }
         if mouse == state.options.no_mouse {
             mouse = !mouse;
-            set_mouse_capture(mouse)?;
+            set_mouse_capture(&mut io::stdout(), mouse)?;
         }
         if !state.is_busy() {
             ticked = None;

@@ -13,7 +13,6 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{io, thread};
 
-use crossterm::event::Event;
 use key_input::Controls;
 use ratatui::backend::CrosstermBackend;
 use ratatui::style::Style;
@@ -23,7 +22,7 @@ use speaker_notes::Notes;
 use crate::cli::{CliError, Result, launch_tui, print};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, restore};
-use crate::tui::input::{Input, paste_detection};
+use crate::tui::input::{Input, TimedEvent, paste_detection};
 use crate::tui::terminal::signals::{Caught, Signals, can_be_continued};
 use crate::tui::terminal::{TerminalGuard, set_up_terminal};
 use crate::tui::widgets::paragraphs::wrapped;
@@ -129,9 +128,9 @@ async fn follow_talk(mut controls: Controls) -> Result<u8> {
 }
 
 /// Waits for keys, and returns how many events arrived. Waits forever if there is no keyboard.
-async fn wait_for_keys(input: Option<&mut Input>, events: &mut Vec<Event>) -> usize {
+async fn wait_for_keys(input: Option<&mut Input>, events: &mut Vec<TimedEvent>) -> usize {
     match input {
-        Some(input) => input.next(events).await,
+        Some(input) => input.next_timed(events).await,
         None => std::future::pending().await,
     }
 }
