@@ -4,6 +4,7 @@
 //! The harness never responds to terminal queries, so a program that blocks on such a response
 //! makes the test time out.
 
+use std::cell::RefCell;
 use std::io::{Read, Write};
 use std::num::NonZeroU16;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,8 +14,8 @@ use std::time::{Duration, Instant};
 
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
-/// Maximum time to wait for an expected condition.
-const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
+/// Maximum time to wait for an expected condition. It is long, because the machine may be busy.
+const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Maximum time to wait for remaining output after the program exits.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -31,6 +32,8 @@ pub struct Pty {
     window: Option<(Box<dyn MasterPty + Send>, Box<dyn Write + Send>)>,
     reader: Option<JoinHandle<()>>,
     closing: Arc<AtomicBool>,
+    /// The texts that a test has waited for, and has not seen vanish.
+    seen: RefCell<Vec<String>>,
     pub child: Box<dyn Child + Send + Sync>,
 }
 
@@ -92,7 +95,8 @@ impl Pty {
                 shared.last_output = Instant::now();
             }
         });
-        Pty { shared, window: Some((pair.master, writer)), reader: Some(reader), closing, child }
+        let (window, reader) = (Some((pair.master, writer)), Some(reader));
+        Pty { shared, window, reader, closing, seen: RefCell::default(), child }
     }
 
     /// Closes the terminal, as if the user closed its window. Call this only while the program is
@@ -150,11 +154,15 @@ impl Pty {
     #[track_caller]
     pub fn wait_text(&self, text: &str) {
         self.wait(text, |screen| screen.contents().contains(text));
+        self.seen.borrow_mut().push(text.to_owned());
     }
 
-    /// Waits until a text is gone from the screen.
+    /// Waits until a text is gone from the screen. The test must have waited for it first, or this
+    /// could return before the program has even drawn it.
     #[track_caller]
     pub fn wait_gone(&self, text: &str) {
+        let was_seen = self.seen.borrow_mut().extract_if(.., |seen| seen == text).count() > 0;
+        assert!(was_seen, "wait for `{text}` to appear before waiting for it to go");
         self.wait(&format!("`{text}` to go"), |screen| !screen.contents().contains(text));
     }
 

@@ -38,15 +38,7 @@ fn line() -> MutexGuard<'static, Line> {
 
 impl Line {
     fn draw(&mut self, elapsed: Duration) {
-        let (done, queued) = job_counts();
-        let runs = format!("{} done, {} queued", count(done, "run"), format_thousands(queued));
-        let status = match (self.task.as_str(), done + queued) {
-            ("", 0) => "Working".to_owned(),
-            ("", _) => runs,
-            (task, 0) => task.to_owned(),
-            (task, _) => format!("{task}; {runs}"),
-        };
-        let status = single_line(&status);
+        let status = status(&self.task, job_counts());
         write(&format!("{ERASE}{NO_WRAP}[{} s] {status}{WRAP}", elapsed.as_secs()));
         self.is_shown = true;
     }
@@ -56,6 +48,17 @@ impl Line {
             write(ERASE);
         }
     }
+}
+
+/// Describes the current task and the numbers of parallel runs.
+fn status(task: &str, (done, queued): (u64, u64)) -> String {
+    let runs = format!("{} done, {} queued", count(done, "run"), format_thousands(queued));
+    single_line(&match (task, done + queued) {
+        ("", 0) => "Working".to_owned(),
+        ("", _) => runs,
+        (task, 0) => task.to_owned(),
+        (task, _) => format!("{task}; {runs}"),
+    })
 }
 
 fn write(text: &str) {
@@ -99,4 +102,15 @@ pub(crate) fn while_hidden<T>(print: impl FnOnce() -> T) -> T {
     let mut line = line();
     line.erase();
     print()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_status_counts_runs_only_if_there_are_any() {
+        assert_eq!(status("Checking", (0, 0)), "Checking");
+        assert_eq!(status("Checking", (1, 2_000)), "Checking; 1 run done, 2,000 queued");
+    }
 }

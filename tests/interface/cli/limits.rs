@@ -42,16 +42,11 @@ fn a_closed_pipe_keeps_the_exit_code_of_a_failure() {
 
 #[cfg(unix)]
 #[test]
-fn long_commands_show_progress_on_a_terminal() {
-    let commands: [(&[&str], &str); 2] = [
-        (&["sweep", "mesh-pool", "--set", "api.db.pool=5..40", "--seeds", "1000"], " queued"),
-        (&["run", "pbft-steady", "--set", "nodes=31", "--until", "100s"], "Simulating: "),
-    ];
-    for (arguments, text) in commands {
-        let mut pty = crate::pty::Pty::start(PROGRAM, arguments, &[], (80, 24));
-        pty.wait_text(text);
-        pty.child.kill().expect("it is still running");
-    }
+fn a_command_that_has_not_finished_shows_its_progress_on_a_terminal() {
+    // Nothing reads the trace, so the run cannot finish however fast the machine is.
+    let script = r#""$0" run steady --until 100s --trace /dev/stdout | sleep 600"#;
+    let pty = crate::pty::Pty::start("/bin/sh", &["-c", script, PROGRAM], &[], (80, 24));
+    pty.wait_text(" s] ");
 }
 
 #[test]

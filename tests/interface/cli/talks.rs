@@ -19,13 +19,8 @@ use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
 use faultlab::{lessons, talks};
-use pty::Pty;
-
-#[allow(dead_code, reason = "the tests of the screen need more of it")]
-use crate::pty;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
-const PAGE_DOWN: &str = "\x1b[6~";
 
 fn talk(name: &str) -> Talk {
     talks::find(name).unwrap().unwrap()
@@ -305,8 +300,12 @@ fn faultlab(data: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8(output.stdout).unwrap())
 }
 
+#[cfg(unix)]
 #[test]
 fn killed_talk_resumes_at_the_same_step() {
+    use crate::pty::Pty;
+
+    const PAGE_DOWN: &str = "\x1b[6~";
     let talk = talk("silence");
     let data = folder("killed");
     let environment = [("FAULTLAB_DATA", data.to_str().unwrap())];
@@ -315,12 +314,10 @@ fn killed_talk_resumes_at_the_same_step() {
     for (number, stop) in talk.stops().enumerate() {
         let beat = &talk.beats[stop.beat];
         if number > 0 {
-            pty.send(PAGE_DOWN);
-            if talk.at(stop) > talk.at(TalkPosition::begins(stop.beat)) {
-                // Simulated time passes during this talk step. Press Page Down a second time to
-                // skip the playback.
-                pty.send(PAGE_DOWN);
-            }
+            // If simulated time passes during this step, a second press skips the playback. Both
+            // are sent at once, so that the playback cannot end between them.
+            let plays = talk.at(stop) > talk.at(TalkPosition::begins(stop.beat));
+            pty.send(&PAGE_DOWN.repeat(1 + usize::from(plays)));
         }
         let says = match (stop.phase, &beat.asks) {
             (Phase::Opens, _) => &talk.goal,

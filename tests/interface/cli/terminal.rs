@@ -161,7 +161,7 @@ fn panic_restores_the_terminal_and_prints_its_message() {
     let mut pty = Pty::start(PROGRAM, &[], &[("FAULTLAB_PANIC_KEY", "1")], (80, 24));
     pty.wait_text("LESSONS");
     pty.send("\x1b[24~");
-    assert_ne!(pty.exit_code(), 0);
+    assert_eq!(pty.exit_code(), 101);
     pty.assert_restored();
     assert!(pty.text().contains("the panic key was pressed"), "{}", pty.text());
 }
@@ -264,9 +264,7 @@ fn unterminated_escape_sequence_does_not_block_input() {
 #[test]
 fn late_terminal_response_injects_no_fault() {
     let mut pty = lab((120, 36));
-    for piece in ["\x1b]11;rgb:1111/2222/33", "33\x1b", "\\\x1b[?62;1;2;8", "c\x1b[1;1R"] {
-        pty.send(piece);
-    }
+    pty.send("\x1b]11;rgb:1111/2222/3333\x1b\\\x1b[?62;1;2;8c\x1b[1;1R");
     pty.send("?");
     pty.wait_text("Inject and heal");
     pty.send("\x1b");
@@ -348,7 +346,7 @@ fn screen_is_redrawn_after_an_external_sigstop() {
     pty.wait_text("Stopped");
     // Kill the suspended program. The shell resumes it with SIGCONT so that it can exit, and the
     // program must not take over the terminal again meanwhile.
-    pty.send("clear; kill %1; sleep 1\n");
+    pty.send(&format!("clear; kill %1; while kill -0 {}; do sleep 0.1; done\n", id.trim()));
     pty.wait_text("Exit 143");
     pty.assert_screen_restored();
     pty.send("exit\n");

@@ -229,6 +229,7 @@ fn the_notes_window_has_the_keys_of_the_talk() {
     notes.wait_text("The title screen is shown.");
     notes.send("\x1b[6~\x1b[C");
     notes.wait_text("► B   None of them");
+    talk.wait_text("None of them");
     notes.send(".");
     talk.wait_gone("None of them");
     notes.send("b");
