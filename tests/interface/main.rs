@@ -1,5 +1,6 @@
 //! Tests of the command line, the file formats, the lessons, the screens and the source tree.
 
+mod architecture;
 mod common;
 #[cfg(unix)]
 mod pty;
@@ -15,6 +16,7 @@ mod cli {
     mod report;
     mod service_levels;
     mod talks;
+    #[cfg(unix)]
     mod terminal;
     #[cfg(unix)]
     mod terminal_keys;
@@ -34,11 +36,6 @@ mod lessons {
     mod course;
     mod review;
     mod tutor;
-}
-
-mod source {
-    mod architecture;
-    mod wording;
 }
 
 mod tui {

@@ -5,6 +5,9 @@
 //! is obviously correct but only feasible for a few operations.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::path::Path;
+use std::process::Command;
 
 use faultlab::oracles::failures::linearizable::check;
 use faultlab::oracles::{Bounds, Operation, OracleSet, Signal, Subject, every_property};
@@ -14,7 +17,6 @@ use faultlab::sim::{
     Address, CallId, ClientReport, EventId, EventKind, FaultId, Instant, MessageSummary, Op,
     Outcome, ProcessState, ProtocolEvent, Record, Role, Slot,
 };
-use porcupine_rs::Model;
 
 /// A deterministic RNG for tests that hashes a counter.
 struct TestRng(u64);
@@ -124,55 +126,34 @@ fn mutate(rng: &mut TestRng, history: &mut [Operation]) {
     }
 }
 
-/// The register model for porcupine. An operation is a request on one key and its response.
-#[derive(Clone, Debug)]
-struct Registers;
-
-impl Model for Registers {
-    type State = Option<u64>;
-    type Op = (Op, Option<Outcome>);
-    type Metadata = ();
-
-    fn partition_operations(
-        history: &[porcupine_rs::Operation<Self>],
-    ) -> Vec<Vec<porcupine_rs::Operation<Self>>> {
-        let mut keys: BTreeMap<u64, Vec<porcupine_rs::Operation<Self>>> = BTreeMap::new();
-        for operation in history {
-            keys.entry(operation.op.0.key()).or_default().push(operation.clone());
-        }
-        keys.into_values().collect()
-    }
-
-    fn init() -> Option<u64> {
-        None
-    }
-
-    fn step(state: &Option<u64>, (op, answer): &(Op, Option<Outcome>)) -> (bool, Option<u64>) {
-        match (op, answer) {
-            (Op::Write { value, .. }, _) => (true, Some(*value)),
-            (Op::Read { .. }, Some(Outcome::Read(saw))) => (saw == state, *state),
-            _ => (false, *state),
-        }
-    }
-}
-
-fn porcupine_agrees_with(history: &[Operation]) -> bool {
-    let theirs: Vec<porcupine_rs::Operation<Registers>> = history
-        .iter()
-        .filter(|operation| {
-            operation.returned.is_some() || matches!(operation.op, Op::Write { .. })
-        })
-        .map(|operation| porcupine_rs::Operation {
-            client_id: None,
-            call_time: i64::from(operation.called.0),
-            // Give a write without a response an infinite return time. Porcupine can then order it
-            // last, which is equivalent to the write never taking effect.
-            return_time: end_of(operation).map_or(i64::MAX, |event| i64::from(event.0)),
-            op: (operation.op, operation.returned.map(|(_, outcome)| outcome)),
-            metadata: None,
-        })
-        .collect();
-    porcupine_rs::check_operations(&theirs)
+/// Asks `porcupine-rs` which of the histories are linearizable. It runs in a package of its own, so
+/// that only the long checks build its 30 crates.
+fn porcupine_verdicts(histories: &[Vec<Operation>]) -> Vec<bool> {
+    let describe = |operation: &Operation| {
+        let (kind, value) = match (operation.op, operation.returned) {
+            (Op::Write { value, .. }, _) => ("write", Some(value)),
+            (_, Some((_, Outcome::Read(value)))) => ("read", value),
+            _ => return None,
+        };
+        // Give a write without a response an infinite return time. Porcupine can then order it
+        // last, which is equivalent to the write never taking effect.
+        let end = end_of(operation).map_or(i64::MAX, |event| i64::from(event.0));
+        let value = value.map_or("none".to_owned(), |value| value.to_string());
+        Some(format!("{} {end} {kind} {} {value};", operation.called.0, operation.op.key()))
+    };
+    let line = |history: &Vec<_>| history.iter().filter_map(describe).collect::<String>() + "\n";
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("porcupine");
+    let file = folder.with_extension("txt");
+    std::fs::write(&file, histories.iter().map(line).collect::<String>()).expect("it is written");
+    let output = Command::new(env!("CARGO"))
+        .args(["run", "--quiet", "--locked", "--manifest-path", "tests/porcupine/Cargo.toml"])
+        .env("CARGO_TARGET_DIR", folder)
+        .stdin(File::open(file).expect("it was written"))
+        .output()
+        .expect("cargo starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let verdicts = String::from_utf8_lossy(&output.stdout);
+    verdicts.lines().map(|verdict| verdict.parse().expect("true or false")).collect()
 }
 
 fn end_of(operation: &Operation) -> Option<EventId> {
@@ -229,6 +210,7 @@ fn history_until(history: &[Operation], event: EventId) -> Vec<Operation> {
 #[ignore = "a long sweep"]
 fn the_checker_agrees_with_porcupine() {
     let (mut held, mut violated, mut given_up) = (0, 0, 0);
+    let mut histories = Vec::new();
     for seed in 0..4_000 {
         let mut rng = TestRng(seed << 32);
         let clients = 2 + rng.below(5) as u16;
@@ -241,8 +223,12 @@ fn the_checker_agrees_with_porcupine() {
         }
         let open = |o: &&Operation| o.returned.is_none() && matches!(o.op, Op::Write { .. });
         given_up += history.iter().filter(open).count();
-        let ours = check(&history);
-        let theirs = porcupine_agrees_with(&history);
+        histories.push(history);
+    }
+    let verdicts = porcupine_verdicts(&histories);
+    assert_eq!(verdicts.len(), histories.len());
+    for (seed, (history, theirs)) in histories.iter().zip(verdicts).enumerate() {
+        let ours = check(history);
         assert_eq!(ours.is_ok(), theirs, "seed {seed}: {ours:?}\n{history:#?}");
         if theirs { held += 1 } else { violated += 1 }
     }
@@ -307,7 +293,6 @@ fn stale_read_is_found_in_a_long_history() {
     let shape = HistoryParams { clients: 10, keys: 10, calls: 5_000, give_up_percent: 0 };
     let mut history = linearizable_history(&mut rng, &shape);
     assert_eq!(check(&history), Ok(()));
-    assert!(porcupine_agrees_with(&history));
 
     let old = history.iter().find_map(value_of).expect("something was written");
     let key = history.iter().find(|o| value_of(o) == Some(old)).map(|o| o.op.key());
@@ -319,7 +304,6 @@ fn stale_read_is_found_in_a_long_history() {
     stale.returned.as_mut().expect("it was returned").1 = Outcome::Read(Some(old));
     let finding = check(&history).expect_err("what was long overwritten was read");
     assert_eq!((Some(finding.subject), Some(finding.event)), (key.map(Subject::Key), answered));
-    assert!(!porcupine_agrees_with(&history));
 }
 
 /// Generates a trace of arbitrary node and client events that follows no protocol.

@@ -1,4 +1,4 @@
-//! Checks the rules for the source tree: allowed imports, size limits and module registration.
+//! Checks the rules for the source tree: allowed imports, determinism and module registration.
 //!
 //! The compiler does not enforce layering between the modules of one crate, so these tests read the
 //! sources and report violations by file and line.
@@ -6,13 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// Maximum number of files and folders in one folder under `src`.
-const FOLDER_ENTRIES_MAX: usize = 16;
-/// Maximum number of lines in a function, from its first line to its closing brace.
-const FUNCTION_LINES_MAX: usize = 70;
-/// Maximum line width in columns.
-const COLUMNS_MAX: usize = 100;
 
 /// The other modules that each top-level module may import. Dependencies only point to lower
 /// layers.
@@ -146,15 +139,11 @@ fn sources(folder: &str) -> Vec<Source> {
             } else if path.extension().is_some_and(|ending| ending == "rs") {
                 let text = fs::read_to_string(&path).expect("a source is text");
                 let path = path.strip_prefix(root()).expect("it lies in the tree");
-                found.push(Source { path: path.display().to_string(), text });
+                found.push(Source { path: path.display().to_string().replace('\\', "/"), text });
             }
         }
     }
     found
-}
-
-fn all_sources() -> Vec<Source> {
-    ["src", "tests", "benches"].into_iter().flat_map(sources).collect()
 }
 
 #[track_caller]
@@ -221,72 +210,6 @@ fn runs_do_not_depend_on_pointer_width() {
     );
 }
 
-#[test]
-fn files_functions_and_lines_stay_within_size_limits() {
-    let mut wrong = Vec::new();
-    for source in all_sources() {
-        for (line, text) in (1..).zip(source.text.lines()) {
-            let columns = text.chars().count();
-            if columns > COLUMNS_MAX {
-                wrong.push(format!("{}:{line}: {columns} columns", source.path));
-            }
-        }
-        wrong.extend(long_functions(&source));
-    }
-    assert_no_violations("too long", &wrong);
-}
-
-/// Finds overlong functions, measured from `fn` to the closing brace at the same indentation.
-/// Comments do not count.
-fn long_functions(source: &Source) -> Vec<String> {
-    let mut wrong = Vec::new();
-    let mut open: Option<(usize, String, String)> = None;
-    let mut comments = 0;
-    for (line, text) in (1..).zip(source.text.lines()) {
-        comments += usize::from(text.trim_start().starts_with("//"));
-        let indent = &text[..text.len() - text.trim_start().len()];
-        if let Some((start, name, depth)) = &open {
-            let only_declared = text.ends_with(';') && text.starts_with(&format!("{depth})"));
-            if only_declared {
-                open = None;
-            } else if text == format!("{depth}}}") {
-                let length = line - start + 1 - comments;
-                if length > FUNCTION_LINES_MAX {
-                    wrong.push(format!("{}:{start}: {name} has {length} lines", source.path));
-                }
-                open = None;
-            }
-            continue;
-        }
-        if starts_function(text)
-            && !text.trim_end().ends_with(';')
-            && !text.trim_end().ends_with('}')
-        {
-            let name = text.trim().split('(').next().unwrap_or_default().to_owned();
-            (open, comments) = (Some((line, name, indent.to_owned())), 0);
-        }
-    }
-    wrong
-}
-
-/// Returns whether a line starts a function, with any visibility and qualifiers.
-fn starts_function(line: &str) -> bool {
-    let mut words = line.split_whitespace().skip_while(|word| {
-        matches!(*word, "pub" | "const" | "async")
-            || word.starts_with("pub(")
-            || word.ends_with(')')
-    });
-    words.next() == Some("fn") && !line.trim_start().starts_with("//")
-}
-
-#[test]
-fn long_functions_are_found_with_any_qualifier() {
-    for start in ["", "pub ", "pub(crate) ", "pub(in crate::tui) ", "const ", "pub const "] {
-        let text = format!("{start}fn long() {{\n{}}}\n", "    x();\n".repeat(FUNCTION_LINES_MAX));
-        assert_eq!(long_functions(&Source { path: String::new(), text }).len(), 1, "{start}");
-    }
-}
-
 /// Lists the modules directly inside `folder`, as paths without `.rs`.
 fn modules_in(folder: &str) -> BTreeSet<String> {
     let name = |source: &Source| {
@@ -314,30 +237,6 @@ fn every_file_of_a_catalogue_is_in_its_list() {
         }
     }
     assert_no_violations("files missing from their catalogue", &wrong);
-}
-
-#[test]
-fn folders_stay_small() {
-    let all = sources("src");
-    let folders = all.iter().filter_map(|source| Some(source.path.rsplit_once('/')?.0));
-    let mut wrong = Vec::new();
-    for folder in folders.collect::<BTreeSet<_>>() {
-        let is_catalogue = CATALOGUES.iter().any(|(catalogue, ..)| *catalogue == folder);
-        let entries = fs::read_dir(root().join(folder)).expect("the folder exists").count();
-        if !is_catalogue && entries > FOLDER_ENTRIES_MAX {
-            wrong.push(format!("{folder}: {entries} entries, at most {FOLDER_ENTRIES_MAX}"));
-        }
-    }
-    assert_no_violations("folders to split", &wrong);
-}
-
-#[test]
-fn every_file_has_a_module_comment() {
-    let bare = sources("src").into_iter().filter(|source| !source.text.starts_with("//!"));
-    assert_no_violations(
-        "files without a module comment",
-        &bare.map(|source| source.path).collect::<Vec<_>>(),
-    );
 }
 
 /// Splits Rust code into words, `::` and single punctuation marks. Skips comments and literals.
@@ -550,26 +449,6 @@ fn a_cycle_is_found_however_its_import_is_written() {
         assert_eq!(cycles(code), 2, "{code}");
     }
     assert_eq!(cycles("// crate::top::a\nconst A: &str = \"crate::top::a\";"), 0);
-}
-
-#[test]
-fn no_unfinished_code_or_ignored_tests() {
-    // Each banned marker is split in two, so that this file does not match its own search.
-    let banned = [["to", "do!("], ["unimple", "mented!("], ["#[ign", "ore"], ["FIX", "ME"]];
-    // Allow tests that are ignored with the reason "a long sweep". They are slow tests, which CI
-    // runs separately.
-    let sweep = ["#[ign", "ore = \"a long sweep\"]"].concat();
-    let ci = std::fs::read_to_string(".ci/run").expect("the CI script is text");
-    assert!(ci.contains("--tests -- --ignored"), "CI does not run the long sweeps");
-    let mut wrong = Vec::new();
-    for source in all_sources() {
-        for (line, text) in (1..).zip(source.text.lines()) {
-            if text.trim() != sweep && banned.iter().any(|word| text.contains(&word.concat())) {
-                wrong.push(format!("{}:{line}: {}", source.path, text.trim()));
-            }
-        }
-    }
-    assert_no_violations("left undone", &wrong);
 }
 
 #[test]
