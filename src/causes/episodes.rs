@@ -1,7 +1,7 @@
 //! Groups oracle findings into episodes (incidents), so that an outage gets one causal explanation
 //! instead of one per failed request.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::containment::{self, ContainmentEvent, QUORUM};
 use super::trace::backward_slice::{Slice, Strength};
@@ -9,6 +9,7 @@ use super::trace::index::{Index, lever_of};
 use crate::lab::Session;
 use crate::oracles::client_harm::{Harm, finding_period};
 use crate::oracles::{Finding, Severity, Signal, Subject};
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
     EventId, EventKind, FaultId, FaultPrimitive, Instant, ProtocolEvent, Record, Span,
 };
@@ -58,7 +59,7 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     let mut groups: Vec<Vec<&Finding>> = Vec::new();
     // For each class of harm, the index in `groups` of its latest episode and that episode's end
     // time.
-    let mut latest: BTreeMap<Option<Harm>, (usize, Instant)> = BTreeMap::new();
+    let mut latest: SmallMap<Option<Harm>, (usize, Instant)> = SmallMap::new();
     for finding in raised().filter(|it| it.grade != Severity::Deviation).chain(&silent) {
         // Add the finding to the latest episode of its class of harm. Start a new episode instead
         // if that episode ended more than `EPISODE_GAP` ago and a fault has been injected since.
@@ -95,7 +96,7 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
         .into_iter()
         .filter_map(|(faults, found)| Some(Episode { faults, ..from_findings(found)? }));
     episodes.extend(errors);
-    episodes.sort_by_key(|episode| episode.finding.event);
+    episodes.order_by_key(|episode| episode.finding.event);
     episodes
 }
 

@@ -2,7 +2,7 @@
 //! failure) and remedies.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::causes::{
     CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, Reruns, contained,
@@ -14,6 +14,7 @@ use crate::lab::Session;
 use crate::mechanisms;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Severity, Subject, display_names};
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{FaultId, Instant};
 
 /// Maximum number of cause chains per run. Each needs its own reruns, so the worst failures are
@@ -82,7 +83,7 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
         }
         chains.push(explained);
     }
-    chains.sort_by_key(|explained| explained.chain.finding.event);
+    chains.order_by_key(|explained| explained.chain.finding.event);
     merge_similar_chains(&mut chains);
     // Some cause chains end in a tolerated error instead of a failure. Drop such a chain if one of
     // its faults is also blamed for a failure.
@@ -126,7 +127,7 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
             chains.push(chain);
         }
     }
-    chains.sort_by_key(|explained| explained.chain.finding.event);
+    chains.order_by_key(|explained| explained.chain.finding.event);
     chains
 }
 
@@ -134,7 +135,7 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
 /// returns whether the selection includes every failure.
 fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
     let mut all = episodes(session);
-    all.sort_by_key(|episode| {
+    all.order_by_key(|episode| {
         let harm = Harm::of(&episode.finding);
         (harm.is_none(), harm, Reverse(episode.also.len()))
     });
@@ -142,7 +143,7 @@ fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
         |all: &[Episode]| all.iter().filter(|it| Harm::of(&it.finding).is_some()).count();
     let (found, is_long) = (failures(&all), session.position().moves > LONG_RUN_EVENTS);
     let most = if is_long { EPISODES_PER_HARM_MAX / 2 } else { EPISODES_PER_HARM_MAX };
-    let mut counts: BTreeMap<Option<Harm>, usize> = BTreeMap::new();
+    let mut counts: SmallMap<Option<Harm>, usize> = SmallMap::new();
     all.retain(|episode| {
         let count = counts.entry(Harm::of(&episode.finding)).or_default();
         *count += 1;

@@ -7,6 +7,7 @@
 use super::spec::{Change, Cut, Effect, FaultSpec, Shift, Target};
 #[doc(hidden)]
 pub use crate::compat::types::faults_random_schedule::*;
+use crate::sim::collections::Sort;
 use crate::sim::rng::{Identity, KeyedRng, Purpose, mix};
 use crate::sim::{Address, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
 
@@ -47,7 +48,7 @@ pub struct FaultMix {
 pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
     let mut scheduled: Vec<ScheduledFault> =
         (0..fault_mix.strikes).map(|k| scheduled_fault(seed, k, fault_mix)).collect();
-    scheduled.sort_by_key(|strike| (strike.at, strike.until));
+    scheduled.order_by_key(|strike| (strike.at, strike.until));
     scheduled
 }
 

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use crate::sim::collections::Sort;
 use crate::sim::{Instant, Sim, TimedInput, TraceSink};
 
 /// A point in a run, counted in steps. A step is one event or one input.
@@ -67,7 +68,7 @@ impl Driver {
     pub fn plan(&mut self, pending: impl IntoIterator<Item = TimedInput>) {
         let mut journal = self.scheduled_inputs[..self.applied].to_vec();
         journal.extend(pending);
-        journal[self.applied..].sort_by_key(|timed_input| timed_input.at);
+        journal[self.applied..].order_by_key(|timed_input| timed_input.at);
         self.scheduled_inputs = Arc::new(journal);
     }
 

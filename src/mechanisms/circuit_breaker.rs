@@ -4,13 +4,12 @@
 //! A closed circuit passes all requests, and an open one passes none. After a timeout it becomes
 //! half-open and passes one trial request, whose result closes or reopens it.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use crate::compat::types::mechanisms_circuit_breaker::*;
 use crate::sim::client::breaker_state::Circuit;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, Instant, Span};
 
 /// Circuit breaker configuration.
@@ -57,7 +56,7 @@ pub struct Breaker {
     pub on: bool,
     /// The state of each circuit, keyed by node (or by `None` if one circuit covers the whole
     /// cluster). A circuit without an entry is closed and has no recorded failures.
-    circuits: BTreeMap<Option<Address>, State>,
+    circuits: SmallMap<Option<Address>, State>,
 }
 
 /// A breaker's decision on a request.
@@ -74,7 +73,7 @@ pub enum BreakerDecision {
 impl Breaker {
     /// Creates a breaker with all circuits closed.
     pub fn new(spec: BreakerSpec, on: bool) -> Breaker {
-        Breaker { spec, on, circuits: BTreeMap::new() }
+        Breaker { spec, on, circuits: SmallMap::new() }
     }
 
     /// Returns the key of the circuit for `node`: the node itself, or `None` for the whole cluster.

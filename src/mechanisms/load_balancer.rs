@@ -3,7 +3,7 @@
 //! If too few healthy instances remain to handle the load, it can send to all instances regardless
 //! of health (Envoy's panic threshold; see "Load balancing" in its documentation).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,7 @@ use super::circuit_breaker::{Breaker, BreakerDecision};
 
 #[doc(hidden)]
 pub use crate::compat::types::mechanisms_load_balancer::*;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CallFailure, Instant, Rate};
 
 /// How a caller selects an instance.
@@ -43,7 +44,7 @@ pub struct LoadBalancer {
     /// unhealthy.
     deregistered: BTreeSet<Address>,
     /// The number of outstanding requests to each instance. Not tracked for round robin.
-    outstanding: BTreeMap<Address, u32>,
+    outstanding: SmallMap<Address, u32>,
 }
 
 impl LoadBalancer {

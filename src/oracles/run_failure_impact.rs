@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Finding, GroundTruth, Severity, Signal, Subject};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventKind, FaultId, Instant, ProtocolEvent, Record, Span};
 
 /// Weight of an unanswered request or any other failure, relative to a late response, which has
@@ -38,7 +39,7 @@ struct FaultExtent {
 pub struct FailureImpact {
     failures: Vec<Failure>,
     request_start_times: BTreeMap<(Address, u32), Instant>,
-    fault_extents: BTreeMap<FaultId, FaultExtent>,
+    fault_extents: SmallMap<FaultId, FaultExtent>,
     leaders: BTreeSet<Address>,
     /// Number of responses and their total latency.
     response_totals: (u32, Span),

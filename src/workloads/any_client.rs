@@ -7,6 +7,7 @@ use crate::sim::{Client, ClientEvent, ClientOutbox};
 
 /// A client or a monitor.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[allow(clippy::large_enum_variant, reason = "boxing a variant would change a released type")]
 pub enum Actor {
     /// A client that reads and writes registers.
     Register(RegisterClient),

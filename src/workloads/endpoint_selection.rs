@@ -1,11 +1,10 @@
 //! Endpoint selection for clients: sticky or round robin, with ejection of unhealthy nodes.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use crate::compat::types::workloads_endpoint_selection::*;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, HealthMessage, Instant};
 
 /// Name of the switch that makes clients avoid nodes that a monitor reports as unhealthy.
@@ -35,7 +34,7 @@ pub struct Rotation {
     search_position: Address,
     ejects_unhealthy: bool,
     /// Nodes reported as unhealthy, with the time at which each report expires.
-    unhealthy: BTreeMap<Address, Instant>,
+    unhealthy: SmallMap<Address, Instant>,
 }
 
 impl Rotation {
@@ -49,7 +48,7 @@ impl Rotation {
             next: first,
             search_position: first,
             ejects_unhealthy,
-            unhealthy: BTreeMap::new(),
+            unhealthy: SmallMap::new(),
         }
     }
 

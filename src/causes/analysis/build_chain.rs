@@ -19,6 +19,7 @@ use crate::causes::trace::shorten_causal_path;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding_facts::Request;
 use crate::oracles::{Finding, Severity};
+use crate::sim::collections::Sort;
 use crate::sim::{FaultId, Instant, Span};
 
 /// How far before a violation to look for abnormal conditions, if no causing fault provides a start
@@ -128,7 +129,7 @@ impl CauseAnalysis {
         let Some(detector) = &original.measurements.detector else { return Vec::new() };
         let (finding, mut errors) = (&self.finding, Vec::new());
         self.visit_steps(&mut |step, error| errors.push((error, step.end())));
-        errors.sort_by_key(|(error, _)| error.at);
+        errors.order_by_key(|(error, _)| error.at);
         if matches!(finding.grade, Severity::Deviation | Severity::Breach) {
             let mut states = detector.log.conditions.iter().filter_map(Condition::state);
             let own = states.find(|it| {

@@ -12,7 +12,7 @@ pub(crate) mod collect_evidence;
 mod credit_mechanisms;
 mod same_failure_criteria;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use blame_faults::Omission;
 use collect_evidence::{Measurements, OriginalRun};
@@ -31,6 +31,7 @@ use super::trace::index::{Memory, RegeneratedTrace, evidence};
 use crate::lab::{CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{EventId, FaultId, Instant, TimedInput, TraceLevel};
 
 /// Progress of an analysis.
@@ -60,7 +61,7 @@ pub(crate) struct Reruns {
     #[cfg(test)]
     pub included: BTreeSet<FaultId>,
     /// The amount of the harm in the rerun without each fault.
-    pub without: BTreeMap<FaultId, u64>,
+    pub without: SmallMap<FaultId, u64>,
     /// Whether the reruns could neither blame a fault nor rule all of them out.
     pub is_inconclusive: bool,
 }
@@ -117,7 +118,7 @@ pub struct CauseAnalysis {
     is_follow_up: bool,
     trace_replay: Option<Box<TraceReplay>>,
     original: Option<OriginalRun>,
-    results: BTreeMap<RerunPurpose, (Answer, Measurements)>,
+    results: SmallMap<RerunPurpose, (Answer, Measurements)>,
     running: Option<Box<(RerunPurpose, Retrial, Measurements)>>,
     verdict: Verdict,
     complete: bool,
@@ -152,7 +153,7 @@ impl CauseAnalysis {
         let all = || std::iter::once(finding).chain(also);
         let is_failure = |f: &&Finding| matches!(f.grade, Severity::Failure | Severity::Stall);
         let mut failures: Vec<Finding> = all().filter(is_failure).cloned().collect();
-        failures.sort_by_key(|failure| failure.event);
+        failures.order_by_key(|failure| failure.event);
         failures.dedup();
         let end = session.clock().max(finding.at);
         let failure_window = FailureWindow::new(session, finding, also, end);
@@ -171,7 +172,7 @@ impl CauseAnalysis {
             is_follow_up: false,
             trace_replay: None,
             original: None,
-            results: BTreeMap::new(),
+            results: SmallMap::new(),
             running: None,
             verdict: Verdict::Undecided,
             complete: false,

@@ -8,6 +8,7 @@ use super::rules::membership_change_errors::Configurations;
 use crate::lab::Scenario;
 use crate::lab::scenario::Characteristics;
 use crate::lab::scenario::facts::TimerPurpose;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, Direction, DiskFault, EventId, EventKind, FaultId, FaultPrimitive, Instant, Lie,
     NodeSelector, ProcessState, ProtocolEvent, Rate, Record, Rejection, Role,
@@ -57,17 +58,17 @@ pub(crate) struct Cluster {
     /// The primitives of the faults that have had no effect yet. They are not errors.
     dormant_primitives: Primitives,
     activated: BTreeSet<FaultId>,
-    stopped: BTreeMap<Address, ProcessState>,
+    stopped: SmallMap<Address, ProcessState>,
     /// The most severe impairment of each impaired node.
-    worst_impairments: BTreeMap<Address, Impairment>,
+    worst_impairments: SmallMap<Address, Impairment>,
     pub all_impairments: BTreeSet<(Impairment, Address)>,
-    roles: BTreeMap<Address, (Role, u64)>,
+    roles: SmallMap<Address, (Role, u64)>,
     /// The node that became leader (or proposer, primary or coordinator) in the highest epoch, even
     /// if it has since failed.
     pub leader: Option<(Address, Role, u64)>,
     pub overloaded: BTreeSet<Address>,
     /// The event that each node or client handled last, and its record.
-    triggers: BTreeMap<Address, (Trigger, EventId)>,
+    triggers: SmallMap<Address, (Trigger, EventId)>,
     /// Whether the latest record changed a fault, a process state, the leader or the membership.
     pub has_changed: bool,
     /// When a fault was last applied.
@@ -83,13 +84,13 @@ impl Cluster {
             active_primitives: BTreeMap::new(),
             dormant_primitives: BTreeMap::new(),
             activated: BTreeSet::new(),
-            stopped: BTreeMap::new(),
-            worst_impairments: BTreeMap::new(),
+            stopped: SmallMap::new(),
+            worst_impairments: SmallMap::new(),
             all_impairments: BTreeSet::new(),
-            roles: BTreeMap::new(),
+            roles: SmallMap::new(),
             leader: None,
             overloaded: BTreeSet::new(),
-            triggers: BTreeMap::new(),
+            triggers: SmallMap::new(),
             has_changed: false,
             last_fault: None,
         }

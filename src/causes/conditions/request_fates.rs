@@ -10,6 +10,7 @@ use crate::lab::scenario::facts::TimerPurpose;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL, DELETED};
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, DropReason, EventId, EventKind, Instant, Op,
     Outcome, Record, Span,
@@ -285,7 +286,7 @@ impl RequestFates {
     /// attempts, and the writes among them that took effect although they failed.
     pub fn of(&self, harm: BTreeSet<Harm>, harmed: &BTreeSet<Request>) -> Vec<Condition> {
         let histories = harmed.iter().filter_map(|request| self.requests.get(request));
-        let mut by_fate: BTreeMap<Fate, Vec<&Attempt>> = BTreeMap::new();
+        let mut by_fate: SmallMap<Fate, Vec<&Attempt>> = SmallMap::new();
         for attempt in histories.flat_map(|history| &history.attempts) {
             by_fate.entry(attempt.fate.unwrap_or(Fate::Unharmed)).or_default().push(attempt);
         }
@@ -297,7 +298,7 @@ impl RequestFates {
         let is_timeout = |fate: &Fate| matches!(fate, Fate::TimedOut(_));
         let timeouts: usize =
             by_fate.iter().filter(|it| is_timeout(&it.0)).map(|it| it.1.len()).sum();
-        by_fate.sort_by_key(|(fate, attempts)| {
+        by_fate.order_by_key(|(fate, attempts)| {
             let group = if is_timeout(fate) { timeouts } else { attempts.len() };
             let is_unexplained = *fate == Fate::TimedOut(None);
             (*fate == Fate::TurnedAway, Reverse(group), is_unexplained, Reverse(attempts.len()))
@@ -308,7 +309,7 @@ impl RequestFates {
             fates.push(FateCount { fate: *fate, attempts: attempts.len() as u64, nodes });
             events.extend(attempts.iter().map(|it| Occurrence { record: it.start, size }));
         }
-        events.sort_by_key(|event| event.record);
+        events.order_by_key(|event| event.record);
         let first_end = by_fate.first().and_then(|(_, all)| all.iter().map(|it| it.ended).min());
         let attempts =
             first_end.map(|at| series(ConditionKind::Attempts { harm, fates }, at, events));

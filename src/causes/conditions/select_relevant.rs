@@ -11,6 +11,7 @@ use super::Focus;
 use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
 use super::condition_log::{Condition, ConditionLog, Fact, Support};
 use super::step::Step;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, EventId, FaultId, Instant, Span};
 
 /// Returns the length limit for adding a step of this importance to a failure's explanation. The
@@ -102,17 +103,17 @@ pub(crate) fn explanation_steps<'a>(
     }
     let mut all: Vec<Candidate> = groups.into_values().map(|it| failure.candidate(it)).collect();
     all.retain(|it| it.step.count() >= it.step.main().fact.kind.occurrences_min());
-    all.sort_by_key(|candidate| failure.rank(candidate));
+    all.order_by_key(|candidate| failure.rank(candidate));
     let outcomes = failure.outcomes.chunk_by(|a, b| a.fact.kind.id() == b.fact.kind.id());
     let outcomes = outcomes.map(|same| Step { conditions: same.iter().collect() }).collect();
     let mut chosen = choose_steps(outcomes, all);
-    chosen.sort_by_key(|step| (step.first().began(), step.first().first()));
+    chosen.order_by_key(|step| (step.first().began(), step.first().first()));
     chosen
 }
 
 /// Adds `ranked` steps to `chosen`, preferring different kinds of condition to several of one kind.
 fn choose_steps<'a>(mut chosen: Vec<Step<'a>>, ranked: Vec<Candidate<'a>>) -> Vec<Step<'a>> {
-    let mut seen: BTreeMap<(&str, &str), (usize, u64)> = BTreeMap::new();
+    let mut seen: SmallMap<(&str, &str), (usize, u64)> = SmallMap::new();
     let mut candidates = Vec::new();
     for candidate in ranked {
         let fact = &candidate.step.main().fact;
@@ -131,7 +132,7 @@ fn choose_steps<'a>(mut chosen: Vec<Step<'a>>, ranked: Vec<Candidate<'a>>) -> Ve
             *count += 1;
         }
     }
-    candidates.sort_by_key(|(rank, _)| *rank);
+    candidates.order_by_key(|(rank, _)| *rank);
     let outcomes = chosen.len();
     for (rank, Candidate { step, importance, .. }) in candidates {
         let is_repeat = rank > 1 && importance == Importance::Supporting;
@@ -182,8 +183,8 @@ fn match_key(condition: &Condition) -> (&'static str, Option<Address>, &'static 
 fn totals(
     log: &ConditionLog,
     period: (Instant, Instant),
-) -> BTreeMap<(&'static str, Option<Address>, &'static str), u64> {
-    let mut totals = BTreeMap::new();
+) -> SmallMap<(&'static str, Option<Address>, &'static str), u64> {
+    let mut totals = SmallMap::new();
     for condition in &log.conditions {
         *totals.entry(match_key(condition)).or_default() += condition.extent(period);
     }
@@ -263,7 +264,7 @@ impl Failure<'_> {
     }
 
     fn candidate<'a>(&self, mut conditions: Vec<&'a Condition>) -> Candidate<'a> {
-        conditions.sort_by_key(|condition| {
+        conditions.order_by_key(|condition| {
             let is_victim = self.focus.victim.is_some() && condition.fact.node == self.focus.victim;
             let is_ancestor = (self.is_ancestor)(condition.first().event);
             let closeness = self.is_single_violation.then_some((is_victim, is_ancestor));

@@ -21,6 +21,7 @@ use crate::mechanisms::catalogue::monitoring;
 use crate::mechanisms::title;
 use crate::sim::client::REPORT;
 use crate::sim::client::breaker_state::Circuit;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, ClientTimer, EventId, EventKind, FaultId, FaultPrimitive, Instant,
     MessageClass, ProcessState, ProtocolEvent, Record, Role, Slot, Span,
@@ -123,36 +124,36 @@ struct ContainmentSearch<'a> {
     suspects: &'a [FaultId],
     /// For each node involved in an error, the start and end of the period in which that error
     /// lasts.
-    error_periods: BTreeMap<Address, (Instant, Instant)>,
+    error_periods: SmallMap<Address, (Instant, Instant)>,
     fault_set: BTreeMap<EventId, FaultSet>,
     /// The first entry committed in each log slot.
     on_decided: BTreeMap<u64, Slot>,
     /// Time at which each node appended the entry in each log slot.
     appended: BTreeMap<(Address, u64), Instant>,
     /// Dropped requests by sender: the record, its time, the recipient and the faults responsible.
-    dropped_requests: BTreeMap<Address, Vec<(EventId, Instant, Address, FaultSet)>>,
+    dropped_requests: SmallMap<Address, Vec<(EventId, Instant, Address, FaultSet)>>,
     /// Time of the last delivery for each (sender, recipient) pair.
     last_delivery: BTreeMap<(Address, Address), Instant>,
     /// For each request, the faults that made an attempt fail.
     failed_attempts: BTreeMap<(Address, u32), FaultSet>,
     /// For each node, the faults that made a monitor report it as unhealthy.
-    on_marked_unhealthy: BTreeMap<Address, FaultSet>,
+    on_marked_unhealthy: SmallMap<Address, FaultSet>,
     /// For each client, the faults that opened its circuit breaker.
-    opened_breakers: BTreeMap<Address, FaultSet>,
+    opened_breakers: SmallMap<Address, FaultSet>,
     /// For each node, the faults that stopped it or dropped messages to it since it last stored
     /// replicated state.
-    missed_updates: BTreeMap<Address, FaultSet>,
+    missed_updates: SmallMap<Address, FaultSet>,
     /// For each node, the faults that skewed its clock.
-    skewed: BTreeMap<Address, FaultSet>,
+    skewed: SmallMap<Address, FaultSet>,
     /// For each client, the faults that made it time out.
-    timed_out: BTreeMap<Address, FaultSet>,
+    timed_out: SmallMap<Address, FaultSet>,
     /// The faults that caused clients to report a node to a monitor, keyed by (monitor, node).
     reported: BTreeMap<(Address, u64), FaultSet>,
     /// Whether any node was overloaded. The timing of retries matters only then.
     overloaded: bool,
     /// The containment events found so far, keyed by mechanism name and by the faults whose effects
     /// were contained.
-    found: BTreeMap<(&'static str, FaultSet), ContainmentEvent>,
+    found: SmallMap<(&'static str, FaultSet), ContainmentEvent>,
 }
 
 /// Finds the mechanisms that contained the effects of the candidate faults in `suspects`, searching
@@ -167,7 +168,7 @@ pub(super) fn find(
     let ours = index.levers.iter().rev().filter(|(_, fault)| suspects.contains(fault));
     let last = ours.filter_map(|(id, _)| memory.record(*id)).find(|record| record.at <= end);
     let over = last.map_or(Instant::ZERO, |record| record.at);
-    let mut error_periods = BTreeMap::new();
+    let mut error_periods = SmallMap::new();
     for (fact, state) in errors.iter().filter_map(|it| Some((&it.fact, it.state()?))) {
         let (began, until) = (&state.from.at, state.to.map(|to| to.at));
         // Extend the error's period to `GRACE` after the error or the last fault ended, whichever
@@ -188,17 +189,17 @@ pub(super) fn find(
         fault_set: BTreeMap::new(),
         on_decided: BTreeMap::new(),
         appended: BTreeMap::new(),
-        dropped_requests: BTreeMap::new(),
+        dropped_requests: SmallMap::new(),
         last_delivery: BTreeMap::new(),
         failed_attempts: BTreeMap::new(),
-        on_marked_unhealthy: BTreeMap::new(),
-        opened_breakers: BTreeMap::new(),
-        missed_updates: BTreeMap::new(),
-        skewed: BTreeMap::new(),
-        timed_out: BTreeMap::new(),
+        on_marked_unhealthy: SmallMap::new(),
+        opened_breakers: SmallMap::new(),
+        missed_updates: SmallMap::new(),
+        skewed: SmallMap::new(),
+        timed_out: SmallMap::new(),
         reported: BTreeMap::new(),
         overloaded: false,
-        found: BTreeMap::new(),
+        found: SmallMap::new(),
     };
     let (first, next) = memory.reach();
     for id in first.max(begin).0..next.0 {

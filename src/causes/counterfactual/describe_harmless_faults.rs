@@ -1,7 +1,7 @@
 //! Describes the faults that are not blamed for any finding: whether they were activated, and what
 //! they affected.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::pin_fault_targets;
@@ -13,6 +13,7 @@ use crate::faults::FaultSpec;
 use crate::lab::{Fault, Session};
 use crate::oracles::Signal;
 use crate::oracles::client_harm::Harm;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, EventId, EventKind, FaultId, ProcessState, Record, TimedInput, TraceLevel,
 };
@@ -95,11 +96,11 @@ fn is_idle(session: &Session, fault: &Fault) -> bool {
 
 /// For each node, the number of messages that a fault affected, and whether the node was down for
 /// all of them.
-type AffectedMessages = BTreeMap<Address, (u32, bool)>;
+type AffectedMessages = SmallMap<Address, (u32, bool)>;
 
 /// Counts the messages that each fault affected, by recipient.
-fn affected_messages(session: &Session, index: &Index) -> BTreeMap<FaultId, AffectedMessages> {
-    let mut all: BTreeMap<FaultId, AffectedMessages> = BTreeMap::new();
+fn affected_messages(session: &Session, index: &Index) -> SmallMap<FaultId, AffectedMessages> {
+    let mut all: SmallMap<FaultId, AffectedMessages> = SmallMap::new();
     for record in session.newest_records() {
         let target = match record.what {
             EventKind::Sent { to, .. } => Some(to),

@@ -4,12 +4,12 @@
 //! leader". A rerun therefore applies the remaining faults exactly as before: the same primitives,
 //! on the same nodes, at the same times.
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use crate::causes::containment::contained_by_placement::majority;
 use crate::causes::trace::index::Memory;
 use crate::lab::Session;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, EventId, EventKind, FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan,
     Record, Span, StartCondition, TimedInput, TraceLevel,
@@ -127,8 +127,8 @@ fn widen(plan: &mut Plan, nodes: u16) {
 }
 
 /// Groups the applied primitives and their times by fault.
-fn applied_by_fault(applied: &[&Record]) -> BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
-    let mut pulls: BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> = BTreeMap::new();
+fn applied_by_fault(applied: &[&Record]) -> SmallMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
+    let mut pulls: SmallMap<FaultId, Vec<(Instant, FaultPrimitive)>> = SmallMap::new();
     for record in applied {
         if let EventKind::Pulled { fault, lever: primitive } = &record.what {
             pulls.entry(*fault).or_default().push((record.at, (**primitive).clone()));

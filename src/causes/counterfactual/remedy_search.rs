@@ -5,7 +5,7 @@
 //! The reruns are shared by all failures of the run. Fault targets are resolved again, so a fault
 //! that targets the leader affects whichever node is the leader in the rerun.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::confirm_remedy::{AGREEING_SEEDS_MIN, Comparison, Fix, Grade, harm_amount, is_reduced};
 use super::incremental_run::IncrementalRun;
@@ -20,6 +20,7 @@ use crate::lab::{Change, CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::Subject;
 use crate::oracles::client_harm::{Harm, HarmLog};
 use crate::oracles::run_failure_impact::GIVEN_UP;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
 /// A rerun may simulate at most this many times the original run's number of events, plus
@@ -95,7 +96,7 @@ pub struct Remedies {
     /// The number of events in the original run.
     event_count: u64,
     /// The nodes that each fault affected in the original run.
-    targets: BTreeMap<FaultId, Vec<Address>>,
+    targets: SmallMap<FaultId, Vec<Address>>,
     /// Each candidate change, with the client-visible harm in its reruns, one log per seed. The
     /// first entry is the unchanged baseline.
     candidates: Vec<(Option<Change>, Vec<HarmLog>)>,
@@ -295,7 +296,7 @@ impl Remedies {
             (1..self.candidates.len()).filter_map(|it| self.confirmed_fix(chain, it)).collect();
         // Sort the best fixes first. On a tie, rank added redundancy (such as more nodes) last: it
         // helps against almost any failure, so a specific fix is more informative.
-        fixes.sort_by_key(|fix| {
+        fixes.order_by_key(|fix| {
             let cost: u64 = fix.effects.iter().map(|effect| effect.after).sum();
             (fix.grade, fix.effects[0].after, fix.safety_effect == SafetyEffect::Redundancy, cost)
         });
@@ -368,7 +369,7 @@ impl Remedies {
             });
         let mut remedies: Vec<Remedy> = judged.collect();
         let rank = |change: &Change| best.iter().position(|fix| fix.change == *change);
-        remedies.sort_by_key(|it| (it.outcome, rank(&it.change).unwrap_or(FIXES_MAX), it.price));
+        remedies.order_by_key(|it| (it.outcome, rank(&it.change).unwrap_or(FIXES_MAX), it.price));
         remedies
     }
 

@@ -15,6 +15,7 @@ use super::index::{Index, Memory, lever_of};
 use super::lasting_fault_effects::{self, skewed_timestamp_record, writes_lost_at_boot};
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::oracles::{Finding, Severity, Subject};
+use crate::sim::collections::Sort;
 use crate::sim::{
     Address, CausalParent, DiskFault, DropReason, EventId, EventKind, FaultId, FaultPrimitive,
     Instant, ProcessState, ProtocolEvent, Record, Span,
@@ -106,7 +107,7 @@ impl Slice {
                 }
             }
         }
-        slice.proposals.sort_by_key(|p| (std::cmp::Reverse(p.strength), p.path.len(), p.fault));
+        slice.proposals.order_by_key(|p| (std::cmp::Reverse(p.strength), p.path.len(), p.fault));
         slice
     }
 

@@ -1,6 +1,5 @@
 //! `faultlab run`: runs one scenario without the terminal UI and reports the result.
 
-use std::collections::BTreeMap;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -27,6 +26,7 @@ use crate::lab::text::service_levels;
 use crate::lab::{
     Names, Reopened, Replay, ReplayDivergence, ScenarioFile, Seek, Session, WhatIf, read_scenario,
 };
+use crate::sim::collections::SmallMap;
 use crate::sim::{Instant, Span};
 
 /// The longest replay token that is printed to a terminal without `--share`.
@@ -67,7 +67,7 @@ pub struct Args {
     /// Settings are named after the fields of the scenario file:
     ///   protocol, network, workload  FIELD: "heartbeat=20ms", "loss=1%", "nodes=7"
     ///   fault                        ID.FIELD: "slow.by=300ms"
-    ///   service                      SERVICE.FIELD: "api.copies=8"
+    ///   service                      SERVICE.FIELD: "api.replicas=8"
     ///   dependency of a service      SERVICE.DEPENDENCY.FIELD: "api.db.pool=20"
     ///   mechanism                    SWITCH: "retry_budget=true"
     #[arg(long, value_name = "SETTING=VALUE", verbatim_doc_comment)]
@@ -333,7 +333,7 @@ fn format_replay_token(session: &Session, share: bool) -> String {
 struct ServiceGraphJson<'a> {
     #[serde(flatten)]
     outcome: &'a Outcome,
-    names: BTreeMap<String, String>,
+    names: SmallMap<String, String>,
     #[serde(flatten)]
     internals: Internals,
     #[serde(flatten)]

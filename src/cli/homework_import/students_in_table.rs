@@ -5,6 +5,7 @@ use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::Row;
 use super::spreadsheet_header_words::{self, Column};
 use super::{SubmissionList, decode_email_text, name_detection};
+use crate::sim::collections::Sort;
 
 /// Minimum number of digits in a student ID, which distinguishes it from a grade or a row number.
 const ID_DIGITS_MIN: usize = 4;
@@ -87,7 +88,7 @@ impl StudentColumns {
         names.retain(|at| header.is_none() || mostly(*at, &name_detection::is_name));
         // Rank constant columns last: the same text in every row is more likely a course title than
         // a name.
-        names.sort_by_key(|at| (is_constant(*at), !mostly(*at, &name_detection::is_name)));
+        names.order_by_key(|at| (is_constant(*at), !mostly(*at, &name_detection::is_name)));
         let is_one_word = |at: usize| mostly(at, &|cell| !cell.contains(' '));
         let is_pair = |at: &usize| {
             let is_name = |at: usize| mostly(at, &name_detection::is_name);
@@ -126,7 +127,7 @@ fn is_identifying(cell: &str) -> bool {
 /// Among the rows with a replay token, returns those whose cell count is the most common.
 fn typical_rows(rows: &[Row]) -> Vec<&Row> {
     let mut submitted: Vec<&Row> = rows.iter().filter(|row| !row.tokens.is_empty()).collect();
-    submitted.sort_by_key(|row| row.cells.len());
+    submitted.order_by_key(|row| row.cells.len());
     let groups = submitted.chunk_by(|a, b| a.cells.len() == b.cells.len());
     groups.rev().max_by_key(|group| group.len()).unwrap_or_default().to_vec()
 }

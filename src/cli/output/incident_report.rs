@@ -11,6 +11,7 @@ use super::text_layout::padded;
 use crate::experiments::Outcome;
 use crate::lab::Session;
 use crate::lab::incidents::{Incident, IncidentRun, Statistic};
+use crate::sim::collections::SmallMap;
 
 /// Formats the text report of a simulated incident: its headline, timeline, figures and sources,
 /// with times in UTC.
@@ -87,7 +88,7 @@ fn cascade_table(day: &IncidentRun, is_real: bool) -> String {
 pub struct Json {
     title: &'static str,
     steps: Vec<StepJson>,
-    figures: std::collections::BTreeMap<&'static str, f64>,
+    figures: SmallMap<&'static str, f64>,
 }
 
 #[derive(Serialize)]

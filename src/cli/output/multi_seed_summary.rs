@@ -1,7 +1,7 @@
 //! The result of `faultlab run --seeds`, as text and as JSON.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use serde_json::{Value, json};
@@ -13,6 +13,7 @@ use crate::cli::run_seeds::SeedResult;
 use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
 use crate::lab::text::service_levels::{measured, target};
 use crate::oracles::display_names;
+use crate::sim::collections::{SmallMap, Sort};
 
 /// Maximum number of seeds listed in one line of the text output.
 const LISTED_MAX: usize = 5;
@@ -45,7 +46,7 @@ impl Summary<'_> {
         let objective = |index: usize| {
             let mut ranked: Vec<_> =
                 self.results.iter().map(|it| (it.seed, &it.slo[index])).collect();
-            ranked.sort_by_key(|(_, it)| Reverse((it.status, it.measured)));
+            ranked.order_by_key(|(_, it)| Reverse((it.status, it.measured)));
             let ((worst_seed, worst), (_, median)) = (ranked[0], ranked[(ranked.len() - 1) / 2]);
             Objective {
                 worst_seed,
@@ -64,7 +65,7 @@ impl Summary<'_> {
     }
 
     /// Maps each guarantee that was violated to the seeds that violated it.
-    fn violations(&self) -> BTreeMap<&'static str, Vec<u64>> {
+    fn violations(&self) -> SmallMap<&'static str, Vec<u64>> {
         let all: BTreeSet<_> = self.results.iter().flat_map(|it| &it.violated).copied().collect();
         all.into_iter().map(|id| (id, self.seeds(|it| it.violated.contains(&id)))).collect()
     }

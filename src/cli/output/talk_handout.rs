@@ -7,6 +7,7 @@ use super::text_layout::{capitalised, count};
 use crate::lab::incidents::Incident;
 use crate::lab::incidents::scenario_reference::ScenarioRef;
 use crate::lessons::glossary;
+use crate::sim::collections::Sort;
 use crate::talks::{Phase, Question, Talk, TalkStep};
 use crate::tui::app::talk_rehearsal::RehearsedScreen;
 use crate::tui::overview::talk_slides::Page;
@@ -91,7 +92,7 @@ impl Handout<'_> {
         let mut blocks = vec![format!("## Answers: {}", escape(&self.talk.title))];
         for (number, (step_index, _, question)) in (1..).zip(self.question_steps()) {
             let mut answers: Vec<_> = ('A'..).zip(&question.answers).collect();
-            answers.sort_by_key(|(_, answer)| answer.misconception().is_some());
+            answers.order_by_key(|(_, answer)| answer.misconception().is_some());
             let answers = answers.into_iter().map(|(letter, answer)| {
                 let (text, why) = (escape(answer.text()), sentence(answer.why()));
                 match answer.misconception() {

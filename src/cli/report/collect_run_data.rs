@@ -10,6 +10,7 @@ use crate::lab::{Scenario, Session, Trial};
 use crate::oracles::failures::{durable, no_lost_write};
 use crate::oracles::state::observed_health;
 use crate::oracles::{Finding, History, Operation, Severity, Signal, Subject, Verdict};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallId, ClientReport, EventId, EventKind, FaultId, Instant, MessageClass, Op, Outcome,
     ProcessState, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
@@ -84,8 +85,8 @@ pub struct Measured {
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     /// The senders and the receivers on the first link that each fault impaired.
-    pub links: BTreeMap<FaultId, [Vec<Address>; 2]>,
-    leaders: BTreeMap<Address, Role>,
+    pub links: SmallMap<FaultId, [Vec<Address>; 2]>,
+    leaders: SmallMap<Address, Role>,
     /// The callee and send time of each call between services, keyed by the event that caused the
     /// call.
     calls: BTreeMap<EventId, (Address, Instant)>,

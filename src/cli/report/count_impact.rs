@@ -14,6 +14,7 @@ use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOL
 use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
 use crate::oracles::progress::consensus_progress;
 use crate::oracles::{Finding, Severity, Subject, display_names};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, Outcome};
 
 /// What a failure's size is measured in, such as lost writes. Ordered from most to least serious.
@@ -68,12 +69,12 @@ pub fn impacts<'a>(
     for property in properties {
         let mut these = findings.to_vec();
         these.retain(|finding| finding.property == property);
-        these.sort_by_key(|finding| finding.at);
+        these.order_by_key(|finding| finding.at);
         impacts.extend(property_impacts(run, &these, period));
     }
     // Sort by kind of harm, most serious first. For the same kind, failures that clients saw come
     // before invariant violations, and a specific stall comes before a general lack of progress.
-    impacts.sort_by_key(|impact| {
+    impacts.order_by_key(|impact| {
         let first = impact.first;
         (impact.unit, first.grade == Severity::Breach, impact.is_no_progress(), first.at)
     });

@@ -7,6 +7,7 @@ use super::count_impact::{Impact, impacts};
 use crate::causes::{Chain, Confirmed, explain_pending_request};
 use crate::oracles::display_names::Category;
 use crate::oracles::{Finding, Severity, Subject, display_names};
+use crate::sim::collections::Sort;
 use crate::sim::{FaultId, Instant};
 
 /// A group of violations caused by the same faults. They are either all safety or all liveness
@@ -60,7 +61,7 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<ViolationGr
     let mut groups: Vec<Group> = Vec::new();
     let mut chains = chains.to_vec();
     chains.retain(|chain| chain.finding.grade != Severity::Deviation);
-    chains.sort_by_cached_key(|chain| {
+    chains.order_by_cached_key(|chain| {
         let impacts = impacts(run, &[&chain.finding], (Instant::ZERO, run.end));
         (impacts.first().map(|worst| worst.unit), chain.finding.grade == Severity::Breach)
     });
@@ -86,10 +87,10 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<ViolationGr
         let impacts = impacts(run, &group.findings, period);
         let Some(worst) = impacts.first() else { continue };
         let mut chains = group.chains;
-        chains.sort_by_key(|chain| !findings(chain).any(|found| found.same(worst.first)));
+        chains.order_by_key(|chain| !findings(chain).any(|found| found.same(worst.first)));
         incidents.push(ViolationGroup { chains, impacts });
     }
-    incidents.sort_by_key(|incident| {
+    incidents.order_by_key(|incident| {
         let worst = incident.worst();
         (worst.unit, std::cmp::Reverse(worst.count), worst.first.at)
     });

@@ -21,6 +21,7 @@ use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
 use crate::oracles::finding::format_exact;
 use crate::oracles::progress::{convergence, eventual_delivery, metastable};
 use crate::oracles::{Finding, Severity, Signal};
+use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{FaultId, Op, Outcome};
 
@@ -65,7 +66,7 @@ impl ReportContext<'_> {
                 .filter(is_new)
                 .map(|it| self.violation_entry(it, &title(incident, it))),
         );
-        steps.sort_by_key(|step| (step.at, step.stage));
+        steps.order_by_key(|step| (step.at, step.stage));
         let mut notes = Vec::new();
         if steps.iter().all(|step| step.stage != Stage::Failure) {
             notes.extend(self.unobserved_note().map(|text| Note::new("no failure", text)));
@@ -190,7 +191,7 @@ impl ReportContext<'_> {
     fn witnesses(&self, finding: &Finding) -> Vec<[String; 3]> {
         let proves = |request: &&Request| finding.evidence.contains(&request.operation.witness());
         let mut requests: Vec<&Request> = self.run.requests.iter().filter(proves).collect();
-        requests.sort_by_key(|request| request.operation.called);
+        requests.order_by_key(|request| request.operation.called);
         let row = |request: &&Request| {
             let operation = request.operation;
             let what = match (operation.op, operation.returned.map(|(_, outcome)| outcome)) {

@@ -11,6 +11,7 @@ use crate::lab::service_levels::{
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::format_rounded;
 use crate::sim::Span;
+use crate::sim::collections::Sort;
 
 /// Maximum number of request groups or SLOs named in one summary line.
 const NAMED_MAX: usize = 3;
@@ -204,7 +205,7 @@ impl Services {
             .filter(|it| self.worst_affected(*it).group == RequestGroup::All)?;
         let mut groups: Vec<&GroupServiceLevel> =
             self.levels.breakdown().filter(|it| scope.count(it) > 0).collect();
-        groups.sort_by(|a, b| scope.rate(b).total_cmp(&scope.rate(a)));
+        groups.order_by(|a, b| scope.rate(b).total_cmp(&scope.rate(a)));
         let rate = |level: &&GroupServiceLevel| {
             format!("{} of {}", scope.percent(level), text::group_name(level))
         };

@@ -8,6 +8,7 @@ use crate::causes::counterfactual::confirm_remedy::Grade;
 use crate::causes::{Chain, Remedies};
 use crate::lab::Change;
 use crate::oracles::client_harm::Harm;
+use crate::sim::collections::Sort;
 
 /// Maximum number of fixes per incident.
 const FIXES_MAX: usize = 3;
@@ -46,7 +47,7 @@ impl<'a> FixSelector<'a> {
             .filter(matters)
             .flat_map(|it| remedies.fixes(it).into_iter().enumerate());
         let mut ranked: Vec<_> = ranked.collect();
-        ranked.sort_by_key(|(rank, fix)| (fix.grade == Grade::Unsafe, *rank));
+        ranked.order_by_key(|(rank, fix)| (fix.grade == Grade::Unsafe, *rank));
         let all = ranked.into_iter().map(|(_, fix)| fix);
         let new = all.filter(|fix| self.suggested.insert(fix.change.clone())).take(FIXES_MAX);
         let fixes = new.map(|fix| {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::protocols::mesh::ServiceGraph;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventKind, Instant, MessageClass, Record, Span};
 
 /// The latency of the calls from one service to another.
@@ -20,7 +21,7 @@ pub(super) type Latencies = BTreeMap<(usize, usize), Latency>;
 pub(super) struct CallTimer {
     /// When each unanswered call was sent, by caller, callee and call number.
     sent: BTreeMap<(Address, Address, u64), Instant>,
-    samples: BTreeMap<(usize, usize), Vec<Span>>,
+    samples: SmallMap<(usize, usize), Vec<Span>>,
 }
 
 impl CallTimer {

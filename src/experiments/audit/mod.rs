@@ -37,6 +37,7 @@ use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, REQUESTS_MIN, RequestGroup, ServiceLevels,
 };
 use crate::protocols::mesh::ServiceGraph;
+use crate::sim::collections::Sort;
 use crate::sim::{Span, TraceLevel};
 
 /// Maximum simulated duration of the pilot run, a short run that measures the number of events per
@@ -180,7 +181,7 @@ impl Audit {
             return Err(AuditError::TooManyEvents { events, limit: FAULT_EVENTS_MAX });
         }
         let mut rows = parallel_map(faults.len(), threads, |index| self.run_fault(faults[index]));
-        rows.sort_by_key(|row| Reverse(row.harm));
+        rows.order_by_key(|row| Reverse(row.harm));
         Ok(rows)
     }
 

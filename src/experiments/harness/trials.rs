@@ -1,8 +1,8 @@
 //! Parallel execution of trials. Each trial has its own seed, and results are returned in trial
 //! order.
 
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::thread::ScopedJoinHandle;
 
 use crate::sim::rng::mix;
 
@@ -47,32 +47,36 @@ pub(crate) fn parallel_map<T: Send>(
     threads: usize,
     job: impl Fn(usize) -> T + Sync,
 ) -> Vec<T> {
+    let results: Vec<Mutex<Option<T>>> = (0..count).map(|_| Mutex::new(None)).collect();
+    run_jobs(count, threads, &|number| {
+        let result = job(number);
+        *results[number].lock().expect("a trial does not panic") = Some(result);
+    });
+    let finished = |slot: Mutex<_>| slot.into_inner().ok().flatten().expect("every job has run");
+    results.into_iter().map(finished).collect()
+}
+
+/// Calls `job` once for each number below `count`. It is not generic, so that the code for threads
+/// is compiled only once.
+fn run_jobs(count: usize, threads: usize, job: &(dyn Fn(usize) + Sync)) {
     QUEUED.fetch_add(count as u64, Ordering::Relaxed);
     let next = AtomicUsize::new(0);
     let work = || {
-        let mut done = Vec::new();
         loop {
             let number = next.fetch_add(1, Ordering::Relaxed);
             if number >= count {
-                return done;
+                return;
             }
-            done.push((number, job(number)));
+            job(number);
             COMPLETED.fetch_add(1, Ordering::Relaxed);
         }
     };
     if threads <= 1 {
         // With one thread, run the jobs directly. The web build relies on this, because it cannot
         // spawn threads.
-        return work().into_iter().map(|(_, result)| result).collect();
+        return work();
     }
-    let mut done: Vec<(usize, T)> = std::thread::scope(|scope| {
-        let threads: Vec<_> =
-            (0..threads.clamp(1, count.max(1))).map(|_| scope.spawn(work)).collect();
-        let joined = threads.into_iter().map(ScopedJoinHandle::join);
-        joined.flat_map(|done| done.expect("a trial does not panic")).collect()
-    });
-    done.sort_by_key(|(number, _)| *number);
-    done.into_iter().map(|(_, result)| result).collect()
+    std::thread::scope(|scope| (0..threads.min(count)).for_each(|_| _ = scope.spawn(work)));
 }
 
 #[cfg(test)]

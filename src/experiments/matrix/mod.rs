@@ -30,6 +30,7 @@ pub use crate::compat::types::experiments_matrix::*;
 use crate::lab::scenario::builtin;
 use crate::lab::{Report, Scenario, read_scenario};
 use crate::oracles::State;
+use crate::sim::collections::Sort;
 
 /// The seed used to run a cell's scenario exactly as written (the scripted run), as opposed to its
 /// random variations.
@@ -101,7 +102,7 @@ pub fn cells() -> Result<Vec<Cell>, Report> {
     let order = |protocol: &str| {
         crate::protocols::PROTOCOLS.iter().position(|entry| entry.name == protocol)
     };
-    cells.sort_by_cached_key(|cell| {
+    cells.order_by_cached_key(|cell| {
         let (kind, number, variant) = id_sort_key(&cell.id);
         (order(cell.protocol), kind.to_owned(), number, variant.to_owned())
     });

@@ -10,6 +10,7 @@ use super::{Cell, ExpectedOutcome, SEED, token};
 pub use crate::compat::types::experiments_matrix_seed_sweep::*;
 use crate::experiments::Trials;
 use crate::oracles::State;
+use crate::sim::collections::Sort;
 
 /// Maximum number of failing runs that are rerun to the end when choosing the example failure that
 /// a sweep reports.
@@ -71,7 +72,7 @@ fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Cou
         let named = found.property.is_some_and(|name| expects_failure(&cell.scenario, name));
         cell.demand() == ExpectedOutcome::Break && named
     };
-    failures.sort_by_key(|(_, found)| (is_expected(found), found.at));
+    failures.order_by_key(|(_, found)| (is_expected(found), found.at));
     let mut best = None;
     for (seed, found) in failures.into_iter().take(CANDIDATES_MAX) {
         let varied = randomise(&cell.scenario, *seed);

@@ -8,6 +8,7 @@ use crate::experiments::harness::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::lab::incidents::{Incident, IncidentRun, Rerun, Statistic};
 use crate::lab::{Scenario, incidents};
+use crate::sim::collections::Sort;
 
 /// The experiment that runs the built-in incident and each of its what-if scenarios.
 pub const EXPERIMENT: Experiment = Experiment {
@@ -68,7 +69,7 @@ fn row(incident: &'static Incident, name: String, runs: &[RunStatistics]) -> Row
     for (index, (name, figure)) in incident.figures.iter().enumerate() {
         let mut values: Vec<f64> =
             runs.iter().map(|run| run.measured_values[index] as f64).collect();
-        values.sort_by(f64::total_cmp);
+        values.order_by(f64::total_cmp);
         let typical = match figure.is {
             Statistic::Occurs(_) => values.iter().sum::<f64>() / values.len() as f64,
             _ => values[values.len() / 2],

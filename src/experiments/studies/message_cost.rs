@@ -23,6 +23,7 @@ use crate::protocols::three_phase_commit::ThreePhaseCommitSpec;
 use crate::protocols::two_phase_commit::TwoPhaseCommitSpec;
 use crate::protocols::{Entry, ProtocolSpec};
 use crate::sim::client::{ANSWER, CALL};
+use crate::sim::collections::SmallMap;
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, CausalParent, ClientReport, EventId, EventKind, Instant, Record, Span, TraceLevel,
@@ -63,7 +64,7 @@ const TRACE_DURATION: Span = Span::millis(450);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct MessageCounts {
     /// Number of messages between nodes, by kind.
-    kinds: BTreeMap<&'static str, u64>,
+    kinds: SmallMap<&'static str, u64>,
     /// Number of requests sent by the client. `responses` counts the responses.
     requests: u64,
     responses: u64,

@@ -6,6 +6,7 @@ use super::Leadership;
 use crate::lab::Session;
 use crate::lab::session::track_service_calls::Phase;
 use crate::protocols::ProtocolSpec;
+use crate::sim::collections::Sort;
 use crate::sim::{Address, NodeSnapshot, NodeStatus, ProcessState, Role, WorldSnapshot};
 
 /// Minimum number of messages in a node's queue at which the node counts as backlogged.
@@ -68,7 +69,7 @@ impl Cluster {
         let leadership = session.facts().leadership;
         let queues = up().map(|node| (node.address, node.inbox));
         let mut backlogs: Vec<_> = queues.filter(|(_, queued)| *queued >= BACKLOG_MIN).collect();
-        backlogs.sort_by_key(|(_, queued)| Reverse(*queued));
+        backlogs.order_by_key(|(_, queued)| Reverse(*queued));
         let gossips = session.custom_protocol().is_none()
             && matches!(session.scenario().protocol, ProtocolSpec::Gossip(_));
         let alive = nodes().filter(|node| node.life != ProcessState::Down);
@@ -109,7 +110,7 @@ impl Cluster {
 pub(crate) fn leaders(scene: &WorldSnapshot) -> Vec<&NodeSnapshot> {
     let leads = |node: &&NodeSnapshot| node.glance.role.leads() && node.life != ProcessState::Down;
     let mut leaders: Vec<&NodeSnapshot> = scene.nodes.iter().filter(leads).collect();
-    leaders.sort_by_key(|node| Reverse(node.glance.epoch));
+    leaders.order_by_key(|node| Reverse(node.glance.epoch));
     leaders
 }
 

@@ -11,6 +11,7 @@ use crate::faults::{Effect, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::oracles::errors::{false_suspicion, gray_failure, lagging_replica, membership_accuracy};
 use crate::oracles::{Finding, Severity, Subject, display_names};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, CrashDurability, Instant};
 
 #[derive(Clone, Debug)]
@@ -89,7 +90,7 @@ pub(super) fn list<'a>(
     errors.extend(direct.filter(|it| outage.is_none() || !is_outage(it)));
     errors.extend(outage.map(|outage| Error { kind: ErrorKind::Outage(outage), is_over: false }));
     errors.extend(lost_state(run, fault, violation));
-    errors.sort_by_key(|error| Reverse(weight(error, fault, violation.is_some())));
+    errors.order_by_key(|error| Reverse(weight(error, fault, violation.is_some())));
     if errors.is_empty() && !failures.is_empty() {
         let counts = requests.counts;
         let only_rejections = counts.slow + counts.unanswered() == 0
@@ -168,7 +169,7 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>, has_violation: bool) -> Vec
             best.push(episode);
         }
     }
-    best.sort_by_key(|Episode { finding, .. }| {
+    best.order_by_key(|Episode { finding, .. }| {
         (Reverse(properties::importance(finding)), properties::rank(finding), finding.at)
     });
     best.dedup_by_key(|episode| display_names::error_name(episode.finding.property));

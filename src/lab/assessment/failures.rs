@@ -10,6 +10,7 @@ use crate::lab::service_levels::{Indicator, Recovery};
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
 use crate::oracles::{Finding, Severity, State};
+use crate::sim::collections::Sort;
 use crate::sim::{Instant, Span};
 
 #[derive(Clone, Debug)]
@@ -102,7 +103,7 @@ pub(super) fn list<'a>(
             None => {}
         }
     }
-    failures.sort_by_key(Failure::order);
+    failures.order_by_key(Failure::order);
     let mut seen = Vec::new();
     failures.retain(|failure| {
         let Some(finding) = failure.finding() else { return true };

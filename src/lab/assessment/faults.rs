@@ -2,6 +2,7 @@
 
 use super::{FaultEffect, Noticed, Sign};
 use crate::lab::{Fault, FaultStatus, Session};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant};
 
 /// An injected fault and its history so far.
@@ -44,7 +45,7 @@ impl AssessedFault {
             }
         };
         let mut faults: Vec<AssessedFault> = session.faults().into_iter().map(assess).collect();
-        faults.sort_by_key(|fault| fault.injected);
+        faults.order_by_key(|fault| fault.injected);
         faults
     }
 

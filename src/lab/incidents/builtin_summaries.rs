@@ -12,6 +12,7 @@ pub use crate::compat::types::lab_incidents_builtin_summaries::*;
 use crate::lab::incidents;
 use crate::lab::scenario::Scenario;
 use crate::sim::Instant;
+use crate::sim::collections::Sort;
 
 /// Summary of a real outage.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -128,7 +129,7 @@ fn summarise(name: &str) -> Option<Incident> {
     let starts = file.clock.starts.to_string();
     let first = Entry { at: starts.clone(), says: file.summary.clone(), documented: None };
     let mut entries: Vec<Entry> = std::iter::once(first).chain(entries).collect();
-    entries.sort_by_key(|entry| parse_minutes(&entry.at));
+    entries.order_by_key(|entry| parse_minutes(&entry.at));
     let sources = file.sources.iter().map(|s| Source { by: s.by.clone(), title: s.title.clone() });
     let changes = file.variations().into_iter().map(|(name, indices)| {
         let settings: Vec<&str> = indices.iter().map(|k| file.what_ifs[*k].set.as_str()).collect();

@@ -7,6 +7,7 @@ use crate::lab::{Scenario, Session};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::MeshSpec;
 use crate::sim::FaultId;
+use crate::sim::collections::Sort;
 
 /// The measurements of one run of an incident, sampled at regular intervals. The latest sample
 /// counts as the current time.
@@ -115,7 +116,7 @@ impl IncidentRun {
         let mut steps: Vec<_> = steps.filter_map(|(step, at)| Some((step, (*at)?))).collect();
         // If two events occur at the same sample, list the scripted one first, since it is the
         // cause.
-        steps.sort_by_key(|(step, at)| (*at, !self.incident.step(*step).scripted));
+        steps.order_by_key(|(step, at)| (*at, !self.incident.step(*step).scripted));
         steps
     }
 
@@ -183,7 +184,7 @@ impl IncidentRun {
                 let ever = samples.clone().any(|at| self.holds(when, at));
                 let counted = samples.filter(|at| !ever || self.holds(when, *at));
                 let mut values: Vec<f64> = counted.map(|at| self.value(gauge, at)).collect();
-                values.sort_by(f64::total_cmp);
+                values.order_by(f64::total_cmp);
                 values[values.len() / 2]
             }
             Statistic::Occurs(step) => self.occurred_at_by_id(step).map_or(0.0, |_| 100.0),

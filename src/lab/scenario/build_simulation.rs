@@ -25,6 +25,7 @@ use crate::protocols::swim::Swim;
 use crate::protocols::tendermint::Tendermint;
 use crate::protocols::three_phase_commit::ThreePhaseCommit;
 use crate::protocols::two_phase_commit::TwoPhaseCommit;
+use crate::sim::collections::Sort;
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
 use crate::sim::kernel::faults::disk_writes::WATCHDOG;
 use crate::sim::kernel::faults::misconfiguration::STAGED_ROLLOUT;
@@ -250,7 +251,7 @@ pub fn journal(scenario: &Scenario) -> Vec<TimedInput> {
     });
     let mut journal: Vec<TimedInput> =
         switch_changes.chain(membership_changes).chain(faults).collect();
-    journal.sort_by_key(|placed| placed.at);
+    journal.order_by_key(|placed| placed.at);
     journal
 }
 

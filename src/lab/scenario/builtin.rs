@@ -6,6 +6,7 @@
 
 use crate::lab::parse::name_lookup;
 use crate::protocols::{Entry, PROTOCOLS, raft};
+use crate::sim::collections::Sort;
 
 /// Embeds files from `assets/scenarios` as `(name, text)` pairs.
 macro_rules! scenarios {
@@ -298,7 +299,7 @@ pub fn by_protocol() -> Vec<(&'static str, &'static str, &'static Entry)> {
         Some((*name, title, protocol))
     });
     let mut listed: Vec<_> = headed.collect();
-    listed.sort_by_cached_key(|(name, _, protocol)| {
+    listed.order_by_cached_key(|(name, _, protocol)| {
         (PROTOCOLS.iter().position(|entry| entry.name == protocol.name), steady(protocol) != *name)
     });
     listed

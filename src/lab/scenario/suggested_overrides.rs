@@ -5,6 +5,7 @@ use super::Scenario;
 use crate::mechanisms::circuit_breaker::{BreakerSpec, Scope};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::{Kind, NeedSpec, ResolvedService, ServiceGraph};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, Span, SpanRange};
 use crate::workloads::WorkloadSpec;
 
@@ -122,7 +123,7 @@ fn graph_overrides(layout: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
         }
         settings.extend(service_overrides(part).into_iter().map(|setting| (hops[index], setting)));
     }
-    settings.sort_by_key(|(hops, _)| *hops);
+    settings.order_by_key(|(hops, _)| *hops);
     settings.into_iter().map(|(_, setting)| setting).collect()
 }
 

@@ -4,10 +4,9 @@
 //! baseline before the first fault. A baseline may have failures and slow responses too, so a
 //! change is detected with a CUSUM test (Page, "Continuous Inspection Schemes", 1954).
 
-use std::collections::BTreeMap;
-
 use super::{FaultPeriod, Phase, Request, State, Stats};
 use crate::protocols::mesh::Kind;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Instant, Span};
 
 /// A response counts as slow if it takes more than this many times the p99 latency measured before
@@ -53,7 +52,7 @@ pub(super) struct StreamRecovery {
 /// of traffic source and request type.
 pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<StreamRecovery> {
     let background = Stats::of(requests.iter().filter(|it| it.phase == Phase::Before));
-    let mut streams: BTreeMap<(usize, Kind), Vec<&mut Request>> = BTreeMap::new();
+    let mut streams: SmallMap<(usize, Kind), Vec<&mut Request>> = SmallMap::new();
     for request in requests {
         streams.entry((request.source, request.kind)).or_default().push(request);
     }

@@ -1,7 +1,5 @@
 //! Read-only access to a session's state at its current position.
 
-use std::collections::BTreeMap;
-
 use super::Session;
 use super::command::{Fault, FaultStatus};
 use super::fault_log::FaultHistory;
@@ -12,6 +10,7 @@ use super::track_service_calls::CallMeter;
 use crate::lab::service_levels::Recorder;
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::{Finding, OracleSet, Signal, Verdict};
+use crate::sim::collections::SmallMap;
 use crate::sim::state_views::RunningTimer;
 use crate::sim::{Address, EventId, FaultId, Inspection, Record, Utilisation, WorldSnapshot};
 
@@ -158,7 +157,7 @@ impl Session {
     /// latent, active or healed.
     pub fn faults(&self) -> Vec<(Fault, FaultStatus)> {
         let next = self.next_record();
-        let mut stages: BTreeMap<FaultId, FaultStatus> =
+        let mut stages: SmallMap<FaultId, FaultStatus> =
             self.fates().map(|(_, fault, stage)| (fault, stage)).collect();
         for (id, stage) in &mut stages {
             let acted = self.activation_of(*id).is_some_and(|record| record < next);

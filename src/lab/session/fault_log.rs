@@ -1,10 +1,9 @@
 //! The history of each fault: when it acted, whom it reached, and who noticed it.
 
-use std::collections::BTreeMap;
-
 use imbl::{OrdMap, Vector};
 
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventId, EventKind, FaultId, Instant, Record, Span};
 
 /// How long after a fault has healed a report that names its target still counts. Detectors act on
@@ -67,7 +66,7 @@ impl FaultHistory {
 #[derive(Clone, Debug)]
 pub(crate) struct FaultLog {
     facts: &'static Facts,
-    faults: BTreeMap<FaultId, FaultHistory>,
+    faults: SmallMap<FaultId, FaultHistory>,
     /// Number of faults that have been activated.
     activated: usize,
     /// Each change of leader.
@@ -76,7 +75,7 @@ pub(crate) struct FaultLog {
 
 impl FaultLog {
     pub(crate) fn new(facts: &'static Facts) -> FaultLog {
-        FaultLog { facts, faults: BTreeMap::new(), activated: 0, leaders: Vector::new() }
+        FaultLog { facts, faults: SmallMap::new(), activated: 0, leaders: Vector::new() }
     }
 
     /// Logs what `record` says about a fault. `activations` must already reflect the record.

@@ -1,7 +1,6 @@
 //! Variants of a scenario that differ by one change, and the conversion of an interactive session
 //! to a scenario.
 
-use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -15,6 +14,7 @@ use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload
 use crate::mechanisms::{Mechanism, setting_title};
 use crate::protocols::common::fault_bounds::{Bound, bound};
 use crate::protocols::{PROTOCOLS, ProtocolSpec};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Domain, Input, Span};
 use crate::{mechanisms, protocols};
 
@@ -301,7 +301,7 @@ pub(crate) fn quorums_intersect(scenario: &Scenario) -> bool {
 
 /// Returns the zone with the most nodes, and its node count.
 fn largest_zone(scenario: &Scenario) -> (String, u16) {
-    let mut zones: BTreeMap<String, u16> = BTreeMap::new();
+    let mut zones: SmallMap<String, u16> = SmallMap::new();
     for place in build_simulation::locations_and_versions(scenario) {
         *zones.entry(place.zone).or_default() += 1;
     }

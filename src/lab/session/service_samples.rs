@@ -3,7 +3,7 @@
 //! Samples are derived only from the trace, so an interactive session and a non-interactive rerun
 //! give the same ones.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::Vector;
@@ -13,6 +13,7 @@ use super::track_service_calls::CallMeter;
 use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::ServiceGraph;
+use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::{
     COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING_UP,
     RESTORING, STOPPED,
@@ -223,7 +224,7 @@ pub struct Meter {
     samples: Samples,
     /// The traffic since the last sample.
     current: Sample,
-    members: BTreeMap<Address, InstanceState>,
+    members: SmallMap<Address, InstanceState>,
     /// Requests that are being retried, keyed by client and request number. They were counted as
     /// failed at their first retry, and must not be counted again.
     retried: BTreeSet<(Address, u32)>,
@@ -276,7 +277,7 @@ impl Meter {
     }
 
     fn member(
-        members: &mut BTreeMap<Address, InstanceState>,
+        members: &mut SmallMap<Address, InstanceState>,
         who: Option<Address>,
     ) -> Option<&mut InstanceState> {
         members.get_mut(&who?)

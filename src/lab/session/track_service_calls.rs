@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::protocols::mesh::ServiceGraph;
 use crate::protocols::mesh::message::RESPONSE;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, Instant, MessageClass,
     ProcessState, ProtocolEvent, Record, Span,
@@ -58,7 +59,7 @@ impl Counts {
     pub(crate) fn reasons(&self) -> Vec<(CallFailure, u32)> {
         let failed = self.failed.iter().filter(|(_, count)| **count > 0);
         let mut reasons: Vec<_> = failed.map(|(why, count)| (*why, *count)).collect();
-        reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        reasons.order_by_key(|(_, count)| std::cmp::Reverse(*count));
         reasons
     }
 }
@@ -168,10 +169,10 @@ pub(crate) struct Instance {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CallMeter {
     /// Call history for each pair of services, keyed by the indices of the caller and the callee.
-    edges: BTreeMap<(usize, usize), History>,
+    edges: SmallMap<(usize, usize), History>,
     /// Request history for each traffic source, keyed by its index in the service graph.
-    sources: BTreeMap<usize, History>,
-    instances: BTreeMap<Address, Instance>,
+    sources: SmallMap<usize, History>,
+    instances: SmallMap<Address, Instance>,
 }
 
 impl CallMeter {

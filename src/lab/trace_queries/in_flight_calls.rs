@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::mesh::ServiceGraph;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, Instant, Span};
 
 /// Maximum number of timed-out calls that are remembered.
@@ -42,15 +43,15 @@ pub(crate) struct OpenCalls {
     timed_out: BTreeMap<CallKey, Call>,
     /// The number of unanswered calls, keyed by the calling instance and the index of the called
     /// service.
-    outbound: BTreeMap<(Address, usize), u32>,
+    outbound: SmallMap<(Address, usize), u32>,
     /// The number of open calls to each instance.
-    inbound: BTreeMap<Address, u32>,
+    inbound: SmallMap<Address, u32>,
     /// Call counts for the current measurement window, keyed by service index. Each value holds the
     /// number of calls that the whole service received, and the number that each instance received.
-    window: BTreeMap<usize, (u64, BTreeMap<Address, u64>)>,
+    window: SmallMap<usize, (u64, SmallMap<Address, u64>)>,
     /// Each instance's share, in percent, of the calls that its service received in the last
     /// complete measurement window.
-    shares: BTreeMap<Address, u64>,
+    shares: SmallMap<Address, u64>,
 }
 
 impl OpenCalls {

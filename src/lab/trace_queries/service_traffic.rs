@@ -7,6 +7,7 @@ pub use crate::compat::types::lab_query_service_traffic::*;
 use crate::lab::session::Session;
 use crate::lab::session::track_service_calls::{CallStats, Instance};
 use crate::protocols::mesh::{ResolvedService, ServiceGraph};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CallFailure};
 
 /// Traffic on one edge of the service graph, as rates per second.
@@ -58,11 +59,11 @@ pub struct Flow {
     pub visits: BTreeMap<usize, Visits>,
     /// The number of call attempts with each outcome, keyed by caller and callee. The per-second
     /// rates in the `ways` field are computed from these counts.
-    pub(crate) calls: BTreeMap<(usize, usize), CallStats>,
+    pub(crate) calls: SmallMap<(usize, usize), CallStats>,
     /// The number of requests with each outcome, for each group of external clients. The per-second
     /// rates in the `visits` field are computed from these counts.
-    pub(crate) requests: BTreeMap<usize, CallStats>,
-    instances: BTreeMap<Address, Instance>,
+    pub(crate) requests: SmallMap<usize, CallStats>,
+    instances: SmallMap<Address, Instance>,
 }
 
 impl Flow {
@@ -70,7 +71,7 @@ impl Flow {
     /// service graph.
     pub fn of(session: &Session) -> Option<Flow> {
         let (layout, meter) = (session.scenario().service_graph()?, session.call_meter()?);
-        let (mut calls, mut requests, now) = (BTreeMap::new(), BTreeMap::new(), session.clock());
+        let (mut calls, mut requests, now) = (SmallMap::new(), SmallMap::new(), session.clock());
         for (caller, part) in layout.parts.iter().enumerate() {
             let queue = part.spec.message_queue.as_ref();
             for (need, callee) in part.needs.iter().enumerate() {

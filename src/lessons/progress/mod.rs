@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::conditions::Match;
 #[doc(hidden)]
 pub use crate::compat::types::lessons_progress::*;
+use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant, Span};
 
 /// The newest supported version of the progress file format. Progress that uses no version 2 fields
@@ -305,7 +306,7 @@ impl LessonProgress {
     pub fn errors(&self) -> Vec<(&str, &Answer)> {
         let wrong = self.answers.iter().filter(|(_, a)| !a.right && a.choice.is_some());
         let mut wrong: Vec<(&str, &Answer)> = wrong.map(|(name, a)| (name.as_str(), a)).collect();
-        wrong.sort_by_key(|(_, answer)| std::cmp::Reverse(answer.confidence));
+        wrong.order_by_key(|(_, answer)| std::cmp::Reverse(answer.confidence));
         wrong
     }
 }

@@ -27,6 +27,7 @@ pub use super::page_content::Input;
 use super::progress::checkpoint::Step;
 use super::progress::{Answer, LessonProgress, REASON_CHARS_MAX};
 use crate::lab::{Seek, Session};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Instant, Span};
 
 /// The highest confidence level that a learner can give with an answer (3 means certain).
@@ -79,7 +80,7 @@ pub struct Tutor {
     /// The results of the experiments that the learner has run in this lesson step, keyed by
     /// experiment index. A `Choose` step reuses this map as a set: its keys are the indices of the
     /// selected what-if changes.
-    pub(super) experiment_results: BTreeMap<usize, Option<Match>>,
+    pub(super) experiment_results: SmallMap<usize, Option<Match>>,
     /// Whether the learner has issued a command in this lesson step. During a task, simulated time
     /// is stopped until they do.
     pub(super) acted: bool,
@@ -128,7 +129,7 @@ impl Tutor {
             answers: BTreeMap::new(),
             saved_progress: LessonProgress { lesson: resume::hash(&lesson), ..kept },
             hints_shown: 0,
-            experiment_results: BTreeMap::new(),
+            experiment_results: SmallMap::new(),
             acted: false,
             simulates_ahead: true,
             completes_at: None,

@@ -17,6 +17,7 @@ use crate::lessons::format::{Lesson, LessonStep, extract_text};
 use crate::lessons::page_content::Input;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::{EXAM, LESSONS};
+use crate::sim::collections::Sort;
 
 /// Maximum number of questions in a review (about five minutes).
 pub const CARDS_MAX: usize = 8;
@@ -67,7 +68,7 @@ fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> V
             step.recommended_lesson().is_some_and(is_finished) && due_on(step) <= Some(today)
         })
         .collect();
-    steps.sort_by_key(|step| due_on(step));
+    steps.order_by_key(|step| due_on(step));
     steps
         .iter()
         .map(|step| Card { lesson: EXAM.to_owned(), beat: step.name().to_owned() })
@@ -94,7 +95,7 @@ fn due_answered_questions(lessons: &BTreeMap<String, LessonProgress>, today: u32
         built_in(lesson).is_none_or(|lesson| lesson.beats.iter().any(is_same))
     };
     let mut all: Vec<(u8, &String, &str)> = all.filter(exists).collect();
-    all.sort_by_key(|(urgency, ..)| *urgency);
+    all.order_by_key(|(urgency, ..)| *urgency);
     let mut cards: Vec<Card> = Vec::new();
     while !all.is_empty() {
         let last = cards.last().map(|card| &card.lesson);

@@ -6,10 +6,11 @@
 //! node. A node whose disk was wiped counts as faulty, because it may forget its vote and vote
 //! again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, EventId, EventKind, FaultId, FaultPrimitive, Instant, NodeSelector, ProcessState,
     ProtocolEvent, Record, Span,
@@ -56,7 +57,7 @@ struct Accountability {
     just_restarted: Option<Address>,
     /// The active faults that may prevent correct nodes from communicating.
     disruptive_faults: BTreeSet<FaultId>,
-    down: BTreeMap<Address, ProcessState>,
+    down: SmallMap<Address, ProcessState>,
     /// The first decision that conflicted with an earlier one (a fork).
     fork: Option<EventId>,
     /// Start of the current period in which a fork exists and all nodes can communicate.
@@ -74,7 +75,7 @@ impl Accountability {
             booted: BTreeSet::new(),
             just_restarted: None,
             disruptive_faults: BTreeSet::new(),
-            down: BTreeMap::new(),
+            down: SmallMap::new(),
             fork: None,
             fork_provable_since: None,
             reported: false,

@@ -4,11 +4,12 @@
 //! Leader crashes leave such uncommitted suffixes behind, and log repair removes them. Until then,
 //! the node stores entries that will never be used.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::oracles::display_names::Property;
 use crate::oracles::finding::{describe_distinctly, describe_entry};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent, Record, Role};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -47,7 +48,7 @@ struct DivergentSuffix {
 /// currently reported as divergent.
 #[derive(Clone, Debug, Default)]
 struct DivergedLog {
-    tails: BTreeMap<Address, DivergentSuffix>,
+    tails: SmallMap<Address, DivergentSuffix>,
     divergent: BTreeSet<Address>,
 }
 

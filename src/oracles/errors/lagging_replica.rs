@@ -3,11 +3,12 @@
 //! A majority is enough to acknowledge a write, so a minority may lack it briefly. Beyond the lag
 //! bound, or after a restart, this is an error that one more crash can turn into a failure.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use crate::oracles::display_names::Property;
 use crate::oracles::finding::{describe_entry, format_exact};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventKind, Instant, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -41,7 +42,7 @@ struct LaggingReplica {
     newest: u64,
     required_index: u64,
     /// The log index that each lagging replica must reach to count as caught up.
-    lagging: BTreeMap<Address, u64>,
+    lagging: SmallMap<Address, u64>,
 }
 
 impl LaggingReplica {
@@ -51,7 +52,7 @@ impl LaggingReplica {
             recent_acks: VecDeque::new(),
             newest: 0,
             required_index: 0,
-            lagging: BTreeMap::new(),
+            lagging: SmallMap::new(),
         }
     }
 

@@ -5,11 +5,12 @@
 //! recently restarted node, because reports of its previous incarnation's death may still be
 //! spreading.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -36,7 +37,7 @@ struct Accuracy {
     /// Grace period after a restart, during which stale death reports are tolerated.
     grace_period: Span,
     /// The nodes that have crashed, with their restart time if they have restarted.
-    crashed: BTreeMap<Address, Option<Instant>>,
+    crashed: SmallMap<Address, Option<Instant>>,
     reported_nodes: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine.
     byzantine: BTreeSet<Address>,
@@ -45,7 +46,7 @@ struct Accuracy {
 impl Accuracy {
     fn new(bounds: &Bounds) -> Accuracy {
         let (crashed, reported_nodes, byzantine_nodes) =
-            (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+            (SmallMap::new(), BTreeSet::new(), BTreeSet::new());
         Accuracy {
             grace_period: bounds.progress_within,
             crashed,

@@ -3,10 +3,9 @@
 //! This happens when a former lock holder resumes after a pause and completes its write. A lock
 //! alone cannot prevent it, but a fencing token does (Burrows 2006, sequencers).
 
-use imbl::OrdMap;
-
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -31,8 +30,8 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the newest epoch from which each replica has accepted a write.
 #[derive(Clone, Debug, Default)]
 struct StaleWrite {
-    newest: OrdMap<Address, (u64, EventId)>,
-    reported_nodes: OrdMap<Address, ()>,
+    newest: SmallMap<Address, (u64, EventId)>,
+    reported_nodes: SmallMap<Address, ()>,
 }
 
 impl Oracle for StaleWrite {

@@ -17,6 +17,7 @@ use crate::oracles::state::register_linearizability::{
 use crate::oracles::{
     Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, Record};
 
@@ -212,7 +213,7 @@ pub fn check(history: &[Operation]) -> Result<(), Box<Finding>> {
         ends.push((operation.called, false, operation));
         ends.extend(operation.ended.map(|ended| (ended, true, operation)));
     }
-    ends.sort_unstable_by_key(|(event, is_end, _)| (*event, *is_end));
+    ends.order_by_key(|(event, is_end, _)| (*event, *is_end));
     let mut oracle = Linearizable::default();
     for (event, is_end, operation) in ends {
         let (client, serial) = operation.call;

@@ -5,14 +5,13 @@
 //! the newer write. Or every replica that stored the write may lose it, with no newer version to
 //! replace it.
 
-use std::collections::BTreeMap;
-
 use imbl::{OrdMap, Vector};
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::{
     GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record, Span,
 };
@@ -69,7 +68,7 @@ struct UnstoredWrite {
 struct NoLostUpdate {
     versions: OrdMap<u64, Version>,
     acked: OrdMap<u64, Vector<AckedWrite>>,
-    stored: BTreeMap<Address, OrdMap<u64, Version>>,
+    stored: SmallMap<Address, OrdMap<u64, Version>>,
     /// The keys whose newest acknowledged write is lost, each with that write's request ID.
     lost: OrdMap<u64, (Address, u32)>,
     /// The acknowledged writes that no replica has stored yet, oldest first.

@@ -10,6 +10,7 @@ use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::{
     GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::Sort;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record, StoredVersion,
 };
@@ -69,7 +70,7 @@ impl NoLostWrite {
             lost.extend(acked.iter().copied().filter(is_later));
             acked.retain(|call| !is_later(call));
         }
-        lost.sort_by_key(|call| call.ended);
+        lost.order_by_key(|call| call.ended);
         lost
     }
 }

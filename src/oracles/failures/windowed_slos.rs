@@ -10,6 +10,7 @@ use imbl::Vector;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, Outcome, Record, Span};
 
 /// Describes the oracle that checks the share of requests that succeed.
@@ -201,7 +202,7 @@ struct ServiceLevel {
     windows_by_type: BTreeMap<u64, Window>,
     /// A separate sliding window for each traffic source, so that a low-volume source cannot fail
     /// unnoticed.
-    windows_by_source: BTreeMap<Address, Window>,
+    windows_by_source: SmallMap<Address, Window>,
     baseline_latency: BaselineLatency,
     is_violated: bool,
 }

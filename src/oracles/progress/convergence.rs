@@ -6,7 +6,7 @@
 //! cluster has had that long to recover, nor at the end of the run. Two sides of a partition that
 //! both accept writes also count as lagging, even though each has the newest version at times.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
@@ -16,6 +16,7 @@ use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span, StoredVersion,
 };
@@ -52,7 +53,7 @@ type Version = (u64, Address);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct KeyState {
     /// The version stored by each replica.
-    stored_versions: BTreeMap<Address, Version>,
+    stored_versions: SmallMap<Address, Version>,
     /// The versions that some replica lacks, in the order in which they were first stored.
     unreplicated: Vec<(Version, Instant, EventId)>,
     /// Time since which at least one running replica has been lagging on this key, without
@@ -97,7 +98,7 @@ struct Converges {
     honest: BTreeSet<Address>,
     keys: OrdMap<u64, KeyState>,
     /// The running replicas, with the time at which each came up.
-    up: BTreeMap<Address, Instant>,
+    up: SmallMap<Address, Instant>,
     /// Each running replica that lags on a key, as (start of the lag, replica, key), oldest first.
     behind: BTreeSet<(Instant, Address, u64)>,
     reported: BTreeSet<(Address, u64)>,

@@ -12,6 +12,7 @@ use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, EventId, EventKind, FaultPrimitive, Instant, NodeSelector, ProcessState,
     ProtocolEvent, Record, Span,
@@ -48,18 +49,18 @@ struct Completeness {
     /// The nodes that have ever been Byzantine. Their membership views are ignored.
     byzantine: BTreeSet<Address>,
     /// For each node, the running nodes that have declared it dead.
-    declared_dead_by: OrdMap<Address, OrdSet<Address>>,
+    declared_dead_by: SmallMap<Address, OrdSet<Address>>,
     /// The crashed nodes that some running node has not yet declared dead, ordered by when the wait
     /// for that declaration began.
     undetected_crashes: OrdMap<(Instant, Address), EventId>,
     /// For each crashed node, when the wait for its death to be declared began, and its crash
     /// event.
-    down: OrdMap<Address, (Instant, EventId)>,
+    down: SmallMap<Address, (Instant, EventId)>,
     /// The time of each node's last crash. The wait restarts if another node comes up later.
-    crashed_at: OrdMap<Address, Instant>,
+    crashed_at: SmallMap<Address, Instant>,
     /// For each paused node, the nodes that it had declared dead. These declarations count again
     /// when it resumes.
-    paused: OrdMap<Address, Vec<Address>>,
+    paused: SmallMap<Address, Vec<Address>>,
     reported: Option<Subject>,
     /// Whether a crash was still undetected after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
@@ -72,11 +73,11 @@ impl Completeness {
             within: bounds.progress_within,
             up: (1..=nodes).map(Address::Node).collect(),
             byzantine: BTreeSet::new(),
-            declared_dead_by: OrdMap::new(),
+            declared_dead_by: SmallMap::new(),
             undetected_crashes: OrdMap::new(),
-            down: OrdMap::new(),
-            crashed_at: OrdMap::new(),
-            paused: OrdMap::new(),
+            down: SmallMap::new(),
+            crashed_at: SmallMap::new(),
+            paused: SmallMap::new(),
             reported: None,
             missed_recovery: false,
         }

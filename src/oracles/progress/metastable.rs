@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::RECENT;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, FaultId, InstanceEvent, Instant, ProcessState,
     ProtocolEvent, Record, Span,
@@ -115,7 +116,7 @@ struct Period {
 struct Metastable {
     /// The service instances that are starting up. The value is true for a normal start, which
     /// counts as part of recovery, and false for a restart by a liveness probe.
-    starting: BTreeMap<Address, bool>,
+    starting: SmallMap<Address, bool>,
     within: Span,
     deadline: Span,
     backlog_drain_time: Span,
@@ -125,7 +126,7 @@ struct Metastable {
     current_period: Period,
     /// For each combination of faults and stopped nodes, the statistics of its first period with
     /// enough responses. Later goodput is compared with this baseline.
-    baselines: BTreeMap<Conditions, Period>,
+    baselines: SmallMap<Conditions, Period>,
     buckets: [TrafficCounts; BUCKETS],
     /// Index of the sliding window's newest bucket, counted from the start of the run.
     newest_bucket: u64,
@@ -153,7 +154,7 @@ impl Metastable {
             conditions: Conditions::default(),
             since: Instant::ZERO,
             current_period: Period::default(),
-            baselines: BTreeMap::new(),
+            baselines: SmallMap::new(),
             buckets: [TrafficCounts::default(); BUCKETS],
             newest_bucket: 0,
             recovery_baseline: None,
@@ -162,7 +163,7 @@ impl Metastable {
             last_timeout: None,
             full_queues: Vec::new(),
             impaired: BTreeSet::new(),
-            starting: BTreeMap::new(),
+            starting: SmallMap::new(),
         }
     }
 

@@ -4,9 +4,10 @@
 //! superseded, so none stays undelivered for long. The detector therefore adds up the time for
 //! which a node has had an update to receive or to send, since it last did so.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::RECENT;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, Direction, EventId, Instant, Span};
 
 /// A node's wait to receive or send any update.
@@ -21,7 +22,7 @@ pub(super) struct Wait {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OneWayDetector {
-    waits: BTreeMap<(Address, bool), Wait>,
+    waits: SmallMap<(Address, bool), Wait>,
     last_sample: Instant,
 }
 

@@ -6,7 +6,7 @@
 
 use imbl::OrdMap;
 
-use crate::sim::collections::Table;
+use crate::sim::collections::{SmallMap, Table};
 use crate::sim::{Address, Instant, Span};
 
 /// Interval between partition checks, each of which scans all recorded pairs of nodes.
@@ -23,14 +23,14 @@ pub(super) struct PartitionDetector {
     last_received: OrdMap<(Address, Address), Instant>,
     /// The last time that each node came up. A recently restarted node has received no writes yet,
     /// and must not be mistaken for one side of a partition.
-    up_since: OrdMap<Address, Instant>,
+    up_since: SmallMap<Address, Instant>,
     last_check: Instant,
 }
 
 impl PartitionDetector {
     /// Creates an empty tracker. `within` is the time allowed for an update to reach every node.
     pub fn new(within: Span) -> PartitionDetector {
-        let (last_received, up_since) = (OrdMap::new(), OrdMap::new());
+        let (last_received, up_since) = (OrdMap::new(), SmallMap::new());
         PartitionDetector {
             silence_min: within + within,
             last_received,

@@ -4,7 +4,7 @@
 //! last started or resumed, whichever is later. Observers are the nodes that report the role
 //! `Member`, as failure detectors and membership protocols do.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_over_bound;
@@ -12,6 +12,7 @@ use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Role, Span,
 };
@@ -43,8 +44,8 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug)]
 struct StrongCompleteness {
     within: Span,
-    down: BTreeMap<Address, (Instant, EventId)>,
-    observers: BTreeMap<Address, Instant>,
+    down: SmallMap<Address, (Instant, EventId)>,
+    observers: SmallMap<Address, Instant>,
     /// The observers (nodes that run a failure detector) that are currently paused.
     paused: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine. Their reports are ignored, so they are not required
@@ -59,8 +60,8 @@ impl StrongCompleteness {
     fn new(bounds: &Bounds) -> StrongCompleteness {
         StrongCompleteness {
             within: bounds.progress_within,
-            down: BTreeMap::new(),
-            observers: BTreeMap::new(),
+            down: SmallMap::new(),
+            observers: SmallMap::new(),
             paused: BTreeSet::new(),
             byzantine: BTreeSet::new(),
             suspicions: BTreeSet::new(),

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::sim::collections::Sort;
 use crate::sim::{
     Address, CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, Record, Span,
 };
@@ -142,7 +143,7 @@ impl History {
             whole.extend(history.just_completed);
         }
         whole.extend(history.open.values());
-        whole.sort_by_key(|operation| operation.called);
+        whole.order_by_key(|operation| operation.called);
         whole
     }
 }

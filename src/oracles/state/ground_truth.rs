@@ -4,7 +4,7 @@
 //! No node has this view. It is updated once for all oracles before they receive a record, so it
 //! already reflects that record.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
@@ -15,6 +15,7 @@ use super::observed_health::ObservedHealth;
 pub use crate::compat::types::oracles_state_ground_truth::*;
 use crate::oracles::Bounds;
 use crate::oracles::oracle_set::newly_byzantine;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, FaultId, Instant, NodeSelector, Op, Outcome,
     ProcessState, ProtocolEvent, Record, Role, Span,
@@ -87,7 +88,7 @@ pub struct GroundTruth {
     members: Vec<Member>,
     current_leaders: Vec<Address>,
     epoch_leaders: OrdMap<u64, EpochLeader>,
-    active_faults: BTreeMap<FaultId, EventId>,
+    active_faults: SmallMap<FaultId, EventId>,
     not_up: u32,
     stable_since: Option<Instant>,
     /// The number of unavailable nodes that the cluster must tolerate, and the time within which it
@@ -98,9 +99,9 @@ pub struct GroundTruth {
     history: History,
     observed_health: ObservedHealth,
     /// The nodes that each fault affects, directly or through their links.
-    affected_nodes: BTreeMap<FaultId, Vec<Address>>,
+    affected_nodes: SmallMap<FaultId, Vec<Address>>,
     /// For each node, the last time that a fault affecting it was healed.
-    last_healed: BTreeMap<Address, Instant>,
+    last_healed: SmallMap<Address, Instant>,
     booting: Option<Address>,
     just_restarted: Option<Address>,
     last_truncation: Option<Cut>,
@@ -122,7 +123,7 @@ impl GroundTruth {
             members: vec![Member::default(); usize::from(nodes)],
             current_leaders: Vec::new(),
             epoch_leaders: OrdMap::new(),
-            active_faults: BTreeMap::new(),
+            active_faults: SmallMap::new(),
             not_up: 0,
             stable_since: Some(Instant::ZERO),
             tolerance: (0, bounds.progress_within),
@@ -130,8 +131,8 @@ impl GroundTruth {
             logs: LogTracker::default(),
             history: History::default(),
             observed_health: ObservedHealth::new(nodes, bounds.on_time),
-            affected_nodes: BTreeMap::new(),
-            last_healed: BTreeMap::new(),
+            affected_nodes: SmallMap::new(),
+            last_healed: SmallMap::new(),
             booting: None,
             just_restarted: None,
             last_truncation: None,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::message::{Order, Path, SignedOrder};
 use crate::sim::Address;
+use crate::sim::collections::Sort;
 
 /// Maximum number of different signed orders with the same sequence number that a lieutenant keeps
 /// and relays. Two are enough to prove that the commander is a traitor.
@@ -107,7 +108,7 @@ impl ReceivedOrders {
     /// Formats up to `limit` received orders for display, shortest relay path first.
     pub(super) fn describe_values(&self, limit: usize) -> impl Iterator<Item = String> + '_ {
         let mut oral: Vec<_> = self.oral.iter().collect();
-        oral.sort_by_key(|(path, _)| path.len());
+        oral.order_by_key(|(path, _)| path.len());
         let oral = oral.into_iter().map(|(path, order)| {
             let names: Vec<String> =
                 path.iter().rev().map(|node| Address::Node(*node).to_string()).collect();

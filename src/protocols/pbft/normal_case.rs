@@ -8,6 +8,7 @@ use super::event_handlers::Step;
 use super::message::{Digest, Message, Order, Phase, Request, Statement};
 use super::state::{Delta, Slot, Waiting};
 use crate::protocols::common::kv_store::{Applied, Command};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, CallId, Outcome, ProtocolEvent, Signed, Slot as Entry};
 
 impl Step<'_> {
@@ -96,7 +97,7 @@ impl Step<'_> {
             .filter(|w| !w.ordered)
             .map(|waiting| (waiting.arrival, waiting.request))
             .collect();
-        unordered.sort_unstable_by_key(|(arrival, _)| *arrival);
+        unordered.order_by_key(|(arrival, _)| *arrival);
         for (_, request) in unordered {
             let seq = self.state.given.max(self.state.low()) + 1;
             if seq > self.high_watermark() {

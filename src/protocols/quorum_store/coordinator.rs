@@ -1,10 +1,11 @@
 //! The coordinator of a client request: quorum reads, quorum writes and read repair.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::message::Message;
 use super::replica_store::{Version, VersionedValue};
 use super::{Delta, PENDING_MAX, Pending, Phase, QuorumStore, State, Timer, TimestampSource};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CallId, Op, Outbox, Outcome, ProtocolEvent};
 
 /// Context for handling one event.
@@ -42,7 +43,7 @@ impl Step<'_> {
         let pending = Pending {
             op,
             phase: Phase::Querying,
-            replies: BTreeMap::from([(self.state.me, own)]),
+            replies: SmallMap::from_iter([(self.state.me, own)]),
             earlier_version: known,
             acked: BTreeSet::new(),
         };

@@ -78,6 +78,7 @@ use super::{Entry, InvalidSetting, ProtocolSpec, check_range};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_quorum_store::*;
 use crate::protocols::common::vote_set::majority;
+use crate::sim::collections::SmallMap;
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Event, Flip, LieKind, MessageSummary, NodeStatus, Op, Outbox,
@@ -259,7 +260,7 @@ pub struct Pending {
     op: Op,
     phase: Phase,
     /// The value and version that each replica has reported for the key, or `None` if it has none.
-    replies: BTreeMap<u16, Option<VersionedValue>>,
+    replies: SmallMap<u16, Option<VersionedValue>>,
     /// If the client is retrying a write, the version that its earlier attempt was given.
     earlier_version: Option<Version>,
     /// Replicas known to have stored the value that this request writes or writes back.

@@ -1,11 +1,11 @@
 //! What each member believes about one member.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use super::Swim;
 use super::message::Health;
 use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Mark, Moment, Tone};
+use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::{format_duration, join_with_and};
 use crate::sim::{ProcessState, Span};
 
@@ -26,7 +26,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
     let swim = states.protocol();
     let most_suspected = || {
-        let mut counts: BTreeMap<u16, usize> = BTreeMap::new();
+        let mut counts: SmallMap<u16, usize> = SmallMap::new();
         let suspects = moment.correct().filter_map(|node| states.state(node).suspects.get_min());
         suspects.for_each(|(_, suspect)| *counts.entry(*suspect).or_default() += 1);
         counts.into_iter().max_by_key(|(node, count)| (*count, Reverse(*node))).map(|it| it.0)

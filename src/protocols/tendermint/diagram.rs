@@ -1,6 +1,6 @@
 //! The prevotes, precommits and lock of each validator.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::Tendermint;
 use super::message::{Vote, VoteKind};
@@ -9,6 +9,7 @@ use super::state::State;
 use crate::protocols::common::blocks_and_mempool::{BlockId, quorum};
 use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, names, nodes_that};
 use crate::sim::Signed;
+use crate::sim::collections::SmallMap;
 
 /// Returns the round that a validator reached at a height, and the votes that it got in that round.
 fn round_at(state: &State, height: u64) -> Option<(u64, Vec<&Signed<Vote>>)> {
@@ -23,7 +24,7 @@ fn round_at(state: &State, height: u64) -> Option<(u64, Vec<&Signed<Vote>>)> {
 
 /// Shows the choice with the most votes of one kind.
 fn tally(votes: &[&Signed<Vote>], kind: VoteKind, needed: u16) -> Cell {
-    let mut signers: BTreeMap<Option<BlockId>, BTreeSet<_>> = BTreeMap::new();
+    let mut signers: SmallMap<Option<BlockId>, BTreeSet<_>> = SmallMap::new();
     for vote in votes.iter().filter(|vote| vote.value().kind == kind) {
         signers.entry(vote.value().block).or_default().insert(vote.signer());
     }

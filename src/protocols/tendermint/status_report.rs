@@ -1,11 +1,10 @@
 //! Describes a Tendermint validator for the UI: a short status and a detailed report.
 
-use std::collections::BTreeMap;
-
 use super::message::VoteKind;
 use super::state::State;
 use super::{Phase, Tendermint};
 use crate::protocols::common::blocks_and_mempool::{BlockId, quorum};
+use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
@@ -65,7 +64,7 @@ impl Tendermint {
     fn format_vote_counts(&self, s: &State, kind: VoteKind) -> String {
         let needed = quorum(self.nodes);
         let Some(received) = s.rounds.get(s.round) else { return format!("0 of {needed}") };
-        let mut tally: BTreeMap<Option<BlockId>, u16> = BTreeMap::new();
+        let mut tally: SmallMap<Option<BlockId>, u16> = SmallMap::new();
         for vote in received.ballots(kind).values().flatten() {
             *tally.entry(vote.value().block).or_default() += 1;
         }

@@ -14,6 +14,7 @@ use super::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::MessageClass;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
+use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::DISCONNECTED;
 use crate::sim::model::node_runtime_state::ArmedTimer;
 use crate::sim::protocol::service_events::{CallEvent, InstanceEvent};
@@ -207,7 +208,7 @@ impl Kernel {
             newest.find(|loss| is_on_path(loss.peer)).map(|loss| loss.id)
         });
         let mut newest: Vec<EventId> = newest.collect();
-        newest.sort_unstable_by_key(|id| std::cmp::Reverse(*id));
+        newest.order_by_key(|id| std::cmp::Reverse(*id));
         newest.dedup();
         causes.extend(newest.into_iter().take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
         self.blame_dependencies(me, target, causes);

@@ -9,6 +9,7 @@ use crate::sim::address::Address;
 use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
 };
+use crate::sim::collections::Sort;
 use crate::sim::model::network::LinkImpairment;
 use crate::sim::model::node_runtime_state::{Node, ProcessState};
 use crate::sim::model::work_queue::{INBOX_FIRST, Worker};
@@ -89,7 +90,7 @@ impl Kernel {
         let nodes = (1..=self.node_count as u16).map(Address::Node);
         let mut flights: Vec<Flight> =
             self.queue.iter().filter_map(|entry| self.in_flight_message(entry)).collect();
-        flights.sort_by_key(|flight| (flight.due, flight.sent));
+        flights.order_by_key(|flight| (flight.due, flight.sent));
         let mut switches = self.program.switches();
         switches.push((CHECKSUM, self.safeguards.checksum));
         switches.push((SCRUB, self.safeguards.scrub));
@@ -155,7 +156,7 @@ impl Kernel {
             return Vec::new();
         }
         let mut timers = self.program.timers(who.index());
-        timers.sort_by_key(|timer| (timer.due, timer.name));
+        timers.order_by_key(|timer| (timer.due, timer.name));
         timers
     }
 

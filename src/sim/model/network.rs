@@ -9,6 +9,7 @@ use super::failure_domains::{Distance, Topology};
 #[doc(hidden)]
 pub use crate::compat::types::sim_model_network::*;
 use crate::sim::address::Address;
+use crate::sim::collections::Sort;
 use crate::sim::injection::fault_primitive::FaultId;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::time::{Rate, Span};
@@ -246,7 +247,7 @@ impl Overlays {
                 links.extend(receivers.map(|receiver| (sender, receiver, overlay)));
             }
         }
-        links.sort_by_key(|(from, to, _)| (*from, *to));
+        links.order_by_key(|(from, to, _)| (*from, *to));
         links
     }
 }

@@ -6,6 +6,7 @@ use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
 use crate::lessons;
 use crate::lessons::{COURSE, LESSONS, glossary};
+use crate::sim::collections::Sort;
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
 use crate::tui::screen_context::builtin_content::LessonStatus;
@@ -84,7 +85,7 @@ pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     let first = chosen.next();
     let (mut start, mut listed): (Vec<_>, Vec<_>) =
         chosen.partition(|entry| entry.section == Section::Start);
-    listed.sort_by_key(|entry| entry.page == Page::Files);
+    listed.order_by_key(|entry| entry.page == Page::Files);
     if context.presenter.is_some() {
         let about = "Ends the talk and closes its run.";
         start.push(entry(START, Target::EndTalk, ["End the talk", "", about]));

@@ -13,6 +13,7 @@ pub(super) use self::view::draw;
 use super::screen_context::startup_options::HomeEntry;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_home::*;
+use crate::sim::collections::Sort;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen_context::Context;
 
@@ -88,7 +89,7 @@ pub(super) fn vertical_neighbour(home: &Home, context: &Context<'_>, by: isize) 
         if by < 0 { slot.row < here.row } else { slot.row > here.row }
     };
     let mut ahead: Vec<&view::EntryPosition> = slots.iter().filter(ahead).collect();
-    ahead.sort_by_key(|slot| slot.row.abs_diff(here.row));
+    ahead.order_by_key(|slot| slot.row.abs_diff(here.row));
     // For a one-row move, stay in the current column if it has another entry in that direction.
     // Otherwise the selection may cross to the other column.
     if by.unsigned_abs() == 1 && ahead.iter().any(|slot| slot.column == here.column) {

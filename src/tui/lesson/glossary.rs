@@ -6,6 +6,7 @@ use tui_input::Input;
 
 use crate::lessons::glossary::Term;
 use crate::lessons::{Page, glossary};
+use crate::sim::collections::Sort;
 use crate::tui::input::{Code, Key, type_into};
 use crate::tui::widgets::drawing::draw_centred_box;
 use crate::tui::widgets::paragraphs::{Prose, scroll_hint, split_top};
@@ -50,7 +51,7 @@ impl GlossaryOverlay {
         let mut page_terms = glossary::terms_used_in(&text.join(" "));
         // Sort multi-word terms such as "gray failure" first, because learners rarely need to look
         // up a single common word.
-        page_terms.sort_by_key(|term| !term.name.contains([' ', '-']));
+        page_terms.order_by_key(|term| !term.name.contains([' ', '-']));
         GlossaryOverlay { query: Input::default(), page_terms, scroll: 0 }
     }
 

@@ -9,6 +9,7 @@ use tui_input::Input;
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lessons::glossary;
 use crate::lessons::glossary::{Term, contains_words};
+use crate::sim::collections::Sort;
 use crate::tui::input::action::{ACTIONS, Action};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::screen_context::startup_options::EntryKind;
@@ -182,7 +183,7 @@ pub(crate) fn search(context: &Context<'_>, query: &str) -> Vec<Item> {
             found.push(item);
         }
     }
-    found.sort_by_cached_key(|item| {
+    found.order_by_cached_key(|item| {
         let is_action = item.action.entry().is_some() && item.reason.is_none();
         let closeness = match item.term() {
             None if is_action && same_name(&item.name, query) => 0,

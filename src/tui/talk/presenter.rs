@@ -16,6 +16,7 @@ use super::variant_runs::VariantRuns;
 pub use crate::compat::types::tui_talk_presenter::*;
 use crate::lab::{Fault, FaultStatus, Incident, Origin, Session};
 use crate::sim::ProcessState;
+use crate::sim::collections::SmallMap;
 use crate::talks::{Phase, SavedTalk, Talk, TalkPosition, View, Votes};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
@@ -50,7 +51,7 @@ pub struct Presenter {
     pub(crate) shows_votes: bool,
     pub(crate) votes: BTreeMap<String, Votes>,
     /// Cached state of the scripted run at each position in the talk that has been reached so far.
-    session_cache: BTreeMap<TalkPosition, Session>,
+    session_cache: SmallMap<TalkPosition, Session>,
     /// Rows of the table that compares several runs in the talk's current step.
     comparison_rows: Vec<Row>,
     variants: VariantRuns,
@@ -61,7 +62,7 @@ impl Presenter {
     pub fn new(name: String, talk: Talk) -> Presenter {
         let stop = talk.stops().next().unwrap_or(TalkPosition::stands(0));
         let (votes, session_cache, comparison_rows) =
-            (BTreeMap::new(), BTreeMap::new(), Vec::new());
+            (BTreeMap::new(), SmallMap::new(), Vec::new());
         Presenter {
             name,
             talk,
@@ -108,7 +109,7 @@ impl Presenter {
         }
         let steps = &self.talk.beats;
         let same_run = |before: &TalkPosition| steps[before.beat].run == steps[stop.beat].run;
-        let before = self.session_cache.range(..stop).rfind(|(before, _)| same_run(before));
+        let before = self.session_cache.range(..stop).filter(|(before, _)| same_run(before)).last();
         let session = self.talk.reach(stop, before.map(|(_, session)| session.clone()));
         self.session_cache.insert(stop, session.clone());
         session

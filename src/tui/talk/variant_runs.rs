@@ -1,15 +1,14 @@
 //! Simulates the alternative runs (variants) that a step of a talk shows side by side with its main
 //! run.
 
-use std::collections::BTreeMap;
-
 use crate::lab::Session;
+use crate::sim::collections::SmallMap;
 use crate::talks::{Phase, Talk, TalkPosition};
 
 /// A cache of the states of a talk's side-by-side runs, keyed by the position in the talk and the
 /// index of the run.
 #[derive(Debug, Default)]
-pub(crate) struct VariantRuns(BTreeMap<(TalkPosition, usize), Session>);
+pub(crate) struct VariantRuns(SmallMap<(TalkPosition, usize), Session>);
 
 impl VariantRuns {
     /// Returns the labelled runs that the talk shows side by side at the position `stop`. If

@@ -13,6 +13,7 @@ use crate::lab::session::outage_or_gray_failure::Outage;
 use crate::oracles::Subject;
 use crate::oracles::errors::gray_failure;
 use crate::oracles::state::observed_health::{Cell, LATELY, NodeHealth, ObservedHealth};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, Span};
 use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::event_glyphs::group;
@@ -180,7 +181,7 @@ pub(super) fn monitor_rows<'a>(
     let nodes = run.scene.nodes.iter().map(|node| node.address);
     let of_mine = |node| views.of(node).find(|(observer, _)| observer.monitor == monitor);
     let mut found: Vec<_> = nodes.filter_map(|node| Some((node, of_mine(node)?.1))).collect();
-    found.sort_by_key(|(_, active)| Reverse(rank(active.cell)));
+    found.order_by_key(|(_, active)| Reverse(rank(active.cell)));
     for (node, active) in found {
         let users = views.users(node);
         let name = format!("{:<4} {}/{}", node.to_string(), users.bad, users.all);

@@ -12,6 +12,7 @@ use crate::lab::text::message_label;
 use crate::lab::trace_queries::received_messages;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::{Severity, Signal, State, Verdict, display_names};
+use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
@@ -210,7 +211,7 @@ fn observation_rows<'a>(
 ) -> Vec<Row<'a>> {
     let heard = received_messages::last_words(run.session, &[who]);
     let mut newest: Vec<_> = heard.iter().collect();
-    newest.sort_by_key(|(_, message)| std::cmp::Reverse(message.at));
+    newest.order_by_key(|(_, message)| std::cmp::Reverse(message.at));
     let peers = run.scene.nodes.iter().map(|node| node.address).filter(|node| *node != who);
     let silent: Vec<Address> = peers.filter(|node| !heard.contains_key(node)).collect();
     let rows = newest.into_iter().take(PEERS_MAX).map(|(from, message)| {
@@ -415,7 +416,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
 fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec<Row<'a>> {
     let mut verdicts = run.session.verdicts();
     verdicts.retain(|verdict| !is_only_outages(run.session, verdict));
-    verdicts.sort_by_key(|verdict| verdict.state == State::Held);
+    verdicts.order_by_key(|verdict| verdict.state == State::Held);
     let mut lines = Vec::new();
     for verdict in &verdicts {
         let (glyph, style) = severity_glyph(verdict.grade);

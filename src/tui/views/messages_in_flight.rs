@@ -1,13 +1,12 @@
 //! The list of messages in flight and recently dropped messages, one per row.
 
-use std::collections::BTreeMap;
-
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::{RECORDS_READ_MAX, is_selected};
 use crate::lab::text::message_label;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
     Address, DropReason, EventId, EventKind, Flight, Instant, MessageClass, MessageSummary, Span,
 };
@@ -108,7 +107,7 @@ fn flight_rows<'a>(run: &RunView<'a>) -> Vec<(&'a Flight, usize)> {
     let flights = &run.scene.flights;
     let many = run.scene.nodes.len() > MERGE_ABOVE_NODES;
     let mut wires: Vec<(&Flight, usize)> = Vec::new();
-    let mut senders: BTreeMap<(Address, char), usize> = BTreeMap::new();
+    let mut senders: SmallMap<(Address, char), usize> = SmallMap::new();
     for flight in flights {
         let place = *senders.entry((flight.from, flight.detail.kind.glyph)).or_insert(wires.len());
         match wires.get_mut(place).filter(|_| many) {
@@ -116,7 +115,7 @@ fn flight_rows<'a>(run: &RunView<'a>) -> Vec<(&'a Flight, usize)> {
             None => wires.push((flight, 1)),
         }
     }
-    wires.sort_by_key(|(flight, _)| weight(flight.detail.kind.nature));
+    wires.order_by_key(|(flight, _)| weight(flight.detail.kind.nature));
     wires
 }
 

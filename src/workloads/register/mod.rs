@@ -7,13 +7,12 @@
 
 use std::ops::RangeInclusive;
 
-use litemap::LiteMap;
-
 use super::breaker::{Breaker, BreakerDecision};
 use super::endpoint_selection::{EJECTION, Rotation, next_node};
 use super::retry::{NoMore, Retry};
 use crate::sim::client::DELETED;
 use crate::sim::client::breaker_state::Circuit;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, Asks, CallId, Calls, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer,
     Instant, Op, Outcome, Span,
@@ -98,10 +97,10 @@ pub struct RegisterClient {
     monitors: Option<Vec<Address>>,
     /// Which nodes a request is sent to, and how many matching responses it needs.
     call_policy: Calls,
-    open: LiteMap<u32, OpenRequest>,
+    open: SmallMap<u32, OpenRequest>,
     /// The responses received so far, by request serial number and node. Used only if a request
     /// needs several matching responses, as in BFT protocols.
-    responses: LiteMap<u32, LiteMap<Address, Outcome>>,
+    responses: SmallMap<u32, SmallMap<Address, Outcome>>,
 }
 
 impl RegisterClient {
@@ -129,8 +128,8 @@ impl RegisterClient {
             rotation: Rotation::new(node_count, spec.pick, false),
             monitors: None,
             call_policy: Calls::default(),
-            open: LiteMap::new(),
-            responses: LiteMap::new(),
+            open: SmallMap::new(),
+            responses: SmallMap::new(),
         }
     }
 

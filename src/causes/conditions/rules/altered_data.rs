@@ -8,6 +8,7 @@ use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::scenario::message_facts::{Claim, MessageFacts};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CorruptionSite, EventKind, FaultPrimitive, Lie, MessageSummary};
 
 type Position = Vec<(&'static str, u64)>;
@@ -18,7 +19,7 @@ pub(super) struct Tampering {
     /// recipient.
     first_sent: BTreeMap<(Address, &'static str, Position), (u64, Address)>,
     /// The first equivocation of each node. Later ones are logged as repeats of it.
-    first_equivocation: BTreeMap<Address, Fact>,
+    first_equivocation: SmallMap<Address, Fact>,
 }
 
 impl Tampering {

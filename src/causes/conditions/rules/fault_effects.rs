@@ -1,18 +1,19 @@
 //! Detects the errors that a fault causes directly: a wrong clock, and a crash that comes later.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
+use crate::sim::collections::SmallMap;
 use crate::sim::{EventId, EventKind, FaultId, FaultPrimitive, Instant, ProcessState};
 
 #[derive(Debug, Default)]
 pub(super) struct FaultEffects {
     /// The start time of each fault, used to detect a delayed crash, such as one from a memory
     /// leak. Set to `None` at the fault's first crash, so that only that crash is logged.
-    onsets: BTreeMap<FaultId, Option<Instant>>,
+    onsets: SmallMap<FaultId, Option<Instant>>,
     /// The records that applied the clock jumps which have been logged.
     jumps: BTreeSet<EventId>,
     drifts: OpenStates,

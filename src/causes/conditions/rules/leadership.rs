@@ -9,6 +9,7 @@ use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
 use crate::sim::client::ANSWER;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Instant, MessageClass, Outcome, ProtocolEvent, Role,
     Span,
@@ -21,9 +22,9 @@ const FAILOVER_MAX: Span = Span::millis(500);
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
     /// The nodes that consider themselves leader, with their role and epoch.
-    leaders: BTreeMap<Address, (Role, u64)>,
+    leaders: SmallMap<Address, (Role, u64)>,
     /// The votes that each candidate has received in its latest epoch.
-    votes: BTreeMap<Address, (u64, BTreeSet<Address>)>,
+    votes: SmallMap<Address, (u64, BTreeSet<Address>)>,
     lost_disk: BTreeSet<Address>,
     /// The votes that were cast after a loss of disk state, as (candidate, epoch, voter).
     votes_after_loss: BTreeSet<(Address, u64, Address)>,

@@ -11,6 +11,7 @@ use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventKind, Instant, ProtocolEvent, Record, Role};
 
 /// The text of the protocol event that a leader reports when it adds a member.
@@ -39,9 +40,9 @@ pub(crate) struct Configurations {
     /// The members of each configuration, by the content hash of its log entry.
     members_by_hash: BTreeMap<u64, Members>,
     /// The log index and content hash of each configuration entry in each node's log.
-    logs: BTreeMap<Address, Vec<(u64, u64)>>,
+    logs: SmallMap<Address, Vec<(u64, u64)>>,
     /// The configuration that each leader is about to append.
-    pending: BTreeMap<Address, Members>,
+    pending: SmallMap<Address, Members>,
 }
 
 impl Configurations {

@@ -14,6 +14,7 @@ use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, DropReason, EventId, EventKind, Instant, MessageSummary, Op, Span,
 };
@@ -29,7 +30,7 @@ pub(super) struct Messages {
     /// The write requests involved in the failure being explained, by the value that they write.
     writes: BTreeMap<u64, Request>,
     /// The target of each node's ping in its current failure-detector period.
-    probed: BTreeMap<Address, Address>,
+    probed: SmallMap<Address, Address>,
 }
 
 impl Messages {

@@ -13,6 +13,7 @@ use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::trace_queries::in_flight_calls::{Call, OpenCalls, Response};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, MessageClass,
     ProbeFailure, ProbeKind, ProcessState, ProtocolEvent, Rate, Record,
@@ -27,10 +28,10 @@ pub(super) struct Services {
     meters: BTreeMap<(Address, Address), TrafficMeter>,
     out_of_rotation: BTreeSet<Address>,
     /// Why each instance last failed its health check.
-    failed_checks: BTreeMap<Address, ProbeFailure>,
+    failed_checks: SmallMap<Address, ProbeFailure>,
     open: OpenStates,
     /// The index in the log of each start-up that is in progress.
-    starting: BTreeMap<Address, usize>,
+    starting: SmallMap<Address, usize>,
 }
 
 impl Services {

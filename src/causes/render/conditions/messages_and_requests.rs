@@ -1,7 +1,7 @@
 //! Sentences that describe problems with messages, requests and load balancing in a failure's
 //! explanation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::{
     LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase, inflect, number,
@@ -11,6 +11,7 @@ use crate::causes::conditions::step::Step;
 use crate::lab::text::{message_label, service_explanations};
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::client::ANSWER;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, CorruptionSite, DropReason, InstanceEvent, Instant, LieKind, Span};
 
@@ -34,13 +35,13 @@ pub(super) const fn describe_drop(why: DropReason) -> &'static str {
 /// Summarises the messages involved in one step of an explanation, as in `12 messages from n1 to n2
 /// (Accept, Learn)`.
 fn describe_messages(narrator: &Narrator, step: &Step<'_>) -> String {
-    let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut kinds: SmallMap<&str, u64> = SmallMap::new();
     for condition in &step.conditions {
         let name = message_label::kind_name(condition.fact.label);
         *kinds.entry(name).or_default() += condition.events().len() as u64;
     }
     let mut kinds = Vec::from_iter(kinds);
-    kinds.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    kinds.order_by_key(|(_, count)| std::cmp::Reverse(*count));
     let mut names: Vec<&str> = kinds.iter().take(2).map(|(name, _)| *name).collect();
     names.extend((kinds.len() > 2).then_some("others"));
     format!(

@@ -6,6 +6,7 @@ use super::fault_id;
 use super::text::{describe_losses, describe_requests, format_percent};
 use crate::cli::output::text_layout::{WIDTH, join_with_and, paragraph, wrap_hanging};
 use crate::experiments::audit::{Audit, Edge, Fault, FaultResult, Fix, SEEDS, SearchResult};
+use crate::sim::collections::Sort;
 
 /// A row of the audit table (one fault's result), with its 1-based row number.
 type NumberedRow<'a> = (usize, &'a FaultResult);
@@ -120,7 +121,7 @@ fn describe_fixes(
             None => changes.push((fix, vec![result])),
         }
     }
-    changes.sort_by_key(|(_, results)| Reverse(results.len()));
+    changes.order_by_key(|(_, results)| Reverse(results.len()));
     let entry = |(fix, results): &(&Fix, Vec<String>)| {
         let results: String = results.iter().map(|result| wrap_hanging("      ", result)).collect();
         flags(&settings(audit, fix)) + &results

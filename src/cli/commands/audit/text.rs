@@ -14,6 +14,7 @@ use crate::lab::scenario::slo::Objectives;
 use crate::lab::service_levels::{GroupServiceLevel, Indicator, ObjectiveResult, Recovery, Stats};
 use crate::lab::text::service_levels::{describe_objective, percent, recovery};
 use crate::oracles::finding::{format_exact, format_over_bound, format_rounded};
+use crate::sim::collections::Sort;
 use crate::sim::{Rate, Span};
 
 /// Maximum number of request types and traffic sources to name in one row of the audit table.
@@ -198,7 +199,7 @@ fn notes(row: &FaultResult) -> String {
 pub(super) fn describe_losses(row: &FaultResult) -> String {
     let mut losers: Vec<&GroupServiceLevel> =
         row.groups.iter().filter(|it| it.during.failed() > 0).collect();
-    losers.sort_by_key(|level| Reverse(ppm(level.during.failed(), &level.during)));
+    losers.order_by_key(|level| Reverse(ppm(level.during.failed(), &level.during)));
     let loss = |it: &&GroupServiceLevel| {
         format!("{} {}", it.name, format_percent(it.during.failed(), &it.during))
     };

@@ -11,6 +11,7 @@ use super::round_to_tenths;
 use crate::cli::output::text_layout::{format_thousands, table};
 use crate::cli::output::trace_json::failure_id;
 use crate::lab::scenario::ServiceGraph;
+use crate::sim::collections::SmallMap;
 use crate::sim::{CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
 
 /// Length of the sliding window over which the peak rate is measured, unless the run is shorter.
@@ -32,7 +33,7 @@ struct Dependency {
     timeouts: u64,
     sent: u64,
     #[serde(serialize_with = "serialize_failures")]
-    failures: BTreeMap<CallFailure, u64>,
+    failures: SmallMap<CallFailure, u64>,
     hedges: u64,
     /// Calls that failed, and were replaced by a call to the fallback.
     fallbacks: u64,
@@ -45,7 +46,7 @@ struct Dependency {
 }
 
 fn serialize_failures<S: Serializer>(
-    counts: &BTreeMap<CallFailure, u64>,
+    counts: &SmallMap<CallFailure, u64>,
     to: S,
 ) -> Result<S::Ok, S::Error> {
     to.collect_map(counts.iter().map(|(why, count)| (failure_id(*why), count)))
@@ -60,13 +61,13 @@ pub(super) struct Traffic(Vec<Dependency>);
 pub(super) struct CallCounter<'a> {
     layout: &'a ServiceGraph,
     /// Call statistics, keyed by the service indices of caller and callee.
-    dependencies: BTreeMap<(usize, usize), Dependency>,
+    dependencies: SmallMap<(usize, usize), Dependency>,
     first_fault: Option<Instant>,
 }
 
 impl CallCounter<'_> {
     pub(super) fn new(layout: &ServiceGraph) -> CallCounter<'_> {
-        CallCounter { layout, dependencies: BTreeMap::new(), first_fault: None }
+        CallCounter { layout, dependencies: SmallMap::new(), first_fault: None }
     }
 
     pub(super) fn observe(&mut self, record: &Record) {

@@ -1,6 +1,6 @@
 //! Message queues, liveness restarts, autoscaling and expired requests in a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use serde::Serialize;
@@ -9,6 +9,7 @@ use crate::cli::output::text_layout::{count, definitions, format_thousands};
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::service_levels::percentile;
 use crate::oracles::finding::format_rounded;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallEvent, EventKind, InstanceEvent, Instant, ProtocolEvent, Record, Span,
 };
@@ -36,7 +37,7 @@ struct Queue {
     #[serde(skip)]
     ages: Vec<Span>,
     #[serde(skip)]
-    backlogs: BTreeMap<Address, u32>,
+    backlogs: SmallMap<Address, u32>,
 }
 
 #[derive(Debug, Serialize)]
@@ -55,12 +56,12 @@ struct Scaling {
 /// service name, and omits services with nothing to report.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Operations {
-    queues: BTreeMap<String, Queue>,
-    restarts: BTreeMap<String, Vec<Restart>>,
+    queues: SmallMap<String, Queue>,
+    restarts: SmallMap<String, Vec<Restart>>,
     /// The history of the autoscaler's desired replica count, from the start of the run.
-    autoscaling: BTreeMap<String, Vec<Scaling>>,
+    autoscaling: SmallMap<String, Vec<Scaling>>,
     /// Requests that were dropped because their deadline had passed.
-    expired: BTreeMap<String, u64>,
+    expired: SmallMap<String, u64>,
 }
 
 /// Collects [`Operations`] from a full trace.

@@ -15,6 +15,7 @@ use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallId, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span,
 };
@@ -192,8 +193,8 @@ impl InDoubtOracle {
     }
 
     /// Returns the oldest overdue transaction of each node.
-    fn overdue(&self, now: Instant) -> BTreeMap<Address, (CallId, InDoubtVote)> {
-        let mut overdue = BTreeMap::new();
+    fn overdue(&self, now: Instant) -> SmallMap<Address, (CallId, InDoubtVote)> {
+        let mut overdue = SmallMap::new();
         for ((who, transaction), doubt) in &self.in_doubt {
             if self.is_overdue(*who, doubt, now) {
                 let first = overdue.entry(*who).or_insert((*transaction, *doubt));
@@ -257,7 +258,7 @@ impl Oracle for InDoubtOracle {
     }
 
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let overdue = self.overdue(now).pop_first();
+        let overdue = self.overdue(now).into_iter().next();
         let (who, (transaction, doubt)) = overdue.filter(|_| self.kind.grade == Severity::Stall)?;
         let text = describe(who, transaction, now.since(doubt.since));
         Some(self.kind.finding(now, doubt.voted, Subject::Node(who), &[doubt.voted], text))

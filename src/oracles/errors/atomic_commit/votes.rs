@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use imbl::{OrdMap, OrdSet};
+use imbl::OrdSet;
 use smallvec::SmallVec;
 
 use super::{format_transaction, subject};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
-use crate::sim::collections::SnapshotMap;
+use crate::sim::collections::{SmallMap, SnapshotMap};
 use crate::sim::{Address, CallId, EventId, EventKind, Instant, ProtocolEvent, Record, Role};
 
 /// Describes the oracle for AC3 (unanimity): a transaction commits only if every participant voted
@@ -72,7 +72,7 @@ struct Votes {
     /// The nodes that have ever been Byzantine. Their votes are neither observed nor required.
     byzantine: BTreeSet<Address>,
     /// The last time at which each node suspected another.
-    last_suspicion_at: OrdMap<Address, Instant>,
+    last_suspicion_at: SmallMap<Address, Instant>,
     /// The current suspicions, as (observer, suspect) pairs.
     suspects: OrdSet<(Address, Address)>,
     reported_requests: BTreeSet<(Address, u32)>,
@@ -85,7 +85,7 @@ impl Votes {
             nodes,
             transactions: SnapshotMap::default(),
             byzantine: BTreeSet::new(),
-            last_suspicion_at: OrdMap::new(),
+            last_suspicion_at: SmallMap::new(),
             suspects: OrdSet::new(),
             reported_requests: BTreeSet::new(),
         }

@@ -5,12 +5,13 @@
 //! could stop: every instance publishes its load to the others, and all of them compute the same
 //! decision.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::mem;
 
 use super::Step;
 use super::state::Phase;
 use crate::protocols::mesh::{AutoscaleSpec, Message, Timer};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, InstanceEvent, Instant, Span};
 
 /// How long an instance waits for the other instances' load metrics before it makes a scaling
@@ -27,7 +28,7 @@ pub(crate) struct Autoscaler {
     metered_until: Instant,
     /// The load that each instance reported in this scaling interval, as (mean number of busy
     /// workers × 1,000, whether the instance is active rather than on standby).
-    loads: BTreeMap<Address, (u64, bool)>,
+    loads: SmallMap<Address, (u64, bool)>,
     /// The instance counts that the autoscaler computed recently, each with its time. The highest
     /// count is used, which delays scaling down.
     recommendations: VecDeque<(Instant, u16)>,

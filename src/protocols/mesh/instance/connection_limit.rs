@@ -5,11 +5,12 @@
 //! for its `idle_timeout`. The called instance applies these rules to the calls that it receives,
 //! and so works out which connections are open.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Message, NeedSpec};
+use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::AT_CONNECTION_LIMIT;
 use crate::sim::{Address, Instant, ProtocolEvent, Span};
 
@@ -21,7 +22,7 @@ const IDLE_TIMEOUT: Span = Span::secs(600);
 pub(crate) struct Connections {
     pub in_use: u32,
     /// The times at which each caller will close its idle connections, earliest first.
-    idle: BTreeMap<Address, VecDeque<Instant>>,
+    idle: SmallMap<Address, VecDeque<Instant>>,
     /// Whether the instance has reported reaching its connection limit, and has not yet reported
     /// recovery.
     is_exhausted: bool,

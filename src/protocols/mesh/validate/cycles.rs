@@ -4,10 +4,9 @@
 //! allowed if its traffic dies out: on average, one request to a service leads to less than one
 //! further request to that service (a subcritical branching process).
 
-use std::collections::BTreeMap;
-
 use super::{Checked, PathSegment, require};
 use crate::protocols::mesh::MeshSpec;
+use crate::sim::collections::SmallMap;
 
 /// Maximum number of hops that the cycle check follows. A cycle whose traffic has not died out by
 /// then is rejected.
@@ -49,7 +48,7 @@ pub(super) fn check_cycles(spec: &MeshSpec, start: usize, kind: Option<&str>) ->
     // Walk the dependency graph from `start`. To be able to print a cycle, record how each service
     // was reached, as (calling service, index in that caller's dependency list).
     let mut predecessors: Vec<Option<(usize, usize)>> = vec![None; spec.parts.0.len()];
-    let mut graph = BTreeMap::new();
+    let mut graph = SmallMap::new();
     let mut next = vec![start];
     while let Some(service) = next.pop() {
         for (at, to, _) in
@@ -82,10 +81,10 @@ pub(super) fn check_cycles(spec: &MeshSpec, start: usize, kind: Option<&str>) ->
 
 /// Returns whether one request to the service `start` causes, on average, less than one further
 /// request to that service.
-fn dies_out(graph: &BTreeMap<usize, Vec<(usize, usize, f64)>>, start: usize) -> bool {
-    let (mut requests, mut returns) = (BTreeMap::from([(start, 1.0)]), 0.0);
+fn dies_out(graph: &SmallMap<usize, Vec<(usize, usize, f64)>>, start: usize) -> bool {
+    let (mut requests, mut returns) = (SmallMap::from_iter([(start, 1.0)]), 0.0);
     for _ in 0..HOPS_MAX {
-        let mut next = BTreeMap::new();
+        let mut next = SmallMap::new();
         for (service, count) in requests {
             for (_, to, mean) in &graph[&service] {
                 *next.entry(*to).or_insert(0.0) += count * mean;

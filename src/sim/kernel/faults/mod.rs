@@ -20,6 +20,7 @@ use super::schedule::pending_event::PendingEvent;
 use super::service_nodes::Degradations;
 use super::{AwaitingLeader, InjectedFault, Kernel};
 use crate::sim::address::Address;
+use crate::sim::collections::Sort;
 use crate::sim::injection::fault_primitive::{
     FaultId, FaultPrimitive, Lie, NodeSelector, Of, Plan, StartCondition,
 };
@@ -343,7 +344,7 @@ impl Kernel {
         if timers_first {
             let is_message =
                 |pending: &PendingEvent| !matches!(pending, PendingEvent::Timer { .. });
-            inbox.make_contiguous().sort_by_key(is_message);
+            inbox.make_contiguous().order_by_key(is_message);
         }
         for pending in inbox {
             if let PendingEvent::Timer { timer, .. } = pending {

@@ -7,6 +7,7 @@ use super::class_descriptions::{ClassDescription, PROFILES};
 use super::view::{draw_nested, draw_others, nest_height};
 use crate::lessons::glossary::See;
 use crate::lessons::{COURSE, LESSONS};
+use crate::sim::collections::Sort;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, rows};
@@ -53,7 +54,7 @@ fn draw_table(theme: &Theme, area: Rect, buf: &mut Buffer) {
         if area.width >= WIDE_TABLE { row.say(inks[1], clients.to_owned()) } else { row }
     };
     let mut profiles: Vec<&ClassDescription> = PROFILES.iter().collect();
-    profiles.sort_by_key(|profile| profile.digit);
+    profiles.order_by_key(|profile| profile.digit);
     let classes = profiles.into_iter().map(|profile| {
         let own = if let See::Lesson(name) = &profile.term().see { name.as_str() } else { "" };
         let taught = |(name, _): &(&str, &str)| *name == own;

@@ -15,6 +15,7 @@ use crate::experiments::tolerance;
 use crate::experiments::tolerance::{Cell, Strength};
 use crate::faults::describe;
 use crate::lab::Origin;
+use crate::sim::collections::Sort;
 use crate::tui::input::Code;
 use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
@@ -136,7 +137,7 @@ impl Taxonomy {
 /// Lists the protocols in the order of the table's rows.
 fn protocols() -> Vec<&'static str> {
     let mut protocols: Vec<&str> = tolerance::protocols().map(|entry| entry.name).collect();
-    protocols.sort_by_key(|protocol| protocol_rank(protocol));
+    protocols.order_by_key(|protocol| protocol_rank(protocol));
     protocols
 }
 

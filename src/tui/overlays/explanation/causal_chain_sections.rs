@@ -13,6 +13,7 @@ use crate::oracles::finding::format_count;
 use crate::oracles::finding::{format_exact, format_over_bound};
 use crate::oracles::{Finding, Severity, display_names};
 use crate::sim::Instant;
+use crate::sim::collections::Sort;
 use crate::tui::lab::Lab;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::theme::StyleRole;
@@ -54,7 +55,7 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
         let name = if lab.inquiry.is_some() { "not found yet" } else { "none found" };
         return (name.to_owned(), Vec::new());
     }
-    shown.sort_by_key(|fault| start_time(lab, fault));
+    shown.order_by_key(|fault| start_time(lab, fault));
     let event = |fault: &&Fault| {
         let known = lab.faults.iter().find(|(known, _)| known.id == fault.id);
         let stage = known.map_or(FaultStatus::Active, |(_, stage)| *stage);

@@ -8,6 +8,7 @@ use ratatui::layout::Rect;
 use crate::lab::FaultStatus;
 use crate::lab::session::diagram::{Body, Mark, Tone};
 use crate::oracles::Subject;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
@@ -164,7 +165,7 @@ pub(super) fn draw(
     hits: &mut Vec<Hit>,
 ) {
     let scene = summary.moment.scene;
-    let mut zones: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    let mut zones: SmallMap<String, Vec<usize>> = SmallMap::new();
     for node in 0..scene.nodes.len() {
         let place = scene.places.get(node);
         let zone = place.map_or_else(String::new, |place| place.name(crate::sim::Domain::Zone));

@@ -3,12 +3,12 @@
 //! The nodes of a zone occupy adjacent columns. A position never depends on a node's state, so
 //! boxes do not move during a run.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ratatui::layout::Rect;
 
 use crate::sim::NodeLocation;
+use crate::sim::collections::SmallMap;
 
 /// The maximum cluster size for drawing each node as a box. Larger clusters use one glyph per node.
 pub(super) const BOXES_MAX: usize = 9;
@@ -52,7 +52,7 @@ impl ClusterLayout {
         if nodes == 0 || nodes > BOXES_MAX {
             return None;
         }
-        let mut zones: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        let mut zones: SmallMap<String, Vec<usize>> = SmallMap::new();
         for node in 0..nodes {
             zones.entry(places.get(node).map_or_else(String::new, zone)).or_default().push(node);
         }
@@ -137,7 +137,7 @@ fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Opti
     let left = area.x + (area.width - count * wide - (count - 1) * gap) / 2;
     let top = area.y + (area.height - 2 * high - band) / 2;
     let mut boxes = vec![Rect::default(); nodes];
-    let mut groups: BTreeMap<usize, Rect> = BTreeMap::new();
+    let mut groups: SmallMap<usize, Rect> = SmallMap::new();
     for (column, x) in columns.iter().zip((left..).step_by(usize::from(wide + gap))) {
         for (node, y) in column.nodes.into_iter().zip([top, top + high + band]) {
             let Some(node) = node else { continue };

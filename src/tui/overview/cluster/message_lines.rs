@@ -8,6 +8,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::layout::ClusterLayout;
 use super::select_messages::{Message, PROGRESS_MAX};
+use crate::sim::collections::Sort;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -156,7 +157,7 @@ fn candidate_routes(plan: &ClusterLayout, from: Rect, to: Rect) -> Vec<Corners> 
             .map(|leg| leg[0].x.abs_diff(leg[1].x) + leg[0].y.abs_diff(leg[1].y))
             .sum()
     };
-    paths.sort_by_cached_key(|corners| (corners.len(), length(corners)));
+    paths.order_by_cached_key(|corners| (corners.len(), length(corners)));
     paths
 }
 
@@ -217,7 +218,7 @@ fn place_label(
 ) -> Option<(Rect, String)> {
     let wanted = ((path.len() as u64 - 1) * message.progress / PROGRESS_MAX) as usize;
     let mut steps: Vec<usize> = (0..path.len()).collect();
-    steps.sort_by_key(|step| step.abs_diff(wanted));
+    steps.order_by_key(|step| step.abs_diff(wanted));
     let width = label.width() as u16 + 1 + u16::from(message.lost);
     steps.into_iter().find_map(|step| {
         let (at, runs) = path[step];

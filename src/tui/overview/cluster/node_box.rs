@@ -14,6 +14,7 @@ use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::Subject;
 use crate::oracles::finding::format_count;
+use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::quorum_counts::Votes;
@@ -426,7 +427,7 @@ impl<'a> Painter<'a> {
             .chain(state.into_iter().flatten().map(|part| (1, part)))
             .filter(|(_, part)| left.checked_sub(width(part) + 2).map(|rest| left = rest).is_some())
             .collect();
-        parts.sort_by_key(|(rank, _)| *rank);
+        parts.order_by_key(|(rank, _)| *rank);
         for (_, part) in parts {
             line.push((StyleRole::Text, "  ".to_owned()));
             line.extend(part);

@@ -1,6 +1,6 @@
 //! The sides of a network partition, and the directions in which messages still pass.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -9,6 +9,7 @@ use super::layout::{BOXES_MAX, ClusterLayout};
 use super::node_box::Painter;
 use crate::lab::text::fault_descriptions::names;
 use crate::sim::Address;
+use crate::sim::collections::SmallMap;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
@@ -32,7 +33,7 @@ impl Partition {
         let links = run.scene.links.iter();
         let links = links.filter(|link| link.cut && link.from.is_node() && link.to.is_node());
         let cut: BTreeSet<(Address, Address)> = links.map(|link| (link.from, link.to)).collect();
-        let mut sides: BTreeMap<BTreeSet<(bool, Address)>, Vec<Address>> = BTreeMap::new();
+        let mut sides: SmallMap<BTreeSet<(bool, Address)>, Vec<Address>> = SmallMap::new();
         for node in run.scene.nodes.iter().map(|node| node.address) {
             let own = cut.iter().filter(|(from, to)| *from == node || *to == node);
             let own =

@@ -9,6 +9,7 @@ use crate::lab::Session;
 use crate::lab::text::message_label;
 use crate::lab::trace_queries::pair_sends_and_deliveries;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
+use crate::sim::collections::Sort;
 use crate::sim::{
     Address, CausalParent, EventKind, Instant, MessageClass, MessageSummary, Span, WorldSnapshot,
 };
@@ -73,10 +74,10 @@ pub(super) fn visible_messages(
     if let Some(leader) = leader.filter(|_| is_crowded) {
         all.retain(|message| message.from == leader || message.to == leader);
     }
-    all.sort_by_key(|message| std::cmp::Reverse(message.priority));
+    all.order_by_key(|message| std::cmp::Reverse(message.priority));
     all.truncate(MESSAGES_MAX);
     // Sort by node pair, so that each link's line is drawn in the same place on every frame.
-    all.sort_by_key(|message| (message.from.min(message.to), message.from.max(message.to)));
+    all.order_by_key(|message| (message.from.min(message.to), message.from.max(message.to)));
     all
 }
 

@@ -9,6 +9,7 @@ use ratatui::layout::Rect;
 use crate::lab::MilestoneEvent;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
+use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
@@ -64,7 +65,7 @@ pub(super) fn draw(
     fill(3, 0, now, '─', StyleRole::Healthy);
     let requests = session.requests().newest(next).take_while(|request| request.at >= start);
     let mut bad: Vec<_> = requests.filter(|request| !request.status.is_good()).collect();
-    bad.sort_by_key(|request| request.status != Status::Slow);
+    bad.order_by_key(|request| request.status != Status::Slow);
     for request in &bad {
         let glyph = if request.status == Status::Slow { '▲' } else { '✗' };
         fill(3, column(request.at), column(request.at), glyph, StyleRole::Failure);

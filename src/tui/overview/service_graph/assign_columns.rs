@@ -5,6 +5,8 @@
 
 use ascii_dag::{Graph, LayoutConfig};
 
+use crate::sim::collections::Sort;
+
 /// A group of call edges that is drawn as one branching line (a "net", as in circuit routing). All
 /// calls from one node to nodes on its right form one net. A call that closes a cycle forms a net
 /// of its own.
@@ -54,7 +56,7 @@ impl Layers {
         let layout = graph.compute_layout_with_config(&config);
         let mut column_of = vec![0; count];
         let mut nodes = layout.nodes().to_vec();
-        nodes.sort_by_key(|node| (node.level, node.x));
+        nodes.order_by_key(|node| (node.level, node.x));
         for node in nodes.iter().filter(|node| node.edge_index.is_none()) {
             column_of[node.id] = node.level;
         }

@@ -7,6 +7,7 @@ use super::layout::Route;
 use super::service_and_edge_health::{Edge, GraphState};
 use super::service_box::{percent, rate};
 use crate::lab::text::service_events::failure_reason;
+use crate::sim::collections::Sort;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -73,7 +74,7 @@ pub(super) fn draw_failing_edges(graph_state: &GraphState, area: Rect, canvas: &
     let passes_on = |edge: &Edge| {
         edges.iter().any(|next| next.caller == edge.callee && next.is_degraded(services))
     };
-    troubled.sort_by_key(|edge| (!services[edge.callee].is_root_cause, passes_on(edge)));
+    troubled.order_by_key(|edge| (!services[edge.callee].is_root_cause, passes_on(edge)));
     let entry = |edge: &Edge, reasons: usize| {
         let troubles = problem_labels(edge).into_iter().take(reasons);
         let troubles: Vec<String> = troubles.map(|wordings| wordings[0].replace('✗', "")).collect();

@@ -4,11 +4,10 @@
 //! share a cell, except to cross, and every edge ends in a row of its own. In the gap between two
 //! columns, each net has a vertical run, called a track, from which it branches.
 
-use std::collections::BTreeMap;
-
 use ratatui::layout::{Rect, Size};
 
 use super::assign_columns::{ColumnItem, Layers};
+use crate::sim::collections::{SmallMap, Sort};
 
 /// Maximum width to which a column of services grows if there is spare room.
 const COLUMN_WIDTH: u16 = 21;
@@ -49,7 +48,7 @@ struct Segment {
 }
 
 /// The line segments in the gap between two columns, keyed by index into `Layers::nets`.
-type Gap = BTreeMap<usize, Segment>;
+type Gap = SmallMap<usize, Segment>;
 
 impl Segment {
     fn right_rows(&self) -> impl Iterator<Item = u16> {
@@ -138,7 +137,7 @@ fn arrange_column(
 ) -> Option<(Vec<u16>, Gap)> {
     let entering = column.iter().map(|slot| {
         let mut nets = layers.entering(*slot);
-        nets.sort_by_key(|net| gap[net].left[0]);
+        nets.order_by_key(|net| gap[net].left[0]);
         nets
     });
     let entering: Vec<Vec<usize>> = entering.collect();

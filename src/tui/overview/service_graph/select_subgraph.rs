@@ -9,6 +9,7 @@ use super::assign_columns::Layers;
 use super::layout::{Placement, place};
 use super::service_and_edge_health::GraphState;
 use super::service_box::{Node, Shape, full_height};
+use crate::sim::collections::Sort;
 
 /// Minimum height of a service's box: two borders and one line of text.
 const BOX_HEIGHT_MIN: u16 = 3;
@@ -41,7 +42,7 @@ impl<'a> Subgraph<'a> {
         let mut services: Vec<usize> = shown.iter().copied().collect();
         // Sort traffic sources first, so that traffic flows from left to right. If services call
         // each other in a cycle, `Layers::new` puts the one that is listed first on the left.
-        services.sort_by_key(|it| !state.services[*it].is_traffic_source);
+        services.order_by_key(|it| !state.services[*it].is_traffic_source);
         let node = |service: usize| services.iter().position(|it| *it == service);
         let edges = state.edges.iter().enumerate().filter_map(|(index, edge)| {
             let is_wanted = hub.is_none_or(|hub| edge.caller == hub || edge.callee == hub);
@@ -123,7 +124,7 @@ fn by_relevance(condition: &GraphState, focus: usize) -> (Vec<usize>, usize) {
     let (above, below) = (distances(up().collect()), distances(down().collect()));
     let any = distances(up().chain(down()).collect());
     let mut order: Vec<usize> = (0..any.len()).filter(|it| any[*it] < usize::MAX).collect();
-    order.sort_by_key(|it| (above[*it].min(below[*it]), above[*it], any[*it]));
+    order.order_by_key(|it| (above[*it].min(below[*it]), above[*it], any[*it]));
     (order, any.iter().filter(|distance| **distance <= 1).count())
 }
 
@@ -163,7 +164,7 @@ impl<'a> PlacedSubgraph<'a> {
     /// fit, those with failing or stalled calls take priority.
     fn star(condition: &'a GraphState, hub: usize, area: Rect) -> Option<PlacedSubgraph<'a>> {
         let mut edges: Vec<_> = condition.edges.iter().collect();
-        edges.sort_by_key(|edge| !edge.is_degraded(&condition.services));
+        edges.order_by_key(|edge| !edge.is_degraded(&condition.services));
         let callers = edges.iter().filter(|edge| edge.callee == hub).map(|edge| edge.caller);
         let callees = edges.iter().filter(|edge| edge.caller == hub).map(|edge| edge.callee);
         let most = callers.clone().count().max(callees.clone().count()).min(area.height.into());

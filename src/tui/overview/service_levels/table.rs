@@ -8,6 +8,7 @@ use crate::lab::service_levels::{GroupServiceLevel, Recovery, Stats};
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::format_rounded;
 use crate::sim::Span;
+use crate::sim::collections::Sort;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -51,7 +52,7 @@ pub(super) fn draw(levels: &Levels, area: Rect, canvas: &mut Canvas<'_>) {
     let mut rows: Vec<&GroupServiceLevel> = levels.measured.breakdown().collect();
     let mut omitted = 0;
     if height(levels) > area.height {
-        rows.sort_by_key(|level| std::cmp::Reverse(Levels::impact_key(level)));
+        rows.order_by_key(|level| std::cmp::Reverse(Levels::impact_key(level)));
         let kept = usize::from(area.height.saturating_sub(HEADER_ROWS + 2)).min(rows.len());
         omitted = rows.drain(kept..).count();
     }

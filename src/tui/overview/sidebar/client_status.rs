@@ -10,6 +10,7 @@ use crate::lab::session::request_log::{Contract, Status};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::{Incident, MilestoneEvent};
 use crate::oracles::Operation;
+use crate::sim::collections::Sort;
 use crate::sim::{Address, Op, ProcessState, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
@@ -167,7 +168,7 @@ pub(crate) fn draw_row(
         statuses.retain(|statuses| !matches!(statuses.client, Address::Monitor(_)));
     }
     if statuses.len() > room {
-        statuses.sort_by_key(|statuses| match (statuses.client, statuses.style) {
+        statuses.order_by_key(|statuses| match (statuses.client, statuses.style) {
             (Address::Monitor(_), _) => 0,
             (_, StyleRole::Failure) => 1,
             (_, StyleRole::Text) => 2,

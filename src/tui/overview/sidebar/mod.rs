@@ -11,6 +11,7 @@ use super::summary::RunSummary;
 use super::{RowAllocator, latency_chart};
 use crate::lab::assessment::{AssessedFault, Noticed, properties};
 use crate::oracles::display_names;
+use crate::sim::collections::Sort;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::canvas::Canvas;
@@ -175,7 +176,7 @@ fn clients(summary: &RunSummary<'_>) -> Vec<Row> {
     let mut note = String::new();
     if clients.len() > CLIENTS_MAX {
         note = format!("{CLIENTS_MAX} of {}", clients.len());
-        clients.sort_by_key(|client| client.style != StyleRole::Failure);
+        clients.order_by_key(|client| client.style != StyleRole::Failure);
     }
     let rows = clients.into_iter().take(CLIENTS_MAX).map(|status| Row {
         prefix: (StyleRole::Title, format!("{} ", status.client)),

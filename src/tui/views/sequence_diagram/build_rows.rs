@@ -14,6 +14,7 @@ use crate::lab::scenario::message_facts::{MessageFacts, Purpose, Tally};
 use crate::lab::text::message_label;
 use crate::lab::trace_queries::pair_sends_and_deliveries;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
+use crate::sim::collections::Sort;
 use crate::sim::{
     Address, CausalParent, ClientReport, EventId, EventKind, Instant, MessageSummary, Outcome,
     ProtocolEvent, Record, Role,
@@ -158,7 +159,7 @@ pub(super) fn build_rows<'a>(
             matches!(&row.content, RowContent::Message(message) if message.is_in_flight());
         (travels, row.record, matches!(row.content, RowContent::Annotation(_)))
     };
-    diagram_rows.sort_by_key(order);
+    diagram_rows.order_by_key(order);
     for row in &mut diagram_rows {
         if window.chain_records.iter().any(|id| row.covers(*id)) {
             row.priority = Priority::Major;
@@ -171,7 +172,7 @@ pub(super) fn build_rows<'a>(
         |row: &DiagramRow<'_>| matches!(&row.content, RowContent::Message(it) if it.is_in_flight());
     let from = diagram_rows.partition_point(|row| !travels(row));
     let mut in_flight: Vec<&mut DiagramRow<'_>> = diagram_rows[from..].iter_mut().collect();
-    in_flight.sort_by_key(|row| std::cmp::Reverse((row.priority, row.record)));
+    in_flight.order_by_key(|row| std::cmp::Reverse((row.priority, row.record)));
     in_flight.into_iter().skip(IN_FLIGHT_MAX).for_each(|row| row.priority = Priority::Minor);
     diagram_rows
 }

@@ -1,7 +1,5 @@
 //! Chooses which lifelines to show, and positions them horizontally.
 
-use std::collections::BTreeMap;
-
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
@@ -9,6 +7,7 @@ use super::build_rows::RowContent;
 use super::node_states::{NodeState, StateHistory};
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, WorldSnapshot};
 use crate::tui::widgets::theme::Theme;
 
@@ -135,7 +134,7 @@ fn most_relevant(
     lines: &[Line<'_>],
     most: usize,
 ) -> Vec<Address> {
-    let mut weights: BTreeMap<Address, usize> = BTreeMap::new();
+    let mut weights: SmallMap<Address, usize> = SmallMap::new();
     for node in &scene.nodes {
         let state = history.before(node.address, window.until);
         let odd = state.leader_since.is_some()
@@ -161,7 +160,7 @@ fn most_relevant(
         }
     }
     let mut by_weight: Vec<(Address, usize)> = weights.into_iter().collect();
-    by_weight.sort_by_key(|(who, weight)| (std::cmp::Reverse(*weight), *who));
+    by_weight.order_by_key(|(who, weight)| (std::cmp::Reverse(*weight), *who));
     let mut nodes: Vec<Address> = by_weight.into_iter().take(most).map(|(who, _)| who).collect();
     nodes.sort_unstable();
     nodes

@@ -1,11 +1,10 @@
 //! Tracks each node's process state and leadership over the part of the trace that the sequence
 //! diagram shows.
 
-use std::collections::BTreeMap;
-
 use super::trace_window::{RecordSource, TraceWindow};
 use crate::lab::{MilestoneEvent, Session};
 use crate::oracles::Subject;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent};
 
 /// Maximum number of milestones (notable events, such as elections and crashes) read to reconstruct
@@ -27,7 +26,7 @@ pub(super) struct NodeState {
 /// The history of state changes of every node.
 #[derive(Debug, Default)]
 pub(super) struct StateHistory {
-    changes: BTreeMap<Address, Vec<(EventId, NodeState)>>,
+    changes: SmallMap<Address, Vec<(EventId, NodeState)>>,
 }
 
 impl StateHistory {
@@ -73,7 +72,7 @@ impl StateHistory {
             Some((signal.event(), order, who, None))
         });
         let mut changes: Vec<_> = transitions.chain(reports).collect();
-        changes.sort_by_key(|(id, order, who, _)| (*id, *order, *who));
+        changes.order_by_key(|(id, order, who, _)| (*id, *order, *who));
         for (id, order, who, process_state) in changes {
             match (process_state, order) {
                 (Some(process_state), _) => self.set_process_state(who, id, process_state),

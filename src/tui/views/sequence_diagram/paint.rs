@@ -19,6 +19,7 @@ use crate::sim::{
 };
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 
+use crate::sim::collections::Sort;
 use crate::tui::widgets::styled_row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -327,7 +328,7 @@ impl Painter<'_> {
                 (x != from && (x > from) == right).then_some((x, *one))
             });
             let mut reached: Vec<(u16, MessagePath)> = reached.collect();
-            reached.sort_by_key(|(x, _)| x.abs_diff(from));
+            reached.order_by_key(|(x, _)| x.abs_diff(from));
             if !reached.is_empty() {
                 self.arrows(from, right, &reached, &labels, (record, row));
             }

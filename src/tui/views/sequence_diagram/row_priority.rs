@@ -1,14 +1,13 @@
 //! Row priorities, which decide which rows of the sequence diagram are collapsed first when space
 //! is short.
 
-use std::collections::BTreeMap;
-
 use super::build_rows::Message;
 use super::node_states::StateHistory;
 use super::trace_window::TraceWindow;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::scenario::message_facts::Purpose;
 use crate::sim::client::{CALL, JUDGEMENT, PING, PONG, REPORT};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CausalParent, ClientReport, EventId, EventKind, Instant, Outcome, ProtocolEvent,
     Record, Span,
@@ -38,7 +37,7 @@ pub(super) struct SeenReports {
     highest_decided: u64,
     /// When each node was last reported as suspected, dead or trusted, keyed by (kind of report,
     /// node).
-    reports: BTreeMap<(&'static str, Address), Instant>,
+    reports: SmallMap<(&'static str, Address), Instant>,
 }
 
 impl SeenReports {

@@ -10,6 +10,7 @@ use super::row_priority::Priority;
 use super::trace_window::TraceWindow;
 use crate::lab::scenario::message_facts::Purpose;
 use crate::sim::client::{ANSWER, PING};
+use crate::sim::collections::Sort;
 use crate::sim::{ClientReport, EventId, EventKind, Instant, ProcessState, Record, Span};
 use crate::tui::widgets::event_glyphs::span;
 use crate::tui::widgets::styled_row::count;
@@ -307,7 +308,7 @@ fn causal_groups(diagram_rows: &[DiagramRow<'_>]) -> Vec<CausalGroup> {
         thread.row_indices.push(place);
     }
     let mut threads: Vec<CausalGroup> = threads.into_values().collect();
-    threads.sort_by_key(|thread| std::cmp::Reverse(thread.row_indices.last().copied()));
+    threads.order_by_key(|thread| std::cmp::Reverse(thread.row_indices.last().copied()));
     threads
 }
 

@@ -1,13 +1,12 @@
 //! The input of the sequence diagram: a window of trace records and their annotations.
 
-use std::collections::BTreeMap;
-
 use crate::faults;
 use crate::lab::scenario::facts::Quorum;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{FaultStatus, MilestoneEvent, Session};
 use crate::oracles::{Finding, Severity, Signal, display_names};
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, EventId, EventKind, Instant, Record, Span, Terminology, WorldSnapshot};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
@@ -223,7 +222,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
         !outage_or_gray_failure::was_plain_outage(session, found.property, found.subject, found.at)
     });
     found.reverse();
-    let mut reported: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
+    let mut reported: SmallMap<(usize, &str), Instant> = SmallMap::new();
     for finding in found {
         // Annotate each property only once per fault, even if many nodes violate it. Annotate it
         // again only within the diagram's range, after `DEDUP_WINDOW` without such a finding.
@@ -244,7 +243,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
             remarks.push(Annotation { record_id, captions, marked_lifelines: Vec::new(), style });
         }
     }
-    remarks.sort_by_key(|remark| remark.record_id);
+    remarks.order_by_key(|remark| remark.record_id);
     remarks
 }
 

@@ -3,8 +3,6 @@
 mod curve;
 mod table;
 
-use std::collections::BTreeMap;
-
 use ratatui::layout::Rect;
 
 use super::layout::BOXES_MAX;
@@ -13,6 +11,7 @@ use super::{Frame, has_boxes};
 use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
 use crate::lab::text::fault_descriptions::group;
 use crate::sim::Address;
+use crate::sim::collections::SmallMap;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
@@ -135,7 +134,7 @@ fn draw_body(
 
 /// Draws a bar for the number of nodes that have each mark.
 fn draw_shares(marks: &[Option<Mark>], area: Rect, frame: &mut Frame<'_>) {
-    let mut counts: BTreeMap<Mark, usize> = BTreeMap::new();
+    let mut counts: SmallMap<Mark, usize> = SmallMap::new();
     marks.iter().flatten().for_each(|mark| *counts.entry(*mark).or_default() += 1);
     for (at, (mark, count)) in area.rows().skip(1).zip(counts) {
         let label = format!("{} {count:>3} {:17}", mark.glyph, mark.means);
@@ -148,7 +147,7 @@ fn draw_shares(marks: &[Option<Mark>], area: Rect, frame: &mut Frame<'_>) {
 /// Lists the messages that the node boxes would show, if there are rows to spare.
 fn draw_messages(area: Rect, frame: &mut Frame<'_>) {
     let run = frame.summary.moment;
-    let mut groups: BTreeMap<(String, bool), [Vec<Address>; 2]> = BTreeMap::new();
+    let mut groups: SmallMap<(String, bool), [Vec<Address>; 2]> = SmallMap::new();
     for message in visible_messages(run.session, run.scene, frame.options.glow, None) {
         let [label, _] = message.labels;
         let ends = groups.entry((label, message.lost)).or_default();

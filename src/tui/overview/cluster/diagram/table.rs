@@ -8,6 +8,7 @@ use super::super::node_box::Line;
 use super::super::partition_diagram::Partition;
 use super::style;
 use crate::lab::session::diagram::{Cell, Table};
+use crate::sim::collections::Sort;
 use crate::sim::{Address, ProcessState};
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
@@ -131,7 +132,7 @@ pub(super) fn draw(
     let partition = Partition::detect_among_few(run);
     let side = |node: Address| partition.as_ref().map_or(0, |it| it.side_of(node));
     let mut sorted: Vec<_> = table.rows.iter().collect();
-    sorted.sort_by_key(|(node, _)| side(*node));
+    sorted.order_by_key(|(node, _)| side(*node));
     let mut previous = 0;
     for (index, (node, cells)) in sorted.into_iter().enumerate() {
         let is_last = rows.remaining.height == 1 || index + 1 == table.rows.len();
