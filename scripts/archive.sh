@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds an archive with the binary, manual page, shell completions and licences, then unpacks it
-# and smoke-tests it in an empty environment.
+# Builds an archive for this system with the binary, the manual, shell completions and licences,
+# smoke-tests its contents, and writes its checksum. On Windows, run it in Git Bash with 7-Zip.
 #
 # Usage: scripts/archive.sh [FOLDER]    (default: target/archive)
 set -euo pipefail
@@ -8,34 +8,50 @@ cd "$(dirname "$0")/.."
 folder=${1:-target/archive}
 
 cargo build --release --locked
-built=$(cargo metadata --no-deps --format-version 1 --locked |
-    sed 's/.*"target_directory":"\([^"]*\)".*/\1/')/release/faultlab
-version=$("$built" --version | cut -d ' ' -f 2)
 host=$(rustc -vV | sed -n 's/^host: //p')
-name=faultlab-$version-$host
+program=faultlab
+[[ $host == *windows* ]] && program=faultlab.exe
+built=${CARGO_TARGET_DIR:-target}/release/$program
+name=faultlab-$("$built" --version | cut -d ' ' -f 2)-$host
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir -p "$work/$name/completions" "$folder"
-cp "$built" README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE "$work/$name"
-# Debug symbols are most of the binary's size.
-strip "$work/$name/faultlab"
+mkdir -p "$work/$name/completions" "$work/elsewhere" "$folder"
+folder=$(cd "$folder" && pwd)
+cp -r "$built" README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE docs "$work/$name"
 "$built" man >"$work/$name/faultlab.1"
 for shell in bash zsh fish; do
     "$built" completions "$shell" >"$work/$name/completions/faultlab.$shell"
 done
-tar -czf "$folder/$name.tar.gz" -C "$work" "$name"
+"$built" completions powershell >"$work/$name/completions/faultlab.ps1"
 
-# Test with only the archive and the system's own tools available.
-mkdir "$work/elsewhere"
-tar -xzf "$folder/$name.tar.gz" -C "$work/elsewhere"
-tried() {
-    (cd "$work/elsewhere" && env -i HOME="$work/elsewhere" PATH=/usr/bin:/bin "$name/faultlab" "$@")
-}
-tried run leader-crash >"$work/run"
-grep -Eq '^expect +([0-9]+) of \1 met$' "$work/run"
+cd "$work"
+if [[ $host == *windows* ]]; then
+    archive=$name.zip
+    rm -f "$folder/$archive"
+    7z a "$folder/$archive" "$name" >/dev/null
+    7z x -oelsewhere "$folder/$archive" >/dev/null
+    tried() { (cd elsewhere && "$name/$program" "$@"); }
+else
+    archive=$name.tar.gz
+    tar -czf "$folder/$archive" "$name"
+    tar -xzf "$folder/$archive" -C elsewhere
+    # Test with only the archive and the system's own tools available.
+    tried() { (cd elsewhere && env -i HOME="$PWD" PATH=/usr/bin:/bin "$name/$program" "$@"); }
+fi
+tried run leader-crash >report
+read -r _ met _ expected _ < <(grep -E '^expect +[0-9]+ of [0-9]+ met' report)
+[ "$met" = "$expected" ]
 tried render leader-crash --at 6s --size 80x24 --svg picture.svg
-for part in $name/{faultlab.1,completions/faultlab.bash,LICENSE-MIT,LICENSE-APACHE} picture.svg; do
-    [ -s "$work/elsewhere/$part" ]
+for part in "$name"/{faultlab.1,completions/faultlab.bash,LICENSE-MIT,LICENSE-APACHE} picture.svg; do
+    [ -s "elsewhere/$part" ]
 done
-du -h "$folder/$name.tar.gz"
+
+cd "$folder"
+# macOS has only `shasum`.
+if command -v sha256sum >/dev/null; then
+    sha256sum "$archive"
+else
+    shasum -a 256 "$archive"
+fi >"$archive.sha256"
+du -h "$folder/$archive"

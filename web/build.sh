@@ -5,28 +5,16 @@
 #
 # PROFILE=quick skips optimisation, for development.
 #
-# Needs the wasm32-unknown-unknown target, which rustup adds if it is missing. If Debian's rustc-web
-# is installed (web/debian.sh), that compiler is used, with its own standard library.
+# Needs the wasm32-unknown-unknown target, and offers to install it.
 set -euo pipefail
 cd "$(dirname "$0")"
 dist=$(mkdir -p "${1:-dist}" && cd "${1:-dist}" && pwd)
 profile=${PROFILE:-release}
 target=wasm32-unknown-unknown
-cargo=cargo
 
-has_target() { [ -n "$(ls "$1/lib/rustlib/$target/lib/"*.rlib 2>/dev/null)" ]; }
-
-if has_target "$(rustc --print sysroot)"; then
-    :
-elif has_target target/sysroot; then
-    cargo=/usr/bin/cargo
-    export RUSTC=/usr/bin/rustc
-    export CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUSTFLAGS="--sysroot $PWD/target/sysroot"
-else
-    rustup target add "$target"
-fi
-
-"$cargo" build --profile "$profile" --locked --target "$target"
+source ../scripts/tools.sh
+need_target "$target"
+cargo build --profile "$profile" --locked --target "$target"
 built=target/$target/$profile/faultlab_web.wasm
 # The simulator is instantiated once per algorithm, which produces much duplicate code. `binaryen`
 # merges it, if npm is available to install it.

@@ -1,16 +1,20 @@
 #!/usr/bin/env bash
-# Builds the web version unoptimised and tests it. Installs what a fresh Debian needs for that.
+# Lints the web version, builds it unoptimised and tests it. Offers to install what a fresh Debian
+# needs for that.
 set -euo pipefail
 cd "$(dirname "$0")"
+source ../scripts/tools.sh
 
 packages=()
 command -v chromium google-chrome >/dev/null || packages+=(chromium)
 command -v node >/dev/null || packages+=(nodejs)
 command -v npm >/dev/null || packages+=(npm)
 if [ ${#packages[@]} -gt 0 ]; then
+    may_install "${packages[*]} with apt-get"
     apt-get update -q
     DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${packages[@]}"
 fi
-rustup target list --installed 2>/dev/null | grep -q wasm32-unknown-unknown || ./debian.sh
+need_target wasm32-unknown-unknown
+cargo clippy --locked --target wasm32-unknown-unknown -- -D warnings
 PROFILE=quick ./build.sh target/quick
 ./test.sh target/quick

@@ -10,8 +10,11 @@ cd "$(dirname "$0")"
 dist=${1:-dist}
 faultlab=${FAULTLAB:-../target/release/faultlab}
 mkdir -p target
-[ -d target/node_modules/playwright-core ] ||
+source ../scripts/tools.sh
+if ! [ -d target/node_modules/playwright-core ]; then
+    may_install "playwright-core from npm, into web/target"
     npm install --prefix target --no-save --no-audit --no-fund playwright-core@1.64.1
+fi
 
 # Ten seconds of each scenario, as a replay token that includes the run's digest.
 "$faultlab" scenarios | cut -d' ' -f1 |
