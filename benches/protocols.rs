@@ -62,7 +62,8 @@ fn main() {
     };
     let raft = protocols::find("raft").map(rate).map_or(1.0, |(_, per_second, _)| per_second);
     println!("{:<20} {:>9} {:>12} {:>22}", "protocol", "events", "of raft", "× real time, judged");
-    for entry in PROTOCOLS {
+    // A service graph has no cluster size to choose. The `incident` benchmark measures one.
+    for entry in PROTOCOLS.iter().filter(|entry| entry.name != "mesh") {
         let (events, per_second, real_time) = rate(entry);
         println!("{:<20} {events:>9} {:>12.2} {real_time:>22.0}", entry.name, per_second / raft);
     }

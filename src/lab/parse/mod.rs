@@ -181,7 +181,8 @@ fn check_header(name: &str, text: &str) -> Result<(), Report> {
 pub fn write_ron<T: serde::Serialize>(value: &T) -> Result<String, ron::Error> {
     let pretty =
         ron::ser::PrettyConfig::new().struct_names(false).depth_limit(2).extensions(extensions());
-    options().to_string_pretty(value, pretty)
+    // Through a trait object, ron's serializer is compiled once instead of once for each type.
+    options().to_string_pretty(value as &dyn erased_serde::Serialize, pretty)
 }
 
 fn extensions() -> Extensions {

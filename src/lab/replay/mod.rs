@@ -276,7 +276,7 @@ impl Replay {
 
     /// Encodes the replay as a token.
     pub fn to_token(&self) -> String {
-        let compact = options().to_string(self);
+        let compact = options().to_string(self as &dyn erased_serde::Serialize);
         token::wrap(compact.expect("a replay is plain data").as_bytes())
     }
 

@@ -124,7 +124,7 @@ mod other {
         /// # Errors
         /// Never fails on this platform.
         pub async fn stop_the_group(&mut self) -> io::Result<()> {
-            Ok(())
+            std::future::ready(Ok(())).await
         }
     }
 }
