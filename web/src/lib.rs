@@ -40,7 +40,7 @@ pub extern "C" fn room(bytes: usize) -> *const u8 {
 /// Returns the address of the buffer that holds the response, for JavaScript to read.
 #[unsafe(no_mangle)]
 pub extern "C" fn answer() -> *const u8 {
-    BUFFER.with_borrow(|text| text.as_ptr())
+    BUFFER.with_borrow(Vec::as_ptr)
 }
 
 /// Returns the length of the panic message in the buffer, or 0 if there has been no panic.

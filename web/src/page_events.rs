@@ -139,7 +139,7 @@ impl Page {
             }
             Request::Button(key) => self.input(Button::pressed(&key)),
             Request::Press(x, y) => {
-                self.input(Some(Event::Mouse(Mouse::Press, Position::new(x, y))))
+                self.input(Some(Event::Mouse(Mouse::Press, Position::new(x, y))));
             }
             Request::Wheel { up, at: (x, y) } => {
                 let does = if up { Mouse::ScrollUp } else { Mouse::ScrollDown };

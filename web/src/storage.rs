@@ -61,6 +61,7 @@ fn open(kind: EntryKind, name: &str) -> Result<Start, String> {
     builtin_content::lesson(kind, name).map_or_else(|| builtin_content::named(name), Ok)
 }
 
+#[expect(clippy::unnecessary_wraps, reason = "the UI takes a function that can fail")]
 fn share(session: &Session) -> Result<Shared, String> {
     let token = Replay::of(session).to_token();
     Ok(Shared { token, file: Some(SHARE_LOCATION.to_owned()) })
