@@ -19,6 +19,8 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/$name/completions" "$work/elsewhere" "$folder"
 folder=$(cd "$folder" && pwd)
 cp -r "$built" README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE docs "$work/$name"
+# On Windows, the symbols are in a separate file.
+[[ $host == *windows* ]] || strip "$work/$name/$program"
 "$built" man >"$work/$name/faultlab.1"
 for shell in bash zsh fish; do
     "$built" completions "$shell" >"$work/$name/completions/faultlab.$shell"
