@@ -190,7 +190,9 @@ pub(super) fn marks(case: &Case, diagnoses: &[Diagnosis]) -> Vec<(Diagnosis, Mar
 fn mark(answer: &Answer, given: Diagnosis) -> Mark {
     let is_stale = matches!(answer.finding.clue, Clue::WrongReadsOnly { .. });
     let is_crash = matches!(given.class, Class::CrashStop | Class::CrashRecovery);
-    match (answer.accepted().contains(&given.class), answer.nodes.contains(&given.node)) {
+    // A false alarm has no faulty node to name.
+    let is_located = given.class == Class::FalseAlarm || answer.nodes.contains(&given.node);
+    match (answer.accepted().contains(&given.class), is_located) {
         (true, true) => Mark::Right,
         (true, false) => Mark::WrongNode,
         (false, true) if is_crash && answer.class == Class::Correlated => Mark::MissedCause,

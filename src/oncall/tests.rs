@@ -307,3 +307,15 @@ fn three_hundred_cases_are_fair_and_need_a_real_decision() {
     assert!(harming * 2 >= CASES);
     assert!(wins.iter().all(|(_, about_as_good)| about_as_good * 5 <= CASES * 2));
 }
+
+#[test]
+fn a_false_alarm_is_right_whichever_node_is_selected() {
+    for (kind, expected) in [(Kind::MonitorLink, Mark::Right), (Kind::MachineDied, Mark::Wrong)] {
+        let case = case_of(System::Store, kind);
+        for node in case.story.system.nodes_except(&[]) {
+            let mut investigation = Investigation::new(case.clone());
+            investigation.diagnose(Diagnosis { class: Class::FalseAlarm, node });
+            assert_eq!(Debrief::begin(&investigation).marks[0].1, expected);
+        }
+    }
+}

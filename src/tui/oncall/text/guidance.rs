@@ -67,7 +67,7 @@ pub(crate) fn help(system: System) -> Vec<Section> {
         ("↑↓", "Chooses the node that probes, actions and your diagnosis apply to."),
         (
             "1-9, 0",
-            "Names the class, or a false alarm. If several nodes share one fault, choose any of them. For overload, the node does not matter. Backspace takes it back.",
+            "Names the class, or a false alarm. If several nodes share one fault, choose any of them. For overload or a false alarm, the node does not matter. Backspace takes it back.",
         ),
         (
             "Enter",

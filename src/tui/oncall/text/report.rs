@@ -153,7 +153,12 @@ fn action_verdict(debrief: &Debrief) -> Option<String> {
     {
         format!("Your actions cost {}. The other order is better ({}).", bad(own), best.total())
     } else {
-        format!("Your choice cost {}. In hindsight, better: {name} ({}).", bad(own), best.total())
+        let when = if own.later > own.during { ", mostly in later failures" } else { "" };
+        format!(
+            "Your choice cost {}{when}. In hindsight, better: {name} ({}).",
+            bad(own),
+            best.total()
+        )
     })
 }
 
