@@ -3,6 +3,9 @@
 //! The border is thick if the node acts as leader and dashed if it is not running. The fault's
 //! class is written on the border, so that it shows in the smallest box.
 
+mod log;
+
+use log::{counted_length, reference_length};
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
@@ -16,7 +19,7 @@ use crate::oracles::Subject;
 use crate::oracles::finding::format_count;
 use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
+use crate::sim::{Address, Domain, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;
@@ -24,14 +27,9 @@ use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::event_glyphs::span;
 use crate::tui::widgets::theme::StyleRole;
 
-/// A node's log is highlighted as lagging if it is at least this many entries behind the longest
-/// log.
-const LAG_THRESHOLD: u64 = 4;
 /// The minimum inner width of a node box for showing the term beside the role. Narrower boxes show
 /// it on the bottom border.
 const WIDE: usize = 19;
-/// The maximum number of log entries shown in a node's box.
-const ENTRIES_MAX: usize = 12;
 
 /// Returns the rank and the short label of a timer that detects failures. A node's box shows the
 /// running timer of the lowest rank or, if there is none, the timer that expires next.
@@ -67,15 +65,6 @@ fn append_right(line: &mut Line, text: &str, room: usize, style: StyleRole) -> b
     blanks > 0
 }
 
-/// Returns how much of a node's log counts. A leader of an old term can go on appending, but only
-/// what it has committed is sure to last.
-fn counted_length(node: &NodeSnapshot, leader: Option<&NodeSnapshot>) -> u64 {
-    let status = node.glance;
-    let is_stale =
-        status.role.is_alone() && leader.is_some_and(|it| it.glance.epoch > status.epoch);
-    if is_stale { status.decided } else { status.length }
-}
-
 /// Draws node boxes, and holds the cluster-wide state that they all need for one rendered frame.
 #[derive(Debug)]
 pub(super) struct Painter<'a> {
@@ -84,7 +73,8 @@ pub(super) struct Painter<'a> {
     target: Option<Address>,
     /// The leader of the highest term.
     leader: Option<&'a NodeSnapshot>,
-    longest_log: u64,
+    /// The log length against which a node counts as behind.
+    reference_length: u64,
     /// Whether a lesson question is open. A paused node's role is then hidden, as it might reveal
     /// the answer.
     is_question_open: bool,
@@ -97,10 +87,9 @@ impl<'a> Painter<'a> {
         target: Option<Address>,
     ) -> Painter<'a> {
         let leader = summary.rightful();
-        let lengths = summary.moment.scene.nodes.iter().map(|node| counted_length(node, leader));
         Painter {
             leader,
-            longest_log: lengths.max().unwrap_or(0),
+            reference_length: reference_length(&summary.moment.scene.nodes, leader),
             summary,
             target,
             is_question_open: options.asks,
@@ -186,58 +175,6 @@ impl<'a> Painter<'a> {
         (border, style, wordings)
     }
 
-    /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
-    /// and `·` is an entry that only other nodes have.
-    fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
-        let (terms, status) = (self.summary.moment.words(), node.glance);
-        if terms.length.is_empty() {
-            return None;
-        }
-        let is_log = self.summary.moment.session.facts().replicates_log;
-        let counted = counted_length(node, self.leader);
-        if is_log && counted < status.length {
-            let open = status.length - counted;
-            let wordings =
-                [format!("log {counted}, {open} uncommitted"), format!("log {counted}+{open}□")];
-            let wordings = [&wordings[0], &wordings[1], &format!("log {counted}")[..]];
-            return first_fitting(&wordings, room, StyleRole::Error);
-        }
-        let length = status.length.to_string();
-        let label = format!("{} ", terms.length);
-        let cells = room.saturating_sub(label.width() + length.width() + 1).min(ENTRIES_MAX);
-        let mut line = vec![(StyleRole::Muted, label)];
-        let is_lagging = is_log && self.longest_log >= status.length + LAG_THRESHOLD;
-        let behind = self.longest_log.saturating_sub(status.length);
-        if is_log && behind >= cells as u64 && behind > 0 {
-            // The box draws only the last `cells` entries of the longest log, and this node has
-            // none of them. Show text such as "log 40 behind" instead.
-            let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
-            let style =
-                if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
-            return first_fitting(
-                &[&wordings[0], &wordings[1], &format!("log {length}")],
-                room,
-                style,
-            );
-        }
-        if is_log {
-            let first = self.longest_log.saturating_sub(cells as u64) + 1;
-            let committed =
-                if node.life == ProcessState::Up { StyleRole::Leader } else { StyleRole::Muted };
-            line.extend((first..=self.longest_log).map(|index| match index {
-                _ if index > status.length => (StyleRole::Border, "·".to_owned()),
-                _ if index > status.decided => (StyleRole::Text, "□".to_owned()),
-                _ => (committed, "■".to_owned()),
-            }));
-        }
-        let style = if is_lagging && node.life == ProcessState::Up {
-            StyleRole::Error
-        } else {
-            StyleRole::Muted
-        };
-        append_right(&mut line, &length, room, style).then_some(line)
-    }
-
     /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
     fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
         let timers = self.summary.moment.session.timers(node.address);
@@ -253,6 +190,9 @@ impl<'a> Painter<'a> {
         let cells = (room - name.width() - 1) as u64;
         let (elapsed, whole) = (self.summary.ago(timer.started), timer.due.since(timer.started));
         let full = (elapsed.0 * cells / whole.0.max(1)).min(cells);
+        // A lease runs down, as it does in the protocol's diagram.
+        let is_lease = TimerPurpose::of(timer.name) == Some(TimerPurpose::Lease);
+        let full = if is_lease { cells - full } else { full };
         let is_close = rank == TIMEOUT_RANK && full * 3 >= cells * 2;
         Some(vec![
             (StyleRole::Muted, format!("{name} ")),
@@ -273,8 +213,8 @@ impl<'a> Painter<'a> {
         (width(&line) <= room).then_some(line)
     }
 
-    /// Returns the node's software version and zone, if the scenario sets versions.
-    fn version(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+    /// Returns the node's software version, if the scenario sets versions, with `zone` if it fits.
+    fn version(&self, node: &NodeSnapshot, zone: Option<&str>, room: usize) -> Option<Line> {
         let run = self.summary.moment;
         let place = run
             .session
@@ -282,18 +222,15 @@ impl<'a> Painter<'a> {
             .versions
             .as_ref()
             .and(run.scene.places.get(node.address.index()))?;
-        let version = format!("v{}", place.version);
-        first_fitting(
-            &[&format!("{version}, zone {}", place.zone), &version],
-            room,
-            StyleRole::Text,
-        )
+        let [long, short] = ["version ", "v"].map(|label| format!("{label}{}", place.version));
+        let long = zone.map_or(long, |zone| format!("{short}, zone {zone}"));
+        first_fitting(&[&long, &short], room, StyleRole::Text)
     }
 
     /// Returns status lines for a node's box, such as a long queue or clock skew, most important
     /// first.
     fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Line> {
-        let mut notes = Vec::from_iter(self.version(node, room));
+        let mut notes = Vec::new();
         let mut note = |wordings: &[&str], style: StyleRole| {
             notes.extend(first_fitting(wordings, room, style));
         };
@@ -437,7 +374,8 @@ impl<'a> Painter<'a> {
         let state = [epoch.filter(|_| !omits_epoch), log];
         // Tag each part of the row with its display position: 0 for the zone, 1 for term and log
         // length, 2 for faults and notes. Parts common to all nodes then line up across rows.
-        let unusual = fault.into_iter().chain(self.notes(node, room));
+        let unusual =
+            fault.into_iter().chain(self.version(node, None, room)).chain(self.notes(node, room));
         let parts = zone.into_iter().map(|part| (0, part)).chain(unusual.map(|part| (2, part)));
         let mut left = room.saturating_sub(width(&line));
         let mut parts: Vec<(u8, Line)> = parts
@@ -480,17 +418,21 @@ impl<'a> Painter<'a> {
         }
         let running = || self.votes(node, room).or_else(|| self.timer_bar(node, room));
         let running = (node.life == ProcessState::Up).then(running).flatten();
-        let notes: Vec<Line> = variant.into_iter().chain(self.notes(node, room)).collect();
+        // The top border normally shows the node's zone. If it shows a fault or another failure
+        // domain instead, show the zone inside the box.
+        let hides_zone =
+            |spec| !matches!(spec, &FaultSpec::Correlated { domain: Domain::Zone, .. });
+        let zone = (self.fault(node).is_some_and(hides_zone) && !zone.is_empty()).then_some(zone);
+        let version = self.version(node, zone, room);
+        let zone = zone
+            .filter(|_| version.is_none())
+            .and_then(|zone| first_fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));
+        let notes: Vec<Line> =
+            variant.into_iter().chain(version).chain(self.notes(node, room)).collect();
         // Notes such as "in doubt" take priority over the log and timer lines. If the box is too
         // short for all of them, drop the timer line first and then the log line.
         let state = self.log_line(node, room).into_iter().chain(running);
         let state = state.take(rows.saturating_sub(1 + notes.len()));
-        // The top border normally shows the node's zone. If it shows the name of a fault instead,
-        // show the zone inside the box.
-        let hides_zone = |spec: &&FaultSpec| !matches!(spec, FaultSpec::Correlated { .. });
-        let hidden_zone = self.fault(node).filter(hides_zone).filter(|_| !zone.is_empty());
-        let zone = hidden_zone
-            .and_then(|_| first_fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));
         let lines = std::iter::once(title).chain(state).chain(notes).chain(zone).take(rows);
         for (y, line) in (at.y + 1..).zip(lines) {
             canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), &line);
