@@ -25,8 +25,27 @@ fn outcome(is_commit: bool) -> Cell {
 }
 
 impl Transactions<'_> {
-    /// Chooses the transaction to show: one that is in doubt, or else the latest.
+    /// Returns a participant that committed the transaction and one that aborted it, if both exist.
+    fn disagreement(&self, moment: &Moment<'_>, transaction: CallId) -> Option<(u16, u16)> {
+        let with = |outcome: KnownOutcome| {
+            let mut participants = moment.correct().filter(|node| *node != self.coordinator);
+            participants.find(|node| (self.records)(*node).outcomes.of(transaction) == outcome)
+        };
+        Some((with(KnownOutcome::Committed)?, with(KnownOutcome::Aborted)?))
+    }
+
+    /// Chooses the transaction to show: a recent one with two outcomes, one that is in doubt, or
+    /// else the latest.
     fn choose(&self, moment: &Moment<'_>) -> Option<CallId> {
+        let mut ended = moment.recent().filter_map(|record| match record.what {
+            EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
+                Some(transaction)
+            }
+            _ => None,
+        });
+        if let Some(split) = ended.find(|it| self.disagreement(moment, *it).is_some()) {
+            return Some(split);
+        }
         let participants = moment.correct().filter(|node| *node != self.coordinator);
         let in_doubt = participants.flat_map(|node| (self.records)(node).prepared.keys().copied());
         let open = in_doubt.chain(self.undecided.iter().copied());
@@ -65,6 +84,10 @@ impl Transactions<'_> {
     }
 
     fn caption(&self, moment: &Moment<'_>, transaction: Option<CallId>) -> String {
+        if let Some((committed, aborted)) = transaction.and_then(|it| self.disagreement(moment, it))
+        {
+            return format!("n{committed} committed this transaction, but n{aborted} aborted it.");
+        }
         let waits = |node: &u16| {
             transaction.is_some_and(|it| (self.records)(*node).prepared.contains_key(&it))
         };

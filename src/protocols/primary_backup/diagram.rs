@@ -21,14 +21,14 @@ fn caption(moment: &Moment<'_>, lock: u16) -> Option<String> {
             format!("n{node} still believes it is primary, with token {}. {effect}", lead.epoch)
         }
         _ if moment.life(lock) == ProcessState::Down => {
-            format!("The lock server n{lock} is down, and cannot grant or renew a lease.")
+            format!("The lock service n{lock} is down, and cannot grant or renew a lease.")
         }
         (None, Some(holder)) => {
             format!(
-                "The lock server n{lock} has granted the lease to {holder}, with token {token}."
+                "The lock service n{lock} has granted the lease to {holder}, with token {token}."
             )
         }
-        (None, None) => format!("The lock server n{lock} knows of no lease holder."),
+        (None, None) => format!("The lock service n{lock} knows of no lease holder."),
     })
 }
 

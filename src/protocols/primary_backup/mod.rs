@@ -188,7 +188,8 @@ pub static ENTRY: Entry = Entry {
                once the backups have it.",
     words: Terminology {
         epoch: "epoch",
-        length: "writes",
+        // Write numbers restart in each epoch, so they mislead without the diagram's versions.
+        length: "",
         decided: "acknowledged",
         roles: &[(Role::Member, "lock service")],
         ..Terminology::NONE

@@ -11,7 +11,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let (state, needed) = (states.state(coordinator), usize::from(protocol.participant_count()));
     let progress = |transaction| {
         let (replies, label) = match state.drives.get(&transaction)? {
-            CoordinatorState::Voting(voters) => (voters, "voted yes"),
+            CoordinatorState::Voting(voters) => (voters, "yes votes"),
             CoordinatorState::PreCommitting(informed) => (informed, "acks"),
         };
         Some(Cell::Votes { have: replies.len(), needed, label: label.to_owned() })

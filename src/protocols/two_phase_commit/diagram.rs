@@ -11,7 +11,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let (state, needed) = (states.state(coordinator), usize::from(protocol.participant_count()));
     let progress = |transaction| {
         let votes = state.active.get(&transaction).map(|it| it.yes.len());
-        let votes = votes.map(|have| Cell::Votes { have, needed, label: "voted yes".to_owned() });
+        let votes = votes.map(|have| Cell::Votes { have, needed, label: "yes votes".to_owned() });
         let is_committed = state.committed.contains_key(&transaction);
         votes.or_else(|| is_committed.then(|| Cell::of(Tone::Good, "committed")))
     };
