@@ -31,7 +31,7 @@ pub static CRASH_RECOVERY: Class = Class {
 pub const DISK_KEPT: Variant = Variant {
     letter: 'k',
     name: "disk kept",
-    summary: "The process crashes and restarts. The machine stays up, so no write is lost.",
+    summary: "The process crashes and restarts. Unless its disk is faulty, no write is lost.",
     lost: LOST_ON_CRASH,
     kept: "Every write, synced or not.",
     observed: SILENCE_THEN_RESTART,

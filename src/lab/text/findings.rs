@@ -50,13 +50,18 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
         ("in doubt" | "AC5 termination" | "non-blocking", Subject::Node(who)) => {
             format!("{who} is in doubt")
         }
+        ("IC2", Subject::Slot(order)) => format!("a loyal lieutenant departed from order {order}"),
+        // The finding's own text has the downtime so far, which is soon out of date.
+        ("strong completeness", Subject::Pair(who, target)) => {
+            format!("{who} did not detect the crash of {target} in time")
+        }
         ("AC1 agreement", _) => "one node committed and another aborted".to_owned(),
         ("overloaded", Subject::Node(who))
             if matches!(evidence.protocol_event(), Some(ProtocolEvent::Taken { .. })) =>
         {
             format!("{who}'s connection pool is exhausted")
         }
-        ("overloaded", Subject::Node(who)) => format!("{who}'s queue is full"),
+        ("overloaded", Subject::Node(who)) => format!("{who}'s queue has filled up"),
         ("locked out", Subject::Node(who)) => format!("{who} cannot reach the system to repair it"),
         ("agreement" | "state machine safety" | "one certificate a number" | "log matching", _) => {
             match evidence.nodes().as_slice() {

@@ -52,7 +52,7 @@ pub(super) fn feedback(
         (Some(why), true) => (StyleRole::Contained, format!("✓ {why}")),
         (Some(why), false) => (StyleRole::Failure, format!("✗ missed: {why}")),
         (None, true) if is_arguable => {
-            (StyleRole::Text, "~ a fair reading, but not a main threat here".to_owned())
+            (StyleRole::Text, "~ also a fair reading of the brief".to_owned())
         }
         (None, true) => (StyleRole::Failure, "✗ the brief does not imply this".to_owned()),
         (None, false) => return None,

@@ -255,14 +255,16 @@ fn draw_entry(
         other.page == entry.page && (other.section == entry.section || entry.page != Page::Top)
     };
     let names = entries.iter().filter(is_peer).map(|other| other.name.width());
+    let is_crowded = name.width() + 1 + entry.note.width() > width;
+    let note =
+        if is_crowded && entry.status == Some(LessonStatus::Failed) { "✖" } else { &entry.note };
     let column = match entry.section {
-        Section::Lessons => width.saturating_sub(entry.note.width()).max(name.width() + 1),
+        Section::Lessons => width.saturating_sub(note.width()).max(name.width() + 1),
         section if section.is_first() => names.max().unwrap_or(0).max(8) + 2,
         _ => names.max().unwrap_or(0).max(14) + 2,
     };
     let room = width.saturating_sub(column);
-    let note =
-        if room >= entry.note.width().min(NOTE_MIN) { clip(&entry.note, room) } else { "".into() };
+    let note = if room >= note.width().min(NOTE_MIN) { clip(note, room) } else { "".into() };
     let (name_ink, note_ink) = match entry.status {
         _ if is_selected => (StyleRole::Selection, StyleRole::Selection),
         Some(LessonStatus::Done) => (StyleRole::Muted, StyleRole::Contained),

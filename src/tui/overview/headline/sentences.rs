@@ -103,7 +103,7 @@ pub(super) fn client_impact(run: &Assessment<'_>) -> String {
     match (run.failure().map(|failure| &failure.kind), requests.slo) {
         _ if !run.cluster.has_clients => "This run has no clients.".to_owned(),
         (Some(FailureKind::Violation(_)), _) if run.flow.is_none() => {
-            "No new violation has occurred.".to_owned()
+            "A violation occurred earlier.".to_owned()
         }
         (Some(_), _) => "Service is back to normal.".to_owned(),
         _ if requests.counts.total() == 0 => "No request has finished yet.".to_owned(),
