@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::format::diagrams_and_metrics::Picture;
 use super::lint::autoplay::Answers;
 use super::*;
 use crate::lab::scenario::overrides;
@@ -54,11 +55,15 @@ fn each_lesson_has_a_task_that_does_not_dictate_keys() {
 }
 
 #[test]
-fn comparisons_show_a_quantity() {
+fn comparisons_show_a_quantity_or_what_each_node_knows() {
     for (_, name, lesson) in all() {
         for step in &lesson.beats {
             if let LessonStep::Compare(compare) = step {
-                assert!(compare.hide.is_some() || !compare.measures.is_empty(), "{name}");
+                let has_diagram = compare.picture == Some(Picture::Protocol);
+                assert!(
+                    compare.hide.is_some() || has_diagram || !compare.measures.is_empty(),
+                    "{name}"
+                );
             }
         }
     }
@@ -170,7 +175,7 @@ fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
                 "Upgrading two nodes at a time" => {
                     r#"versions = Staggered(old: "1.0", new: "1.1", updated: 2)"#.into()
                 }
-                "Adding two nodes" => format!("nodes = {}", scenario.nodes + 2),
+                "Adding two nodes, in different zones" => format!("nodes = {}", scenario.nodes + 2),
                 "Making a leader check its quorum" => "check_quorum = true".into(),
                 "A longer election timeout" => format!("election_timeout = {longer}"),
                 "A shorter election timeout" => format!("election_timeout = {shorter}"),

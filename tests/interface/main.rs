@@ -38,6 +38,7 @@ mod formats {
 mod lessons {
     mod comparisons;
     mod course;
+    mod pictures;
     mod review;
     mod stray_keys;
     mod tutor;

@@ -39,6 +39,8 @@ pub enum Picture {
     Hierarchy,
     /// A part of the tolerance table. It hides the cells that later questions run.
     Tolerance,
+    /// The protocol's own diagram alone, which `Cluster` hides while a question is open.
+    Protocol,
 }
 
 impl Picture {
@@ -105,8 +107,8 @@ impl LessonStep {
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Shown")]
 pub enum LiveData {
-    /// The values written to one key of the store since a given event, in log order, and the result
-    /// of the latest read.
+    /// The values written to one key of the store since a given event, in log order, and what
+    /// reads returned.
     Values {
         /// Number of the store key whose values are shown, such as 1 for `k1`.
         key: u64,

@@ -31,6 +31,12 @@ pub struct Probe {
 }
 
 impl LessonStep {
+    /// Returns whether the question is answered by experiments on a run that hides nothing.
+    pub(crate) fn has_open_experiments(&self) -> bool {
+        !self.probes().is_empty()
+            && self.scene().is_none_or(|scene| scene.hide.is_none() && scene.until.is_none())
+    }
+
     /// Returns the experiments that the learner may run before answering this step's question.
     pub const fn probes(&self) -> &[Probe] {
         match self {

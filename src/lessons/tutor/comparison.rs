@@ -128,7 +128,7 @@ impl Tutor {
     pub fn names_beside(&self) -> Vec<String> {
         let Some(beside) = &self.compared_runs else { return Vec::new() };
         if !self.hides_run_names(beside) || beside.others.is_empty() {
-            return beside.names.clone();
+            return beside.names.iter().map(|name| name.replace('_', " ")).collect();
         }
         match beside.names.len() {
             2 => vec!["the left run".to_owned(), "the right run".to_owned()],

@@ -27,6 +27,18 @@ impl Tutor {
         }
     }
 
+    /// Returns whether the learner has done as much as a solution does, without meeting the goal.
+    pub(super) fn has_missed_goal(&self, session: &Session) -> bool {
+        let LessonStep::Do(task) = self.current_step() else { return false };
+        let is_spent = match self.faults_left(session) {
+            Some(left) => left == 0,
+            None => {
+                Step::of(self.step_start_snapshot(), session).acts.len() >= commands_needed(task)
+            }
+        };
+        is_spent && self.completes_at.is_none() && !self.is_closed()
+    }
+
     /// Returns a message about the last input that the page does not show.
     pub(crate) const fn take_notice(&mut self) -> Option<&'static str> {
         self.notice.take()

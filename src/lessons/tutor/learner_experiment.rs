@@ -8,8 +8,10 @@ use super::{StepState, Tutor, comparison};
 use crate::lab::Session;
 use crate::lab::scenario::overrides;
 use crate::lessons::conditions::{Match, PredicateContext};
+use crate::lessons::format::Move;
 use crate::lessons::format::learner_experiment::Probe;
 use crate::lessons::format::side_runs::Run;
+use crate::lessons::format::text_placeholders::{Field, Piece, SEEN, field, pieces};
 use crate::lessons::page_content::Block;
 
 /// Returns the letter key (`a`, `b`, …) that runs the experiment with index `place`.
@@ -28,23 +30,42 @@ fn simulate_experiment(probe: &Probe, run: &Session) -> (Session, Option<Match>)
     let mut run =
         comparison::create_comparison_run(&Run { name: String::new(), with, change }, run);
     let (since, from) = (run.next_record(), run.clock());
+    let before = names_time(probe).then(|| run.clone());
     last.into_iter().for_each(|change| comparison::apply_scripted_action(&mut run, change));
     let found = probe.finds.counted(&PredicateContext::new(&run).since(since, from));
+    // A result that names a moment comes with the picture of that moment, as an alarm or a
+    // suspicion may be over by the end of the wait.
+    if let (Some(Move::Wait(_)), Some(mut before), Some(event)) = (last, before, &found) {
+        before.advance_to(event.at.max(from), u64::MAX);
+        return (before, found);
+    }
     (run, found)
+}
+
+/// Returns whether the experiment's result gives the time of its event.
+fn names_time(probe: &Probe) -> bool {
+    let is_time =
+        |piece| matches!(piece, Piece::Slot(SEEN, name) if field(name) == Some(Field::Time));
+    pieces(&probe.text).unwrap_or_default().into_iter().any(is_time)
 }
 
 impl Tutor {
     /// Returns whether the run is that of an experiment, whose outcome the screen may show although
     /// the question is open. That is not so if the question hides a node.
     pub(crate) fn shows_experiment(&self) -> bool {
-        self.asks() && self.has_open_experiments() && !self.experiment_results.is_empty()
+        self.asks()
+            && self.current_step().has_open_experiments()
+            && !self.experiment_results.is_empty()
     }
 
-    /// Returns whether the question is answered by experiments on a run that hides nothing.
-    pub(super) fn has_open_experiments(&self) -> bool {
-        let step = self.current_step();
-        !step.probes().is_empty()
-            && step.scene().is_none_or(|scene| scene.hide.is_none() && scene.until.is_none())
+    /// Runs the experiments that the learner has not tried, so that the feedback can list them all.
+    pub(super) fn complete_experiments(&mut self) {
+        for (place, probe) in self.current_step().probes().to_vec().iter().enumerate() {
+            if self.experiment_results.get(&place).is_none() {
+                let (_, found) = simulate_experiment(probe, self.step_start_snapshot());
+                self.experiment_results.insert(place, found);
+            }
+        }
     }
 
     /// Runs every experiment of the question, and lists those whose event does not occur.

@@ -360,6 +360,13 @@ impl Tutor {
         if !self.experiment_results.is_empty() {
             session.clone_from(self.step_start_snapshot());
         }
+        if self.current_step().has_open_experiments()
+            && !self.asks_prediction()
+            && !asks_reason
+            && !self.withholds_feedback()
+        {
+            self.complete_experiments();
+        }
         if asks_reason {
             self.step_state = StepState::AwaitingReason;
         } else if matches!(self.current_step(), LessonStep::Predict(_))

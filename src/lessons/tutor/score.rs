@@ -20,10 +20,12 @@ impl Score {
 
 impl Tutor {
     /// Lists the checks that this attempt has put to the learner, each with its first answer. A
-    /// prediction is not a check, because it comes before the teaching.
+    /// prediction is not a check, because it comes before the teaching. Nor is a trial of fixes, whose
+    /// results give the answer, unlike the clues in an exercise without tasks.
     pub(crate) fn checks(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
         let is_check = |step: &&LessonStep| match step {
             LessonStep::Predict(_) | LessonStep::Compare(_) => self.lesson.exam,
+            _ if step.has_open_experiments() && self.task_count() > 0 => self.lesson.exam,
             _ => self.lesson.exam || step.scene().is_none_or(|scene| scene.until.is_none()),
         };
         let steps = self.lesson.beats.iter().filter(is_check);
@@ -43,8 +45,11 @@ impl Tutor {
     }
 
     pub(super) fn was_only_task_shown(&self) -> bool {
-        let tasks = self.lesson.beats.iter().filter(|step| matches!(step, LessonStep::Do(_)));
-        self.last_shown_task.is_some() && tasks.count() == 1 && self.score().asked <= 1
+        self.last_shown_task.is_some() && self.task_count() == 1 && self.score().asked <= 1
+    }
+
+    fn task_count(&self) -> usize {
+        self.lesson.beats.iter().filter(|step| matches!(step, LessonStep::Do(_))).count()
     }
 
     pub(crate) const fn attempt(&self) -> u32 {

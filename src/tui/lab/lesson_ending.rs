@@ -24,7 +24,7 @@ pub(super) fn complete(page: &mut Page, name: &str, tutor: &Tutor, next: &str) {
     }
     texts.extend(lessons::exercise_after(name).map(|exercise| {
         let what = match exercise {
-            Exercise::OnCall => "an on-call case among the classes that you know".to_owned(),
+            Exercise::OnCall => "an on-call case of a class that you have met".to_owned(),
             Exercise::Brief(name) => {
                 let title = crate::design::find(name).map_or("", |brief| &brief.title);
                 format!("a design challenge: {title}")

@@ -73,11 +73,14 @@ pub(in crate::tui) fn draw(
     };
     let figure = if least > 0 && figure.height >= least { figure } else { Rect::default() };
     let hidden_rows = draw_page(context, &text, lesson.scroll, page, buf);
+    let notice = context.toast.map(|toast| wrapped(&theme.tell(toast), area.width.into()));
     if !figure.is_empty() {
-        draw_figure(context, lab, lesson, figure, buf, hits);
+        // Shrink the figure if it can be, so that a notice does not cover its last rows.
+        let covered = notice.as_ref().map_or(0, |lines| lines.len() as u16);
+        let height = figure.height.saturating_sub(covered).max(least);
+        draw_figure(context, lab, lesson, Rect { height, ..figure }, buf, hits);
     }
-    if let Some(toast) = context.toast {
-        let lines = wrapped(&theme.tell(toast), area.width.into());
+    if let Some(lines) = notice {
         // The notice goes above the keys, which say how to go on.
         let at = split_top(rest, rest.height.saturating_sub(lines.len() as u16)).1;
         clear_area(context.theme, at, buf);

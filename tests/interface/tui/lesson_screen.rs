@@ -222,7 +222,7 @@ fn explanation_belongs_to_the_run_of_the_current_step() {
     assert!(!screen.contains("HEALTHY") && screen.contains("log 5"), "{screen}");
     press(&mut state, KeyCode::Char('x'));
     let screen = explanation(&mut state);
-    assert!(screen.contains("In the first run, request-lost"), "{screen}");
+    assert!(screen.contains("In the first run, request lost"), "{screen}");
 
     play_to(&mut state, 4);
     press(&mut state, KeyCode::Char('3'));

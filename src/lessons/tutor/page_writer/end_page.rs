@@ -65,7 +65,7 @@ fn score_line(tutor: &Tutor) -> String {
     let skipped = tutor.checks().filter(|(_, answer)| answer.choice.is_none()).count();
     let skipped = if skipped > 0 { format!(", {skipped} skipped") } else { String::new() };
     let has_others = tutor.first_answers.len() > score.asked && !tutor.lesson.exam;
-    let rule = if has_others { " Predictions are not scored." } else { "" };
+    let rule = if has_others { " Predictions and trials are not scored." } else { "" };
     format!(
         "**Score:** {} of {} correct at the first try{skipped}. The pass mark is {}.{rule}",
         score.right,

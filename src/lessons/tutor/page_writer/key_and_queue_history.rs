@@ -5,16 +5,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PageWriter;
 use crate::lab::Session;
-use crate::lab::text::message_label;
+use crate::lab::session::diagram::Letters;
 use crate::lessons::conditions::predicate::Who;
 use crate::lessons::format::diagrams_and_metrics::LiveData;
 use crate::lessons::page_content::Block;
 use crate::sim::{
-    CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,
+    Address, CallId, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record,
 };
 
-/// Maximum number of writes that a lesson page lists for one key of the store. The newest are kept.
-const VALUES_MAX: usize = 5;
+/// Maximum number of rows that a lesson page lists for one key of the store. The newest are kept.
+const VALUES_MAX: usize = 8;
+
+/// What a client's request did to a key.
+#[derive(Clone, Copy)]
+enum Access {
+    Write { value: u64, is_repeated: bool },
+    IgnoredDuplicate,
+    Read(Option<u64>),
+}
 
 impl PageWriter<'_> {
     /// Appends the requested live data to the page: a key's recent writes, or a node's queue
@@ -48,11 +56,12 @@ impl PageWriter<'_> {
 }
 
 /// Lists the history of `key` after the record `since`: each write at the time that it was first
-/// committed, the duplicate requests that were ignored, and the latest read.
+/// committed, the duplicate requests that were ignored, and the reads, except those that only repeat
+/// the row above. A history without its reads could not show that linearizability is violated.
 fn key_history(session: &Session, key: u64, since: EventId) -> Vec<Block> {
     let mut calls: BTreeMap<u64, (CallId, Op)> = BTreeMap::new();
     let (mut slots, mut written) = (BTreeSet::new(), BTreeSet::new());
-    let (mut rows, mut read) = (Vec::new(), None);
+    let (mut rows, mut last_read) = (Vec::new(), None);
     let first = session.memory_begins().0;
     for record in (first..session.next_record().0).filter_map(|id| session.record(EventId(id))) {
         match &record.what {
@@ -63,40 +72,49 @@ fn key_history(session: &Session, key: u64, since: EventId) -> Vec<Block> {
                 let Some((call, Op::Write { value, .. })) = calls.get(&entry.value) else {
                     continue;
                 };
-                let value = message_label::value(*value);
-                let by = if written.insert(call.key()) {
-                    "written by"
-                } else {
-                    "written again, by a duplicate request of"
-                };
-                rows.push(row(record, format!("k{key} = {value}, {by} {}", call.client)));
+                let is_repeated = !written.insert(call.key());
+                rows.push((record, call.client, Access::Write { value: *value, is_repeated }));
             }
             EventKind::Noted(ProtocolEvent::Contained { by: "request id", from })
                 if calls.values().any(|(call, _)| call.client == *from) =>
             {
-                rows.push(row(record, format!("a duplicate request of {from} is not applied")));
+                rows.push((record, *from, Access::IgnoredDuplicate));
             }
             EventKind::Client(ClientReport::Returned {
                 call,
                 op,
                 outcome: Outcome::Read(found),
             }) if op.key() == key => {
-                let found = found.map_or_else(|| "nothing".to_owned(), message_label::value);
-                read = Some(row(record, format!("{} reads {found}", call.client)));
+                let is_first = !matches!(rows.last(), Some((_, _, Access::Read(_))));
+                if last_read.replace(*found) != Some(*found) || is_first {
+                    rows.push((record, call.client, Access::Read(*found)));
+                }
             }
             _ => {}
         }
     }
-    rows.retain(|(record, ..)| *record > since);
-    let rows = rows.split_off(rows.len().saturating_sub(VALUES_MAX));
-    // Show the key's latest read only if it came after the last write in `rows`. An earlier read
-    // would not show the key's current value.
-    let newest = rows.last().map_or(since, |(record, ..)| *record);
-    let read = read.filter(|(record, ..)| *record > newest);
-    let event = |(record, at, text)| Block::Event { record, at, text };
-    rows.into_iter().chain(read).map(event).collect()
+    rows.retain(|(record, ..)| record.id > since);
+    describe(key, &rows[rows.len().saturating_sub(VALUES_MAX)..])
 }
 
-fn row(record: &Record, text: String) -> (EventId, Instant, String) {
-    (record.id, record.at, text)
+/// Describes each access, naming the values A, B and so on.
+fn describe(key: u64, rows: &[(&Record, Address, Access)]) -> Vec<Block> {
+    let letters = Letters::of(rows.iter().filter_map(|(.., access)| match *access {
+        Access::Write { value, .. } => Some(value),
+        Access::Read(found) => found,
+        Access::IgnoredDuplicate => None,
+    }));
+    let event = |(record, client, access): &(&Record, Address, Access)| {
+        let text = match access {
+            Access::Write { value, is_repeated } => {
+                let by = if *is_repeated { "again, by a duplicate request of" } else { "by" };
+                format!("k{key} = {}, written {by} {client}", letters.name(value))
+            }
+            Access::IgnoredDuplicate => format!("a duplicate request of {client} is not applied"),
+            Access::Read(Some(value)) => format!("{client} reads {}", letters.name(value)),
+            Access::Read(None) => format!("{client} reads nothing"),
+        };
+        Block::Event { record: record.id, at: record.at, text }
+    };
+    rows.iter().map(event).collect()
 }

@@ -22,8 +22,8 @@ use crate::lessons::progress::Answer;
 const GOAL_WILL_BE_MET: &str = "That will do it. Watch the run.";
 /// Shown if the learner has acted, but not enough to meet the goal.
 const GOAL_NOT_MET_YET: &str = "The goal is not met yet. Do more, or press r to restart this step.";
-/// Shown if the learner has used all allowed faults without meeting the goal.
-const FAULTS_EXHAUSTED: &str = "That will not meet the goal. Press r to try something else.";
+/// Shown if the learner has done as much as a solution does, without meeting the goal.
+const GOAL_MISSED: &str = "That will not meet the goal. Press r to try something else.";
 /// Shown instead of the feedback during an exam.
 const RECORDED: &str = "Your answer is recorded. The feedback comes at the end.";
 /// Shown while the run plays to the outcome of a question.
@@ -238,6 +238,9 @@ impl PageWriter<'_> {
         if is_answered && self.tutor.withholds_feedback() {
             return self.blocks.push(Block::Text(RECORDED.to_owned()));
         } else if is_answered {
+            if self.tutor.current_step().has_open_experiments() {
+                self.write_experiments();
+            }
             return self.feedback(question, response);
         }
         self.write_experiments();
@@ -268,16 +271,20 @@ impl PageWriter<'_> {
     fn feedback(&mut self, question: QuestionRef<'_>, response: Option<&Answer>) {
         let Some(right) = question.options.iter().find(|choice| choice.is_right()) else { return };
         let chosen = response.and_then(|answer| question.options.get(answer.choice?));
+        // The feedback for a prediction comes some steps after its question.
+        let is_late = matches!(self.tutor.current_step(), LessonStep::Explain(_));
         let (quoted, mut evidence) = (quote(right.text()), None);
         if let Some(wrong @ Choice::Wrong { .. }) = chosen {
-            let text = format!("You chose {} {}", quote(wrong.text()), wrong.reply());
+            let verb = if is_late { "predicted" } else { "chose" };
+            let text = format!("You {verb} {} {}", quote(wrong.text()), wrong.reply());
             evidence = self.write_option_feedback(wrong, &text, Reply::Wrong);
         }
         let to = if chosen == Some(right) { Reply::Right } else { Reply::Told };
         // The correct option has two texts. `why` is shown to every learner. `reply` is shown only
         // to those who chose this option, or to everyone if `why` is empty.
         let reply = if to == Reply::Right || right.why().is_empty() { right.reply() } else { "" };
-        let text = format!("{quoted} {}", format!("{reply} {}", right.why()).trim());
+        let lead = if is_late && to == Reply::Right { "You predicted " } else { "" };
+        let text = format!("{lead}{quoted} {}", format!("{reply} {}", right.why()).trim());
         if let Some(event) = self.write_option_feedback(right, &text, to).or(evidence) {
             // Show the confirming or refuting event below the feedback, once the run on screen has
             // reached it. A match with a duration but no node is not a real event: it only says
@@ -322,10 +329,10 @@ impl PageWriter<'_> {
             return;
         }
         if self.tutor.acted {
-            let text = match (self.tutor.completes_at, self.tutor.faults_left(self.session)) {
-                (Some(_), _) => GOAL_WILL_BE_MET,
-                (None, Some(0)) => FAULTS_EXHAUSTED,
-                (None, _) => GOAL_NOT_MET_YET,
+            let text = match self.tutor.completes_at {
+                Some(_) => GOAL_WILL_BE_MET,
+                None if self.tutor.has_missed_goal(self.session) => GOAL_MISSED,
+                None => GOAL_NOT_MET_YET,
             };
             self.blocks.push(Block::Text(text.to_owned()));
         }

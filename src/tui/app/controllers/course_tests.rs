@@ -16,6 +16,13 @@ fn guide(state: &State) -> &LessonController {
     state.lab.as_ref().and_then(|lab| lab.guide.as_deref()).expect("a lesson is open")
 }
 
+fn skip_to_end(state: &mut State) {
+    while !guide(state).is_over() {
+        let can_skip = guide(state).page.offers.iter().any(|it| it.input == Input::Skip);
+        app::input(state, if can_skip { Code::Char('x') } else { Code::Enter });
+    }
+}
+
 fn answer(state: &mut State, is_right: bool) {
     let asked = guide(state).tutor().current_step().asked().expect("a question");
     let choice = asked.options.iter().position(|it| it.is_right() == is_right).expect("both kinds");
@@ -68,14 +75,21 @@ fn each_attempt_has_other_cases() {
 fn every_lesson_after_the_first_ends_in_practice() {
     for (name, _) in &LESSONS[1..COURSE] {
         let mut state = begin(name);
-        while !guide(&state).is_over() {
-            let can_skip = guide(&state).page.offers.iter().any(|it| it.input == Input::Skip);
-            app::input(&mut state, if can_skip { Code::Char('x') } else { Code::Enter });
-        }
+        skip_to_end(&mut state);
         app::input(&mut state, Code::Char('p'));
         match practice::shown(&state).expect("practice is open") {
             Practice::OnCall(case) => assert!(classes_taught(name).contains(&case.number.class())),
             Practice::Design(_) => {}
         }
+    }
+}
+
+#[test]
+fn trials_of_fixes_are_not_scored_but_diagnoses_are() {
+    for (name, is_scored) in [("how-long", false), ("name-busy-database", true)] {
+        let mut state = begin(name);
+        skip_to_end(&mut state);
+        let mut checks = guide(&state).tutor().checks();
+        assert_eq!(checks.any(|(step, _)| !step.probes().is_empty()), is_scored, "{name}");
     }
 }

@@ -12,6 +12,7 @@ pub mod node_box;
 pub(crate) mod partition_diagram;
 mod select_messages;
 
+pub(super) use diagram::min_height as min_diagram_height;
 use layout::{BOX_WIDTH, BOXES_MAX, ClusterLayout};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

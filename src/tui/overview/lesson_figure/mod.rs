@@ -74,7 +74,9 @@ impl Figure<'_> {
     }
 
     fn has_headline(&self, options: &ViewOptions<'_>) -> bool {
-        !options.asks && self.observers.is_none() && self.picture != Picture::Symptoms
+        !options.asks
+            && self.observers.is_none()
+            && !matches!(self.picture, Picture::Symptoms | Picture::Protocol)
     }
 
     /// Returns whether the figure compares several runs that each have measurements, a fault and
@@ -125,6 +127,7 @@ impl Figure<'_> {
             Picture::Alarms => monitor_vs_clients::HEIGHT,
             Picture::Symptoms => monitor_vs_clients::HEIGHT + CHART_MIN,
             Picture::Messages => DIAGRAM_MIN,
+            Picture::Protocol => cluster::min_diagram_height(run.scene.nodes.len()),
             _ if super::is_service_graph(run) => GRAPH_MIN,
             Picture::Network => super::cluster::partition_diagram::min_height(run).unwrap_or(nodes),
             _ => nodes,
@@ -282,7 +285,13 @@ impl Figure<'_> {
         match self.picture {
             Picture::Messages if rows.remaining.width < DIAGRAM_WIDTH_MIN => {}
             Picture::Messages => {
-                return sequence_diagram::draw(run, options, None, rows.remaining, buf, hits);
+                return sequence_diagram::draw_without_values(
+                    run,
+                    options,
+                    rows.remaining,
+                    buf,
+                    hits,
+                );
             }
             Picture::Symptoms => {
                 let blind = RunView { faults: &[], ..*run };
@@ -349,6 +358,8 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
+        let asks = options.asks && self.picture != Picture::Protocol;
+        let options = &ViewOptions { asks, ..options.clone() };
         let is_split = super::cluster::partition_diagram::min_height(summary.moment).is_some();
         if self.picture == Picture::Network && is_split {
             super::cluster::partition_diagram::draw(summary, options, self.target, area, buf, hits);

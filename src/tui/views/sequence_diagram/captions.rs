@@ -3,22 +3,42 @@
 
 use super::build_rows::Message;
 use super::quorum_counts::QuorumReached;
+use super::trace_window::TraceWindow;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose, Tally};
 use crate::lab::text::{diagram_captions, message_label};
 use crate::sim::client::CALL;
-use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role, Terminology};
+use crate::sim::{
+    ClientReport, EventKind, Outcome, ProcessState, ProtocolEvent, Record, Role, Terminology,
+};
 use crate::tui::widgets::theme::StyleRole;
+
+/// Returns a message's full and short names, and the value that it carries if values are shown.
+pub(super) fn names_and_payload(
+    message: &Message<'_>,
+    window: &TraceWindow<'_>,
+) -> ([String; 2], Option<String>) {
+    let (detail, cause) = (&message.detail, message.in_reply_to());
+    let short = message_label::short_name(detail, cause);
+    if window.shows_values {
+        return (
+            [message_label::word(detail, cause), short],
+            message_label::payload(detail, cause),
+        );
+    }
+    let is_value = matches!(detail.answers(), Some(Outcome::Read(Some(_))));
+    let short = if is_value { "response".to_owned() } else { short };
+    ([message_label::name_without_value(detail, cause), short], None)
+}
 
 /// Returns the style and the alternative captions, longest first, for a message's row.
 pub(super) fn message_captions(
     message: &Message<'_>,
-    terms: &Terminology,
+    window: &TraceWindow<'_>,
 ) -> (StyleRole, Vec<String>) {
     let (detail, cause) = (&message.detail, message.in_reply_to());
-    let from = message.from;
-    let (full, short) =
-        (message_label::word(detail, cause), message_label::short_name(detail, cause));
+    let (from, terms) = (message.from, window.terminology);
+    let ([full, short], payload) = names_and_payload(message, window);
     let with_outcome = |outcome: &str| {
         vec![
             format!("{from}: {full} {outcome}"),
@@ -42,7 +62,7 @@ pub(super) fn message_captions(
         }
         _ => {
             let epoch = MessageFacts::of(detail, cause).epoch.map(|epoch| terms.epoch(epoch));
-            let extra = message_label::payload(detail, cause).or(epoch);
+            let extra = payload.or(epoch);
             captions.extend(extra.map(|extra| format!("{from}: {full}, {extra}")));
         }
     }

@@ -51,6 +51,18 @@ pub fn draw(
     draw_window(&TraceWindow::read(run, options), options, opened, area, buf, hits);
 }
 
+/// Draws the diagram for a lesson, which is about the order of messages and not their contents.
+pub(crate) fn draw_without_values(
+    run: &RunView<'_>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let window = TraceWindow { shows_values: false, ..TraceWindow::read(run, options) };
+    draw_window(&window, options, None, area, buf, hits);
+}
+
 fn draw_window(
     window: &TraceWindow<'_>,
     options: &ViewOptions<'_>,

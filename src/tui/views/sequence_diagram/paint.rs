@@ -11,7 +11,6 @@ use super::node_states::StateHistory;
 use super::quorum_counts::QuorumCount;
 use super::select_rows::{Line, is_crash};
 use super::trace_window::TraceWindow;
-use crate::lab::text::message_label;
 use crate::lab::text::service_events::is_service_graph;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
 use crate::sim::{
@@ -110,7 +109,7 @@ impl Painter<'_> {
         let place = Rect::new(x.saturating_sub(1), self.area.y, width + 1, 2);
         let is_blank = |at| self.buf.cell(at).is_some_and(|cell| cell.symbol() == " ");
         let is_free = place.right() <= self.area.right() && place.positions().all(is_blank);
-        let has_values = !is_service_graph(self.window.terminology);
+        let has_values = self.window.shows_values && !is_service_graph(self.window.terminology);
         if is_free && has_values && self.columns.lifelines.iter().any(is_clients) {
             for (y, line) in (place.y..).zip(VALUE_LEGEND) {
                 self.put(x, y, line, StyleRole::Muted);
@@ -222,7 +221,7 @@ impl Painter<'_> {
         let ((style, alternatives), count) = match &diagram_row.content {
             RowContent::Message(message) => {
                 self.message(message, diagram_row.record, row);
-                (captions::message_captions(message, caption_area), message.count)
+                (captions::message_captions(message, self.window), message.count)
             }
             RowContent::LocalEvent(record) => {
                 self.local_event(record, row);
@@ -315,9 +314,7 @@ impl Painter<'_> {
     /// Draws a message from its sender to all its receivers.
     fn message(&mut self, message: &Message<'_>, record: EventId, row: u16) {
         let Some(from) = self.columns.x(message.from) else { return };
-        let (detail, cause) = (&message.detail, message.in_reply_to());
-        let names = [message_label::word(detail, cause), message_label::short_name(detail, cause)];
-        let payload = message_label::payload(detail, cause);
+        let (names, payload) = captions::names_and_payload(message, self.window);
         let with_payload = payload
             .iter()
             .flat_map(|payload| names.iter().map(move |name| format!("{name} {payload}")));

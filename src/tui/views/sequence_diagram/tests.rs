@@ -132,6 +132,7 @@ impl TraceBuilder {
             quorum: raft.quorum(self.scene.nodes.len() as u16),
             annotations: self.remarks.clone(),
             chain_records: Vec::new(),
+            shows_values: true,
         }
     }
 

@@ -104,6 +104,8 @@ pub(super) struct TraceWindow<'a> {
     /// The trace records in the most recent causal chain from a fault to a failure. Their rows get
     /// the highest display priority.
     pub(super) chain_records: Vec<EventId>,
+    /// Whether labels include the values that are read and written, which need a legend.
+    pub(super) shows_values: bool,
 }
 
 impl<'a> TraceWindow<'a> {
@@ -135,6 +137,7 @@ impl<'a> TraceWindow<'a> {
             quorum: session.quorum(run.scene),
             annotations: annotations(run, EventId(first), EventId(until)),
             chain_records: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
+            shows_values: true,
         }
     }
 

@@ -16,8 +16,11 @@ use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The smallest area, as (columns, rows), that can show a diagram.
+/// The smallest area, as (columns, rows), that can show a diagram. A table can do with fewer
+/// columns if all of it fits.
 const AREA_MIN: (u16, u16) = (40, 7);
+/// The width that the title and the caption of even the narrowest table need.
+const TITLE_WIDTH_MIN: u16 = 36;
 /// The width from which the nodes and the diagram are side by side.
 const BESIDE_MIN: u16 = 84;
 /// The width from which a protocol without a diagram of its own shows its logs beside the nodes.
@@ -38,14 +41,21 @@ pub(super) const fn style(tone: Tone) -> StyleRole {
     }
 }
 
+pub(in crate::tui::overview) fn min_height(nodes: usize) -> u16 {
+    if nodes <= BOXES_MAX { AREA_MIN.1.max(nodes as u16 + 3) } else { 10 }
+}
+
 /// Returns whether `area` has room for the title, the body and the caption.
 pub(super) fn fits(diagram: &Diagram, nodes: usize, area: Rect) -> bool {
-    let rows = if nodes <= BOXES_MAX { nodes as u16 + 3 } else { 10 };
     let width = match &diagram.body {
-        Body::Table(table) => table::width_min(table),
-        _ => 0,
+        Body::Table(table) => {
+            table::width_min(table).max(table::width_whole(table).min(AREA_MIN.0))
+        }
+        _ => AREA_MIN.0,
     };
-    area.width >= width.max(AREA_MIN.0) && area.height >= rows.max(AREA_MIN.1)
+    // The caption wraps in a narrow area, and must not displace the rows of nodes.
+    let caption = if area.width < AREA_MIN.0 { 2 } else { 0 };
+    area.width >= width.max(TITLE_WIDTH_MIN) && area.height >= min_height(nodes) + caption
 }
 
 pub(super) fn draw(diagram: &Diagram, area: Rect, frame: &mut Frame<'_>) {

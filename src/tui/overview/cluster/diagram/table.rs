@@ -75,6 +75,11 @@ pub(super) fn width_min(table: &Table) -> u16 {
     (name_width(table) + needed.map(|(width, _)| width).sum::<usize>() - GAP) as u16
 }
 
+/// Returns the smallest width at which every column is shown.
+pub(super) fn width_whole(table: &Table) -> u16 {
+    (name_width(table) + widths(table).iter().sum::<usize>() - GAP) as u16
+}
+
 /// Returns the width at which every column is shown with a wide gap.
 pub(super) fn width_max(table: &Table) -> u16 {
     (name_width(table) + widths(table).iter().sum::<usize>() + 2 * table.columns.len()) as u16
@@ -116,7 +121,9 @@ pub(super) fn draw(
     frame: &mut Frame<'_>,
 ) {
     let (area, name) = (rows.remaining, name_width(table));
-    let has_roles = stands_alone && area.width >= width_min(table) + ROLE_WIDTH as u16;
+    // In a narrow area, roles would displace most of the columns.
+    let kept = if area.width < super::AREA_MIN.0 { width_whole(table) } else { width_min(table) };
+    let has_roles = stands_alone && area.width >= kept + ROLE_WIDTH as u16;
     let indent = name + if has_roles { ROLE_WIDTH } else { 0 };
     let places = place(table, usize::from(area.width).saturating_sub(indent));
     let cell_at = |row: Rect, (offset, width): (usize, usize)| {

@@ -1,0 +1,138 @@
+//! Checks that the course's pictures show what its text says.
+
+use crossterm::event::KeyCode;
+use faultlab::lessons::page_content::Block;
+use faultlab::lessons::{COURSE, Input, LESSONS, find};
+use faultlab::tui::State;
+use faultlab::tui::lab::lesson_controller::LessonController;
+use faultlab::tui::screen_context::startup_options::{Options, Start};
+
+use crate::common::{press, text};
+
+const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
+
+fn begin(lesson: &str) -> State {
+    State::new(Start::Lesson(lesson.to_owned()), Options::default()).expect("the standard keys")
+}
+
+fn guide(state: &State) -> &LessonController {
+    state.lab.as_ref().and_then(|lab| lab.guide.as_deref()).expect("a lesson is open")
+}
+
+fn is_over(state: &State) -> bool {
+    guide(state).page.beat == guide(state).page.of
+}
+
+fn can_skip(state: &State) -> bool {
+    guide(state).page.offers.iter().any(|offer| offer.input == Input::Skip)
+}
+
+fn advance(state: &mut State) {
+    press(state, if can_skip(state) { KeyCode::Char('x') } else { KeyCode::Enter });
+}
+
+fn open(lesson: &str, name: &str) -> State {
+    let mut state = begin(lesson);
+    let steps = find(lesson).expect("it is built in").expect("it is valid").beats;
+    let index = steps.iter().position(|step| step.name() == name).expect("the step exists");
+    while guide(&state).page.beat <= index {
+        advance(&mut state);
+    }
+    state
+}
+
+/// Returns the words of a node's row in each panel.
+fn row<'a>(screen: &'a str, node: &str) -> Vec<Vec<&'a str>> {
+    let starts = [format!(" {node}  "), format!(" {node}! ")];
+    let line = screen.lines().find(|line| starts.iter().any(|start| line.starts_with(start)));
+    line.expect(screen).split('│').map(|panel| panel.split_whitespace().collect()).collect()
+}
+
+#[test]
+fn a_faulty_commander_and_a_faulty_lieutenant_look_the_same_to_n2() {
+    let mut state = open("what-if-it-lies", "same-view");
+    advance(&mut state);
+    assert!(can_skip(&state), "the question is still open");
+    for (width, height) in SIZES {
+        let screen = text(&mut state, width, height);
+        let [n1, n2, n3] = ["n1", "n2", "n3"].map(|node| row(&screen, node));
+        assert_eq!(n2[0], n2[1], "{screen}");
+        assert!(n2[0].ends_with(&["attack", "retreat", "retreat"]), "{screen}");
+        assert!(n3[0].contains(&"traitor") && n1[1].contains(&"traitor"), "{screen}");
+    }
+}
+
+#[test]
+fn the_picture_stops_at_the_alarm_that_an_experiment_reports() {
+    let mut state = open("name-half-green", "what");
+    for (key, has_alarm) in [('a', false), ('b', true)] {
+        press(&mut state, KeyCode::Char(key));
+        let screen = text(&mut state, 80, 24);
+        assert_eq!(row(&screen, "m1")[0].contains(&"unhealthy"), has_alarm, "{screen}");
+    }
+}
+
+#[test]
+fn the_feedback_gives_the_results_of_fixes_that_were_not_tried() {
+    let mut state = open("what-if-it-lies", "outvote");
+    let results = |state: &State| {
+        let blocks = guide(state).page.blocks.iter();
+        blocks.filter(|block| matches!(block, Block::Probe { found: Some(_), .. })).count()
+    };
+    assert_eq!(results(&state), 0);
+    advance(&mut state);
+    assert_eq!(results(&state), 2);
+}
+
+#[test]
+fn a_split_decision_is_the_transaction_on_screen() {
+    let mut state = open("which-protocol", "cell-3pc");
+    while can_skip(&state) {
+        advance(&mut state);
+    }
+    let screen = text(&mut state, 80, 24);
+    assert!(row(&screen, "n2")[0].contains(&"committed"), "{screen}");
+    assert!(row(&screen, "n4")[0].contains(&"aborted"), "{screen}");
+}
+
+#[test]
+fn no_page_has_a_coded_value_or_a_sole_leader_that_is_behind() {
+    let is_coded = |word: &str| {
+        word.strip_suffix(['b', 'c', 'd']).is_some_and(|number| number.parse::<u32>().is_ok())
+    };
+    for (name, _) in &LESSONS[..COURSE] {
+        let mut state = begin(name);
+        while !is_over(&state) {
+            for (width, height) in SIZES {
+                let screen = text(&mut state, width, height);
+                assert!(!screen.split(|it: char| !it.is_alphanumeric()).any(is_coded), "{screen}");
+                // Only a leader's box has a thick border.
+                let lags = |cell: &str| cell.starts_with("log") && cell.contains("behind");
+                let is_sole = screen.matches('┏').count() == 1;
+                assert!(!(is_sole && screen.split('┃').any(lags)), "{screen}");
+            }
+            advance(&mut state);
+        }
+    }
+}
+
+#[test]
+fn the_history_of_a_retried_write_is_not_linearizable() {
+    let screen = text(&mut open("no-answer", "undone"), 80, 24);
+    let (before, after) = screen.split_once("k1 = B").expect(&screen);
+    assert!(before.contains("reads A") && after.contains("reads A"), "{screen}");
+}
+
+#[test]
+fn a_task_does_not_accept_a_fault_that_its_text_rules_out() {
+    for (lesson, task, wrong, right) in
+        [("fault-error-failure", "back", "2k", "2u"), ("dead-or-silent", "cut-off", "4p", "8c")]
+    {
+        for keys in [wrong, right] {
+            let mut state = open(lesson, task);
+            keys.chars().for_each(|key| press(&mut state, KeyCode::Char(key)));
+            let page = guide(&state).page.plain();
+            assert_eq!(page.contains("will not meet the goal"), keys == wrong, "{keys}: {page}");
+        }
+    }
+}
