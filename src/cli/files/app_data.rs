@@ -20,6 +20,9 @@ const LINKS_MAX: usize = 40;
 /// far longer than another faultlab process holds the lock.
 const LOCK_TRIES: u32 = 300;
 const LOCK_WAIT: Duration = Duration::from_millis(10);
+/// Windows cannot replace a file while another process has it open, as `faultlab notes` or a virus
+/// scanner briefly does.
+const RENAME_RETRIES: u32 = if cfg!(windows) { 25 } else { 0 };
 
 /// Writes a file atomically, by renaming a temporary file over it. An existing file keeps its
 /// permissions and, if the system allows, its owner. Symlinks are followed, not replaced.
@@ -30,9 +33,19 @@ pub fn write(path: &Path, text: &str) -> Result<(), FileError> {
     let path = &resolve_symlinks(path);
     let to_error = file_error(path, "write");
     let temporary = write_temporary(path, text).map_err(&to_error)?;
-    temporary.persist(path).map_err(|error| to_error(error.error))?;
+    replace(temporary, path, RENAME_RETRIES).map_err(to_error)?;
     sync_folder(path);
     Ok(())
+}
+
+/// Renames `temporary` to `path`, and retries `LOCK_WAIT` apart if that fails.
+fn replace(mut temporary: NamedTempFile, path: &Path, retries: u32) -> io::Result<()> {
+    for _ in 0..retries {
+        let Err(error) = temporary.persist(path) else { return Ok(()) };
+        temporary = error.file;
+        thread::sleep(LOCK_WAIT);
+    }
+    temporary.persist(path).map(drop).map_err(|error| error.error)
 }
 
 /// Writes `text` to `<stem>.<ending>` in `folder`. If that name is taken, tries `<stem>-2.<ending>`
@@ -218,6 +231,25 @@ mod tests {
             entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
         names.sort();
         names
+    }
+
+    #[test]
+    fn a_rename_is_retried_until_the_obstacle_is_gone() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("talk.ron");
+        let temporary = || write_temporary(&path, "new").expect("written");
+        let (first, second) = (temporary(), temporary());
+        fs::create_dir(&path).expect("created");
+        assert!(replace(first, &path, 2).is_err());
+        thread::scope(|scope| {
+            scope.spawn(|| {
+                thread::sleep(LOCK_WAIT * 5);
+                fs::remove_dir(&path).expect("removed");
+            });
+            replace(second, &path, 6_000).expect("the obstacle goes");
+        });
+        assert_eq!(fs::read_to_string(&path).expect("it is a file"), "new");
+        assert_eq!(names(folder.path()), ["talk.ron"]);
     }
 
     #[test]
