@@ -2,6 +2,6 @@
 # Regenerates the screenshots from real runs, into the given folder (default: this one).
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-# The test profile reuses what `cargo test` has built.
-cargo run --quiet --locked --manifest-path "$here/../Cargo.toml" --profile test \
+# This profile reuses what `cargo slow` has built.
+cargo run --quiet --locked --manifest-path "$here/../Cargo.toml" --profile slow \
     --example screenshots -- "${1:-$here}"

@@ -60,6 +60,9 @@ pub mod mechanisms;
 mod oncall;
 pub mod oracles;
 pub mod protocols;
+#[cfg(test)]
+#[path = "../tests/support/share.rs"]
+mod share;
 pub mod sim;
 pub mod talks;
 pub mod tui;

@@ -28,6 +28,7 @@ fn design(brief: &Brief, settings: &[String]) -> Design {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_brief_is_consistent() {
     for brief in all() {
         let (name, implied): (_, Vec<Class>) =
@@ -48,6 +49,7 @@ fn every_brief_is_consistent() {
 
 /// The faults belong to the attack. A choice may size them, but never adds or removes one.
 #[test]
+#[ignore = "slow"]
 fn every_design_has_a_scenario_and_no_choice_is_a_fault() {
     parallel_map(all().len(), 2, |index| {
         let brief = &all()[index];
@@ -63,6 +65,7 @@ fn every_design_has_a_scenario_and_no_choice_is_a_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removing_a_choice_shows_what_it_stopped_and_what_was_wasted() {
     let brief = find("first-cluster").expect("it is built in");
     let generous = design(brief, &["replicas=4".into(), "retries=on".into()]);
@@ -122,7 +125,7 @@ fn flaws(brief: &'static Brief) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_brief_has_a_real_trade_off() {
     let flaws: Vec<String> = all().iter().flat_map(flaws).collect();
     assert!(flaws.is_empty(), "{}", flaws.join("\n"));

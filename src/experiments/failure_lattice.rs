@@ -532,6 +532,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow"]
     fn every_claim_is_supported_by_runs() {
         let trials = Trials { count: 12, seed: 1, threads: 2 };
         for arrow in ARROWS {

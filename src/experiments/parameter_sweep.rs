@@ -279,6 +279,7 @@ mod tests {
     /// By Little's law, an instance that makes 25 calls per second, each taking 512 ms, needs 12.8
     /// connections. The success rate should drop sharply for a smaller pool.
     #[test]
+    #[ignore = "slow"]
     fn pool_size_cliff_matches_littles_law() {
         let swept = swept("api.db.pool = 5..40 step 35").expect("it can be swept");
         let [low, high] =
@@ -303,6 +304,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn invalid_sweeps_are_reported() {
         for (settings, says) in [
             ("api.db.pool = 20", "no setting has more than one value"),

@@ -17,6 +17,7 @@ fn all() -> impl Iterator<Item = (usize, &'static str, Lesson)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_heading_matches_the_parsed_lesson() {
     for (index, name, lesson) in all() {
         let question = lesson.question.expect("each has a subtitle");
@@ -25,6 +26,7 @@ fn the_heading_matches_the_parsed_lesson() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
     let mut missing = Vec::new();
     for (_, name, lesson) in all().filter(|(_, name, _)| *name != EXAM) {
@@ -42,6 +44,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_lesson_has_a_task_that_does_not_dictate_keys() {
     for (_, name, lesson) in all().take(COURSE) {
         let states_a_goal = |step: &LessonStep| match step {
@@ -55,6 +58,7 @@ fn each_lesson_has_a_task_that_does_not_dictate_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn comparisons_show_a_quantity_or_what_each_node_knows() {
     for (_, name, lesson) in all() {
         for step in &lesson.beats {
@@ -70,6 +74,7 @@ fn comparisons_show_a_quantity_or_what_each_node_knows() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_course_is_short_and_the_learner_does_most_of_the_work() {
     let needs_only_enter = |step: &LessonStep| {
         !step.is_question() && !matches!(step, LessonStep::Do(_) | LessonStep::Choose(_))
@@ -87,6 +92,7 @@ fn the_course_is_short_and_the_learner_does_most_of_the_work() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_an_attempt_that_reaches_the_pass_mark_earns_the_tick() {
     for (_, name, lesson) in all().take(COURSE) {
         for answers in [Answers::Right, Answers::Wrong(0)] {
@@ -97,6 +103,7 @@ fn only_an_attempt_that_reaches_the_pass_mark_earns_the_tick() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_review_asks_another_question_each_time_and_never_the_lessons_own() {
     assert_eq!(lint("review.ron", review_plan::BANK).first().map(ToString::to_string), None);
     for (_, name, lesson) in all().take(COURSE) {
@@ -157,6 +164,7 @@ fn goodput(scenario: Scenario, seed: u64) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
     let exam = find(EXAM).expect("it is built in").expect("it is valid");
     let mut wrong = Vec::new();

@@ -59,6 +59,7 @@ fn the_dashboard_names_nodes_and_zones_as_the_scenario_does() {
 
 /// Classes share cases by number, so a change here must be deliberate.
 #[test]
+#[ignore = "slow"]
 fn a_number_always_gives_the_same_case() {
     let digests = [1, 2, 3, 4817].map(|it| Dealer::deal(number(it)).arrival.digest());
     let pinned = [
@@ -71,6 +72,7 @@ fn a_number_always_gives_the_same_case() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn probes_cost_time_but_do_not_change_the_run() {
     let case = case_of(System::Store, Kind::DropsRequests);
     let (mut probing, mut waiting) = (Investigation::new(case.clone()), Investigation::new(case));
@@ -87,6 +89,7 @@ fn probes_cost_time_but_do_not_change_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_action_cures_only_what_it_can_reach() {
     for (kind, home) in [
         (Kind::DropsRequests, Home::Process),
@@ -114,6 +117,7 @@ fn each_action_cures_only_what_it_can_reach() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_restart_that_only_moves_the_leadership_is_exposed_later() {
     let case = case_of(System::Store, Kind::DropsSent);
     let leader = case.story.leader;
@@ -129,6 +133,7 @@ fn outcome<'a>(debrief: &'a Debrief, actions: &[Action]) -> &'a Outcome {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_twin_is_right_and_only_time_tells_them_apart() {
     let case = case_of(System::Store, Kind::MachineDied);
     let (dead, healthy) =
@@ -154,6 +159,7 @@ fn any_twin_is_right_and_only_time_tells_them_apart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_faults_can_be_named_in_either_order() {
     let case = Dealer::deal(number(3));
     let mut right: Vec<Diagnosis> =
@@ -283,7 +289,7 @@ impl Totals {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn three_hundred_cases_are_fair_and_need_a_real_decision() {
     const CASES: usize = 300;
     let totals = std::sync::Mutex::new(Totals::default());
@@ -309,6 +315,7 @@ fn three_hundred_cases_are_fair_and_need_a_real_decision() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_false_alarm_is_right_whichever_node_is_selected() {
     for (kind, expected) in [(Kind::MonitorLink, Mark::Right), (Kind::MachineDied, Mark::Wrong)] {
         let case = case_of(System::Store, kind);

@@ -45,6 +45,7 @@ fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> ModelSpec
 /// Explores every message order, and every way in which the one traitor can alter or withhold its
 /// message to each receiver.
 #[test]
+#[ignore = "slow"]
 fn one_traitor_is_tolerated_by_four_generals_or_three_with_signatures() {
     assert_safe("OM(1), a lieutenant lies", generals(4, false, &[4]), 500);
     assert_safe("OM(1), the commander lies", generals(4, false, &[1]), 6_000);
@@ -53,6 +54,7 @@ fn one_traitor_is_tolerated_by_four_generals_or_three_with_signatures() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generals_fail_with_one_traitor_of_three_or_two_of_four() {
     assert_violates(
         "OM(1), one of three lies",
@@ -69,6 +71,7 @@ fn generals_fail_with_one_traitor_of_three_or_two_of_four() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generals_fail_with_late_messages() {
     let late = ModelSpec { timing: Pace::Asynchronous, ..generals(4, false, &[]) };
     assert_violates("OM(1), late messages", late, Search::BreadthFirst, "IC1");
@@ -107,6 +110,7 @@ fn two_calls(equivocators: &[Equivocator], first: &[u16], second: &[u16]) -> Vec
 
 /// Explores every message order in PBFT's first view, with an equivocating primary and no timeouts.
 #[test]
+#[ignore = "slow"]
 fn pbft_tolerates_an_equivocating_primary() {
     assert_safe("pbft, two faces", pbft(ONE_EQUIVOCATOR), 100_000);
 }
@@ -114,7 +118,7 @@ fn pbft_tolerates_an_equivocating_primary() {
 /// Explores all views reachable with three timeouts and one lost message, delivering messages in
 /// synchronous rounds.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn pbft_tolerates_equivocation_across_view_changes() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
     let rounds = ModelSpec {
@@ -129,6 +133,7 @@ fn pbft_tolerates_equivocation_across_view_changes() {
 /// Explores the first view in synchronous rounds. Each message from the primary may be dropped or
 /// replaced by any supported forgery, independently for each receiver.
 #[test]
+#[ignore = "slow"]
 fn pbft_tolerates_arbitrary_messages_from_the_primary() {
     let model = ModelSpec { byzantine_nodes: &[1], timing: Pace::Lockstep, ..pbft(&[]) };
     assert_safe("pbft, a liar", model, 30_000);
@@ -137,6 +142,7 @@ fn pbft_tolerates_arbitrary_messages_from_the_primary() {
 /// One replica is down throughout, and another crashes and restarts with its disk intact. Explores
 /// every message order.
 #[test]
+#[ignore = "slow"]
 fn pbft_tolerates_a_restart() {
     let limits = Limits { crashes: 1, ..NO_FAULTS };
     assert_safe("pbft, a restart", ModelSpec { absent: &[4], limits, ..pbft(&[]) }, 13_000);
@@ -145,6 +151,7 @@ fn pbft_tolerates_a_restart() {
 /// Explores every order of the view change messages with one replica permanently down. The model
 /// allows one lost message and three view timeouts, which occur only when no message is in flight.
 #[test]
+#[ignore = "slow"]
 fn pbft_view_change_preserves_decisions() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
     let model = ModelSpec { absent: &[4], timing: Pace::Patient, limits, ..pbft(&[]) };
@@ -197,6 +204,7 @@ fn hotstuff(equivocators: &'static [Equivocator]) -> ModelSpec<HotStuff> {
 /// permanently down. The first model allows two view timeouts, and the second allows one view
 /// timeout and one restart.
 #[test]
+#[ignore = "slow"]
 fn hotstuff_view_change_preserves_decisions() {
     let limits = Limits { timeouts: 2, ..NO_FAULTS };
     let model = ModelSpec { absent: &[4], ..hotstuff(&[]) };
@@ -210,7 +218,7 @@ fn hotstuff_view_change_preserves_decisions() {
 /// to three timeouts and two lost messages may cause view changes. In the other, the first leader
 /// forges arbitrary messages in the first view.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn hotstuff_tolerates_a_byzantine_leader() {
     let rounds = ModelSpec {
         timing: Pace::Lockstep,
@@ -235,6 +243,7 @@ fn hotstuff_is_unsafe_if_a_third_is_byzantine() {
 /// If replicas forget their locks, `HotStuff` must violate agreement. Unmodified `HotStuff` is safe
 /// with the same numbers of timeouts and lost messages.
 #[test]
+#[ignore = "slow"]
 fn hotstuff_without_locks_decides_twice() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 2 };
     let erase_state = |state: &mut hotstuff::State| {
@@ -274,6 +283,7 @@ fn tendermint(equivocators: &'static [Equivocator]) -> ModelSpec<Tendermint> {
 /// Explores every message order with one validator permanently down. The first model allows six
 /// timeouts, and the second allows three timeouts and one restart.
 #[test]
+#[ignore = "slow"]
 fn tendermint_is_safe_across_rounds() {
     let model = ModelSpec { absent: &[4], must_reach: TENDERMINT_LATER, ..tendermint(&[]) };
     let limits = Limits { timeouts: 6, ..NO_FAULTS };
@@ -285,6 +295,7 @@ fn tendermint_is_safe_across_rounds() {
 /// Explores every message order in Tendermint's first round, with an equivocating proposer and no
 /// timeouts.
 #[test]
+#[ignore = "slow"]
 fn tendermint_tolerates_an_equivocating_proposer() {
     let calls = two_calls(ONE_EQUIVOCATOR, &[1], &[5]);
     assert_safe(
@@ -297,7 +308,7 @@ fn tendermint_tolerates_an_equivocating_proposer() {
 /// Explores all Tendermint rounds reachable with six timeouts and two lost messages, delivering
 /// messages in lockstep.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn tendermint_tolerates_equivocation_across_rounds() {
     let limits = Limits { timeouts: 6, crashes: 0, losses: 2 };
     let rounds = ModelSpec {
@@ -312,7 +323,7 @@ fn tendermint_tolerates_equivocation_across_rounds() {
 /// Explores Tendermint's first round, delivering messages in lockstep. Each message from the
 /// proposer may be dropped or replaced by any supported forgery, independently for each receiver.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn tendermint_tolerates_arbitrary_messages_from_the_proposer() {
     let rounds = ModelSpec { timing: Pace::Lockstep, byzantine_nodes: &[1], ..tendermint(&[]) };
     assert_safe("tendermint, a liar", rounds, 300_000);
@@ -330,7 +341,7 @@ fn tendermint_is_unsafe_if_a_third_is_byzantine() {
 /// If validators forget their locks, Tendermint must violate safety. Unmodified Tendermint is safe
 /// with the same numbers of timeouts and lost messages.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn tendermint_without_locks_decides_twice() {
     let limits = Limits { timeouts: 6, crashes: 0, losses: 2 };
     let erase_state = |state: &mut tendermint::State| {

@@ -30,6 +30,7 @@ fn refused() -> TwoPhaseCommitSpec {
 
 /// Explores every order of messages, any two timeouts, and one crash or one lost message.
 #[test]
+#[ignore = "slow"]
 fn two_phase_commit_is_atomic() {
     let model = two_phase_model(TwoPhaseCommitSpec::default());
     assert_safe("2pc", model.clone(), 130_000);
@@ -40,6 +41,7 @@ fn two_phase_commit_is_atomic() {
 /// Two transactions write the same key. A participant may therefore have to vote NO on one of them,
 /// and the model explores each case.
 #[test]
+#[ignore = "slow"]
 fn two_phase_commit_is_atomic_with_conflicting_transactions() {
     let calls = vec![(vec![1], write(10)), (vec![1], write(20))];
     let limits = Limits { timeouts: 1, ..Limits::default() };
@@ -52,6 +54,7 @@ fn two_phase_commit_is_atomic_with_conflicting_transactions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_phase_commit_is_unsafe_if_a_log_is_lost() {
     for property in ["AC1 agreement", "AC2 no reversal"] {
         let model =
@@ -61,6 +64,7 @@ fn two_phase_commit_is_unsafe_if_a_log_is_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_phase_commit_is_unsafe_with_a_byzantine_coordinator_or_heuristics() {
     let byzantine =
         ModelSpec { byzantine_nodes: &[1], ..two_phase_model(TwoPhaseCommitSpec::default()) };
@@ -109,7 +113,7 @@ fn three_phase_model() -> ModelSpec<ThreePhaseCommit> {
 /// coordinator's. With two participants, the test explores every message order. With three
 /// participants, it delivers messages in synchronous rounds.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn three_phase_commit_is_atomic() {
     assert_safe("3pc", three_phase_model(), 300_000);
     let four = ThreePhaseCommit::new(4, ThreePhaseCommitSpec::default());
@@ -120,6 +124,7 @@ fn three_phase_commit_is_atomic() {
 
 /// Two transactions conflict on one key. A participant rejects whichever arrives second.
 #[test]
+#[ignore = "slow"]
 fn three_phase_commit_is_atomic_with_conflicting_transactions() {
     let calls = vec![(vec![1], write(10)), (vec![1], write(20))];
     let limits = Limits { timeouts: 2, ..Limits::default() };
@@ -133,6 +138,7 @@ fn three_phase_commit_is_atomic_with_conflicting_transactions() {
 /// Three-phase commit assumes bounded message delays. Both late and lost messages must therefore be
 /// able to violate agreement.
 #[test]
+#[ignore = "slow"]
 fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
     let limits = Limits { timeouts: 2, crashes: 0, losses: 0 };
     let late = ModelSpec { timing: Pace::Asynchronous, limits, ..three_phase_model() };
@@ -146,6 +152,7 @@ fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
 /// crashes, its successor finds no evidence that all voted YES, and aborts. The unmodified protocol
 /// is safe within the same exploration bounds.
 #[test]
+#[ignore = "slow"]
 fn three_phase_commit_is_unsafe_if_precommit_is_forgotten() {
     let erase_state = |state: &mut three_phase_commit::State| {
         let prepared = &state.records.prepared;
@@ -157,6 +164,7 @@ fn three_phase_commit_is_unsafe_if_precommit_is_forgotten() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn participant_that_loses_its_log_reverses_its_decision() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };
     let model = ModelSpec { wipes_disk: true, limits, ..three_phase_model() };

@@ -19,6 +19,7 @@ fn paxos(nodes: u16, spec: PaxosSpec) -> ModelSpec<Paxos> {
 /// Explores every message order in two models: three nodes without message loss, and two nodes with
 /// one lost message. No timer fires, so each proposer proposes once.
 #[test]
+#[ignore = "slow"]
 fn two_proposers_choose_one_value() {
     assert_safe("paxos, three", paxos(3, PaxosSpec::default()), 130_000);
     let limits = Limits { losses: 1, ..Limits::default() };
@@ -37,6 +38,7 @@ fn paxos_with_disjoint_quorums_chooses_two_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn paxos_is_unsafe_with_an_amnesiac_or_byzantine_acceptor() {
     let limits = Limits { crashes: 1, ..Limits::default() };
     let three = paxos(3, PaxosSpec::default());
@@ -59,6 +61,7 @@ fn multi(nodes: u16, spec: MultiPaxosSpec) -> ModelSpec<MultiPaxos> {
 
 /// Explores every message order with two nodes, two timeouts and one crash.
 #[test]
+#[ignore = "slow"]
 fn multi_paxos_is_safe_with_two_nodes() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 0 };
     assert_safe(
@@ -71,6 +74,7 @@ fn multi_paxos_is_safe_with_two_nodes() {
 /// Checks two three-node models with synchronous message rounds and one lost message. The first
 /// allows three timeouts, and the second allows two timeouts and a crash.
 #[test]
+#[ignore = "slow"]
 fn multi_paxos_is_safe_with_three_nodes() {
     let rounds = ModelSpec { timing: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
@@ -82,6 +86,7 @@ fn multi_paxos_is_safe_with_three_nodes() {
 /// If a crash wipes the disk, Multi-Paxos must violate agreement. With intact disks, it is safe
 /// within the same exploration bounds.
 #[test]
+#[ignore = "slow"]
 fn multi_paxos_is_unsafe_with_amnesia() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };
     let rounds = ModelSpec { timing: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };

@@ -4,6 +4,9 @@ mod architecture;
 mod common;
 #[cfg(unix)]
 mod pty;
+#[path = "../support/share.rs"]
+mod share;
+mod smoke;
 
 mod cli {
     mod audit;

@@ -1,5 +1,8 @@
 //! Tests of the simulator, the protocols, the oracles and the cause analysis.
 
+#[path = "../support/share.rs"]
+mod share;
+
 mod causes {
     mod blame;
 

@@ -60,6 +60,7 @@ fn only_a_replicated_service_has_a_row_for_losing_a_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_outage_of_a_rare_kind_outranks_a_larger_loss_that_is_spread_evenly() {
     let audit = audit(SHOP, "");
     let [partial, spread, outage] = [("mail", "crash"), ("db", "errors"), ("billing", "crash")]
@@ -72,6 +73,7 @@ fn the_outage_of_a_rare_kind_outranks_a_larger_loss_that_is_spread_evenly() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hung_optional_dependency_is_pointed_out_and_needs_one_timeout() {
     let audit = audit(SHOP, "");
     let row = searched(&audit, "mail", "hang");
@@ -82,6 +84,7 @@ fn a_hung_optional_dependency_is_pointed_out_and_needs_one_timeout() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_are_the_fewest_that_meet_the_objective() {
     // The injected fault fails 15% of the calls to `db`. With two attempts per call, 2.25% of the
     // requests fail; with three, 0.34%.
@@ -95,6 +98,7 @@ fn retries_are_the_fewest_that_meet_the_objective() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_required_only_instance_has_no_fix_but_can_be_replicated() {
     let services = r#""users": (rate: "5/s", depends_on: {"api": (timeout: "2s")}),
         "api": (depends_on: ["db"]), "db": (service_time: "5ms")"#;
@@ -107,6 +111,7 @@ fn a_required_only_instance_has_no_fix_but_can_be_replicated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn optional_is_a_product_decision_and_respects_a_completeness_objective() {
     let lenient = audit(SHOP, "");
     let row = searched(&lenient, "billing", "crash");
@@ -117,6 +122,7 @@ fn optional_is_a_product_decision_and_respects_a_completeness_objective() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_that_hurts_the_healthy_system_is_rejected() {
     // The only fix for a slow `search` is a timeout below the SLO's 500 ms. That timeout would also
     // fail healthy `report` requests, which take 2 s.
@@ -135,6 +141,7 @@ fn a_change_that_hurts_the_healthy_system_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fix_leaves_out_the_callers_that_do_not_need_it() {
     let services = r#"
         "users": (rate: "10/s", depends_on: ["web"]),
@@ -147,6 +154,7 @@ fn a_fix_leaves_out_the_callers_that_do_not_need_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_setting_reads_back_as_what_was_tried() {
     // A dependency is deliberately named `queue`, which is also a field of a service, to test
     // ambiguous setting paths.

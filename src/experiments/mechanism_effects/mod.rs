@@ -434,6 +434,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow"]
     fn retries_reduce_crash_impact_on_any_number_of_threads() {
         let raft = crate::protocols::find("raft").expect("it is one of them");
         let lines = |threads| {

@@ -64,6 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow"]
     fn the_stored_runs_give_the_same_table_as_fresh_ones() {
         let planned = Runs::named("raft", Trials { count: 1, ..SEEDS }).expect("Raft has a table");
         let table = |played: &[Played]| format!("{:?}", planned.lines(played));

@@ -29,6 +29,7 @@ fn in_nine_of_ten_seeds(name: &str, what_if: Option<&str>, holds: impl Fn(&Incid
 }
 
 #[test]
+#[ignore = "slow"]
 fn github_is_degraded_for_a_day_unless_promotion_is_forbidden() {
     in_nine_of_ten_seeds("github-2018", None, |day| {
         let hours = figure(day, "degraded_min") / 60.0;
@@ -40,6 +41,7 @@ fn github_is_degraded_for_a_day_unless_promotion_is_forbidden() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dynamodb_stays_overloaded_until_the_pause_unless_responses_are_small() {
     in_nine_of_ten_seeds("dynamodb-2015", None, |day| {
         (45.0..=65.0).contains(&figure(day, "errors_percent"))
@@ -52,6 +54,7 @@ fn dynamodb_stays_overloaded_until_the_pause_unless_responses_are_small() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn withdrawing_crowdstrikes_update_repairs_no_host_and_only_staging_limits_the_damage() {
     for what_if in [None, Some("three zones")] {
         in_nine_of_ten_seeds("crowdstrike-2024", what_if, |day| {
@@ -65,12 +68,14 @@ fn withdrawing_crowdstrikes_update_repairs_no_host_and_only_staging_limits_the_d
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_assumed_pause_of_dynamodb_is_no_worse_than_its_documented_outage() {
     let baseline = find("dynamodb-2015").expect("it is built in").actual_run();
     assert!(at(&baseline, "out", "13:00") < 58.0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_what_if_has_the_result_that_it_states() {
     for incident in super::names().filter_map(find) {
         assert!(incident.what_ifs.iter().all(|what_if| what_if.result.is_some()));

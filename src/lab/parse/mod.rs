@@ -337,6 +337,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn rejects_oversized_deeply_nested_and_binary_files() {
         let large = " ".repeat(FILE_BYTES_MAX + 1);
         let report = read_ron::<u8>("x.ron", &large).expect_err("too large");

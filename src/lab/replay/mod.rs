@@ -415,6 +415,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn a_replay_opens_at_its_saved_position() {
         let mut odd = steady();
         odd.title = "Not a built-in scenario".to_owned();

@@ -322,6 +322,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn every_scenario_can_be_read_and_is_found_by_its_name() {
         assert!(SCENARIOS.is_sorted_by(|(a, _), (b, _)| a < b));
         assert!(find(DEFAULT).is_some());

@@ -53,6 +53,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn no_node_notices_anything_in_a_healthy_run() {
         for entry in PROTOCOLS {
             for seed in 1..=5 {
@@ -64,6 +65,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn each_protocol_notices_a_faulty_node_in_its_own_way() {
         let (crash, equivocation) = (&crash_stop::HALTING, &byzantine::BYZANTINE.variants[0]);
         let cases: [(&str, &Variant, Sign); 14] = [

@@ -338,6 +338,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow"]
     fn snapshots_of_a_world_with_many_open_calls_are_bounded_by_size() {
         let text = r#"Scenario(title: "t", until: "4s", protocol: Mesh({
             "users": (calls: "10000/s", needs: {"web": (timeout: "30s")}),

@@ -137,6 +137,7 @@ mod tests {
     use crate::sim::{EventId, EventKind, Instant};
 
     #[test]
+    #[ignore = "slow"]
     fn every_message_of_every_protocol_has_a_name_and_a_short_form() {
         let generic = [&CALL, &ANSWER, &PING, &PONG, &REPORT, &JUDGEMENT];
         let (mut seen, mut wrong) = (BTreeSet::new(), BTreeSet::new());

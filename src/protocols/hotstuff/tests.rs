@@ -252,6 +252,7 @@ fn missing_blocks_of_a_decision_are_fetched() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn byzantine_messages_cannot_exhaust_memory() {
     let mut node = Node::start();
     for k in 0..2_000_u64 {

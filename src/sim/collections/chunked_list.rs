@@ -227,6 +227,7 @@ mod tests {
         })]
 
         #[test]
+        #[ignore = "slow"]
         fn behaves_like_a_vec_and_clones_are_unaffected(
             changes in prop::collection::vec((0..7_u8, 0..1_000_usize), 0..60),
         ) {

@@ -31,6 +31,7 @@ fn audit_json(arguments: &[&str], code: i32) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_report_names_the_optional_dependency_and_its_fix() {
     let text = unwrapped(&fitting(&["audit", &blog("audit-text", "")]));
     for phrase in [
@@ -46,6 +47,7 @@ fn the_report_names_the_optional_dependency_and_its_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_printed_fix_passes_the_audit_and_a_token_reproduces_its_row() {
     let path = blog("audit-json", "");
     let arguments = [path.as_str(), "--service", "comments"];
@@ -62,6 +64,7 @@ fn a_printed_fix_passes_the_audit_and_a_token_reproduces_its_row() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_documented_transcript_is_current() {
     let page = include_str!("../../../docs/audit.md");
     let block = page.split("```console\n$ faultlab ").nth(1).expect("a transcript");
@@ -79,6 +82,7 @@ fn a_baseline_that_misses_the_slo_is_reported_and_gets_no_fixes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_input_is_refused_with_what_was_expected() {
     let path = blog("audit-errors", "");
     for (arguments, phrase) in [

@@ -98,6 +98,7 @@ fn run_prints_its_result_as_one_json_object() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_that_fails_is_explained_by_its_fault() {
     let path = file("disappointed.ron", UNMET_EXPECTATION);
     let path = path.to_str().expect("a plain name");
@@ -123,6 +124,7 @@ fn a_run_that_fails_is_explained_by_its_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seed_determines_the_run() {
     let digest =
         |seed| run_json("leader-cut-off", &["--seed", seed, "--until", "6s"])["digest"].clone();
@@ -131,6 +133,7 @@ fn seed_determines_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn token_reproduces_its_run() {
     let path =
         file("odd.ron", &UNMET_EXPECTATION.replace("Held(\"available\")", "Held(\"durable\")"));
@@ -152,6 +155,7 @@ fn token_reproduces_its_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn token_of_a_remedy_replays_the_whole_run() {
     let first = run_json("majority-crash", &[]);
     let token = &first["chains"][0]["remedies"][0]["token"];
@@ -161,6 +165,7 @@ fn token_of_a_remedy_replays_the_whole_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_token_is_rejected_with_a_message() {
     let run = json(&["run", "steady", "--until", "1s", "--json"]);
     let good = run["token"].as_str().expect("a text").to_owned();
@@ -275,6 +280,7 @@ fn experiment_output_includes_published_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn trace_and_history_are_written_as_json_lines() {
     let (trace, history) = (file("trace.jsonl", "old"), file("history.jsonl", "old"));
     let arguments = ["run", "leader-crash", "--until", "7s", "--json", "--trace"];
@@ -334,6 +340,7 @@ fn trace_to_stdout_does_not_truncate_the_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn names_ignore_case_and_separators_and_typos_get_suggestions() {
     let digest = |name: &str| run_json(name, &["--until", "1s"])["digest"].clone();
     assert_eq!(digest("Leader_Crash"), digest("leader-crash"));
@@ -350,12 +357,14 @@ fn names_ignore_case_and_separators_and_typos_get_suggestions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn progress_is_not_written_to_a_log() {
     let output = faultlab(&["matrix", "--protocol", "generals", "--demand", "survive"]);
     assert_eq!((output.status.code(), &*output.stderr), (Some(0), &b""[..]));
 }
 
 #[test]
+#[ignore = "slow"]
 fn list_commands_print_every_entry() {
     for (list, least) in [
         ("experiments", 2),
@@ -391,7 +400,7 @@ fn mechanisms_are_listed_with_limitations_and_costs() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn check_passes_for_all_builtin_scenarios() {
     let message = ends(&["check"], 0);
     assert!(
@@ -401,6 +410,7 @@ fn check_passes_for_all_builtin_scenarios() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn svg_export_is_deterministic() {
     let path = file("picture.svg", "");
     let name = path.to_str().expect("a plain name");

@@ -9,6 +9,7 @@ fn test(settings: &[&str], code: i32) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_design_that_survives_within_budget_exits_with_zero() {
     assert!(test(&["replicas=3", "retries=on"], 0).contains("PASSED"));
     assert!(test(&["replicas=5", "--set", "retries=ON"], 1).contains("OVER BUDGET"));
@@ -20,6 +21,7 @@ fn only_a_design_that_survives_within_budget_exits_with_zero() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unknown_names_list_the_valid_ones() {
     let list = ends(&["design", "--list"], 0);
     let names: Vec<&str> = list
@@ -51,6 +53,7 @@ fn outage(name: &str, slo: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_register_workload_is_judged_by_the_requests_of_its_window() {
     let cases = [
         (r#""all": (success: 100%, within: "1s", window: "2s..3.5s")"#, 0),
@@ -90,6 +93,7 @@ fn an_objective_that_cannot_be_judged_is_refused() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn the_best_cost_is_there_after_a_restart() {
     use crate::pty::Pty;
     let folder = tempfile::tempdir().expect("a folder for the test");

@@ -15,6 +15,7 @@ fn changed(name: &str, from: &str, to: &str) -> (String, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_accepts_a_new_incident() {
     let path = file("new-incident.ron", "");
     std::fs::remove_file(&path).expect("it was just written");
@@ -67,6 +68,7 @@ fn a_mistake_is_reported_at_its_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_fails_if_the_run_misses_what_is_documented() {
     let holds = r#"Holds(at: "09:05", when: Below("served", 0.5))"#;
     let misses = [
@@ -88,6 +90,7 @@ fn check_fails_if_the_run_misses_what_is_documented() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn facebook_meets_its_sources_and_each_figure_has_one_value() {
     ends(&["check", "facebook-2021"], 0);
     let report = unwrapped(&ends(&["run", "facebook-2021"], 0));
@@ -105,6 +108,7 @@ fn facebook_meets_its_sources_and_each_figure_has_one_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn settings_of_the_earlier_facebook_model_run_that_model() {
     let run = |what, setting| {
         let output =
@@ -122,6 +126,7 @@ fn settings_of_the_earlier_facebook_model_run_that_model() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_repaired_instance_takes_its_startup_time() {
     let graph = r#"Scenario(title: "Repair", until: "60s", protocol: Mesh({
         "users": (rate: "20/s", depends_on: {"db": (timeout: "1s")}),

@@ -25,6 +25,7 @@ fn graph(name: &str, services: &str, until: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_closed_pipe_keeps_the_exit_code_of_a_failure() {
     let path = write(
         "pipe.ron",
@@ -50,12 +51,14 @@ fn a_command_that_has_not_finished_shows_its_progress_on_a_terminal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_steady_run_that_will_exceed_the_event_limit_is_refused() {
     let arguments = ["run", "mesh-steady", "--set", "users.calls=1000/s", "--set", "until=1h"];
     assert_refused(&arguments, "would reach the limit of 20,000,000 events");
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_limits_of_a_service_graph_name_what_is_counted() {
     assert_refused(&["run", "mesh-pool", "--set", "api.copies=1000"], "1,003 instances in total");
     let caller = |number| format!(r#""u{number}": (calls: "1/s", needs: {{"db": ()}}), "#);
@@ -79,6 +82,7 @@ fn a_cycle_is_refused_only_if_one_kind_of_request_goes_all_the_way_round() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_peak_rate_of_a_steady_run_is_its_baseline_however_long_it_lasts() {
     for until in ["3s", "14500ms"] {
         let services = r#""users": (calls: "100/s", needs: {"db": ()}), "db": ()"#;
@@ -89,6 +93,7 @@ fn the_peak_rate_of_a_steady_run_is_its_baseline_however_long_it_lasts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_says_which_values_violate_nothing_and_why_a_range_is_wrong() {
     let text = ends(&["sweep", "mesh-pool", "--set", "api.db.pool=5,30,40", "--seeds", "1"], 0);
     assert!(text.contains("No run violated a guarantee with 18 to 40."), "{text}");
@@ -119,6 +124,7 @@ fn lesson_with_scene(nodes: u16, scene_nodes: u16) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_faults_of_a_scene_are_checked_against_its_own_scenario() {
     ends(&["check", &lesson_with_scene(3, 5)], 0);
     assert_refused(&["check", &lesson_with_scene(5, 3)], "there is no node `n5`");

@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::commands::{ends, refused, unwrapped};
 
 #[test]
+#[ignore = "slow"]
 fn the_answer_is_the_same_as_text_and_as_json_and_its_token_opens() {
     let answer: Value = serde_json::from_str(&ends(&["oncall", "9", "--json"], 0)).expect("JSON");
     let text = unwrapped(&ends(&["oncall", "9", "--answer"], 0));
@@ -37,6 +38,7 @@ fn a_wrong_case_number_is_refused() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn results_survive_a_kill_and_two_instances_and_leave_lessons_alone() {
     use crate::pty::Pty;
     let folder = tempfile::tempdir().expect("a folder for the test");

@@ -21,6 +21,7 @@ pub fn fitting(arguments: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_help_of_every_command_fits() {
     fitting(&["--help"]);
     for command in Cli::command().get_subcommands() {
@@ -31,6 +32,7 @@ fn the_help_of_every_command_fits() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lists_and_descriptions_fit() {
     for list in ["experiments", "lessons", "protocols", "faults", "scenarios", "present"] {
         fitting(&[list]);
@@ -42,6 +44,7 @@ fn lists_and_descriptions_fit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_use_one_term_for_each_concept() {
     for arguments in [
         &["--help"][..],
@@ -65,6 +68,7 @@ fn commands_use_one_term_for_each_concept() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_parameter_has_a_standard_name_and_keeps_its_name_in_json() {
     let storm =
         |more: &[&str]| ends(&[&["experiment", "raft-storm", "--trials", "1"], more].concat(), 0);
@@ -77,6 +81,7 @@ fn a_parameter_has_a_standard_name_and_keeps_its_name_in_json() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_fit() {
     let text = r#"Scenario(title: "t", protocol: Raft(), nodes: 3, expect: [Held("luck")])"#;
     let path = file("unknown-property.ron", text);
@@ -94,6 +99,7 @@ fn errors_fit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wide_table_is_split_and_keeps_its_columns() {
     let text = fitting(&["experiment", "raft-election", "--trials", "1"]);
     assert!(text.contains("1 trial,") && text.contains("min_ms") && text.contains("max_ms"));
@@ -104,6 +110,7 @@ fn a_wide_table_is_split_and_keeps_its_columns() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_matrix_has_one_mark_per_cell_and_a_total() {
     let text = fitting(&["matrix", "--protocol", "generals"]);
     let row = text.lines().find(|line| line.starts_with("generals")).expect("a row");
@@ -113,6 +120,7 @@ fn the_matrix_has_one_mark_per_cell_and_a_total() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_lattice_and_a_sweep_fit() {
     let text = fitting(&["lattice", "--trials", "1"]);
     assert!(text.contains("crash ⊂ omission") && text.contains("impossible"), "{text}");
@@ -122,6 +130,7 @@ fn the_lattice_and_a_sweep_fit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_seed_is_no_evidence_for_a_remedy() {
     let text = fitting(&["remedies", "generals", "--seeds", "1"]);
     assert!(text.contains("1 seed per") && text.contains("unsafe runs"), "{text}");

@@ -48,6 +48,7 @@ fn labelled<'a>(report: &'a str, label: &str) -> Vec<&'a str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failover_is_reported_as_fault_error_and_failure() {
     let report = fitting(&["run", "leader-crash", "--until", "6s"]);
     let summary = report.lines().next().expect("a summary");
@@ -64,6 +65,7 @@ fn a_failover_is_reported_as_fault_error_and_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_incident_is_reported_once_and_its_fix_can_be_pasted() {
     let report = run("lost-writes.ron", LOST_WRITES, &[]);
     assert!(report.starts_with("UNSAFE  "), "{report}");
@@ -92,6 +94,7 @@ fn crash_of_all(fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn wiping_every_disk_loses_every_acknowledged_write() {
     let wipe = r#"CrashRecovery(node: All, disk: Wiped, down: "100ms")"#;
     let (report, history) = with_history("wipe-all.ron", &crash_of_all(wipe));
@@ -101,6 +104,7 @@ fn wiping_every_disk_loses_every_acknowledged_write() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_that_are_overdue_at_the_end_are_counted_and_explained() {
     let (report, history) = with_history("overdue.ron", &crash_of_all("CrashStop(node: All)"));
     let early = history.iter().filter(|line| line["at_us"].as_u64() < Some(2_350_000));
@@ -110,6 +114,7 @@ fn requests_that_are_overdue_at_the_end_are_counted_and_explained() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_size_of_an_outage_is_counted_from_the_requests() {
     let (report, history) = with_history("slow-database.ron", SLOW_DATABASE);
     let failed = history.iter().filter(|line| line["type"] == "info").count();
@@ -119,6 +124,7 @@ fn the_size_of_an_outage_is_counted_from_the_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_without_failures_reports_masked_faults() {
     let scenario = |more: &str| {
         format!("Scenario(title: \"t\", protocol: Raft(), nodes: 5, until: \"2s\", {more})")
@@ -134,6 +140,7 @@ fn run_without_failures_reports_masked_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn aborted_transactions_are_part_of_the_summary() {
     let scenario = r#"Scenario(title: "t", protocol: TwoPhaseCommit(), nodes: 3, until: "3s",
         faults: [(id: "f", at: "1s", fault: CrashStop(node: Node("n3")))])"#;
@@ -144,6 +151,7 @@ fn aborted_transactions_are_part_of_the_summary() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_switch_can_be_set_from_the_command_line() {
     let arguments = ["run", "leader-crash", "--until", "6s", "--set", "retry=false"];
     let report = fitting(&arguments);
@@ -219,6 +227,7 @@ fn consistent(scenario: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn untested_property_is_not_listed_as_passed() {
     let report = consistent("paxos-v4-duel-without-end");
     assert!(labelled(&report, "passed").is_empty(), "{report}");
@@ -229,6 +238,7 @@ fn untested_property_is_not_listed_as_passed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_safety_violation_does_not_hide_an_outage() {
     let report = run("corrupt-and-overloaded.ron", CORRUPT_AND_OVERLOADED, &[]);
     assert_consistent(&report);
@@ -238,17 +248,20 @@ fn a_safety_violation_does_not_hide_an_outage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_request_times_out_only_at_its_deadline() {
     let report = consistent("phi-accrual-v1-gray");
     assert!(report.contains("failed after 200 ms") && !report.contains("timed out"), "{report}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_violation_without_clients_has_no_failure() {
     assert_eq!(labelled(&consistent("swim-v1-long-pause"), "no failure").len(), 1);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_difference_within_the_noise_is_not_reported_as_an_improvement() {
     let report = consistent("two-phase-commit-v1-blocked");
     assert!(labelled(&report, "unsafe fix")[0].contains("heuristic=true"), "{report}");
@@ -256,6 +269,7 @@ fn a_difference_within_the_noise_is_not_reported_as_an_improvement() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_dependency_degrades_a_service_without_making_it_gray() {
     let scenario = faultlab::lab::scenario::builtin::START;
     let report = run("start.ron", scenario, &["--set", "slow.by=200ms", "--until", "55s"]);
@@ -268,6 +282,7 @@ fn a_slow_dependency_degrades_a_service_without_making_it_gray() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_error_precedes_the_failure_of_a_service_graph() {
     let services = r#"{"users": (calls: "20/s", needs: {"api": (timeout: "2s")}),
         "db": (), "ads": (),
@@ -288,6 +303,7 @@ fn an_error_precedes_the_failure_of_a_service_graph() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unmet_expectation_is_quoted_as_the_file_spells_it() {
     for spelling in [r#"Violated("availability")"#, r#"Violated("available")"#] {
         let scenario = format!(
@@ -304,6 +320,7 @@ fn an_unmet_expectation_is_quoted_as_the_file_spells_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn json_names_changes_and_latent_conditions_by_their_stable_names() {
     let result = json(&["run", "paxos-v4-duel-without-end", "--json"]);
     let chains = result["chains"].as_array().expect("a list");
@@ -314,6 +331,7 @@ fn json_names_changes_and_latent_conditions_by_their_stable_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pasted_fix_has_the_effect_that_was_printed() {
     let scenario = faultlab::lab::scenario::builtin::find("hotstuff-s2-silent-leader");
     let scenario = scenario.expect("it is built in");
@@ -333,6 +351,7 @@ fn verdicts_can_be_printed_without_an_explanation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rare_kind_of_request_that_always_fails_is_an_outage() {
     let scenario = r#"Scenario(title: "t", until: "30s", protocol: Mesh({
             "users": (calls: "100/s", asks: {"checkout": 0.04}, needs: {"shop": ()}),
@@ -345,6 +364,7 @@ fn a_rare_kind_of_request_that_always_fails_is_an_outage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_period_with_two_leaders_is_explained() {
     let scenario = r#"Scenario(title: "Cut", protocol: Raft(check_quorum: false), nodes: 5,
         faults: [(id: "cut", at: "2s", until: "5s",
@@ -355,6 +375,7 @@ fn a_period_with_two_leaders_is_explained() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partition_is_named_after_the_side_that_was_isolated() {
     for kind in ["Complete", "CannotSend", "CannotReceive"] {
         let scenario = format!(

@@ -75,6 +75,7 @@ fn with_history(path: &str) -> (Value, Vec<Request>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rates_and_percentiles_agree_with_the_history() {
     let path = scenario("history", SHOP, r#"Errors(node: Node("payment"), rate: 0.5)"#, "");
     let (run, requests) = with_history(&path);
@@ -112,6 +113,7 @@ fn rates_and_percentiles_agree_with_the_history() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_summary_names_the_kind_or_source_that_suffers() {
     let text = report(&scenario("kind", SHOP, KILL_PAYMENT, ""), &[]);
     let summary = text.lines().next().expect("a summary");
@@ -126,6 +128,7 @@ fn the_summary_names_the_kind_or_source_that_suffers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slowdown_below_every_guarantee_is_not_called_masked() {
     let path = scenario("slow", API, r#"Slow(node: Node("api"), by: "150ms")"#, "");
     let text = fitting(&["run", &path]);
@@ -135,6 +138,7 @@ fn a_slowdown_below_every_guarantee_is_not_called_masked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_that_hang_until_the_end_count_as_failed_but_slow_ones_do_not() {
     let during = |name, fault| {
         let run = run_json(&scenario(name, API, fault, ""), &["--until", "15s"]);
@@ -148,6 +152,7 @@ fn requests_that_hang_until_the_end_count_as_failed_but_slow_ones_do_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backlog_delays_recovery_until_the_last_failed_request() {
     let services = r#"
         "users": (rate: "40/s", depends_on: {"api": (timeout: "1s")}),
@@ -169,6 +174,7 @@ fn a_backlog_delays_recovery_until_the_last_failed_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn background_errors_are_not_blamed_on_a_harmless_fault() {
     let services = r#"
         "users": (rate: "40/s", depends_on: ["api"]),
@@ -180,6 +186,7 @@ fn background_errors_are_not_blamed_on_a_harmless_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_missed_slo_fails_run_and_check_however_long_the_run() {
     let path = scenario("missed", SHOP, KILL_PAYMENT, r#"slo: {"checkout": (success: 50%)}"#);
     for until in ["until=30s", "until=60s"] {
@@ -192,6 +199,7 @@ fn a_missed_slo_fails_run_and_check_however_long_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_slo_is_not_met_without_requests_or_by_leaving_out_timeouts() {
     let status = |fault: &str, flags: &[&str]| {
         let path = scenario("unjudged", SHOP, fault, r#"slo: {"checkout": (p99: "400ms")}"#);
@@ -205,6 +213,7 @@ fn an_slo_is_not_met_without_requests_or_by_leaving_out_timeouts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn partial_responses_are_successes_but_not_complete() {
     let slo = r#"slo: {"checkout": (success: 100%, complete: 50%)}"#;
     let path = scenario("partial", SHOP, KILL_PAYMENT, slo);
@@ -215,6 +224,7 @@ fn partial_responses_are_successes_but_not_complete() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_report_the_worst_of_the_single_runs() {
     let fault = r#"Errors(node: Node("api"), rate: 0.1)"#;
     let path = scenario("seeds", API, fault, r#"slo: {"all": (success: 90%)}"#);
@@ -261,6 +271,7 @@ fn mistakes_in_an_slo_are_located() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn breaker_rejections_are_counted_apart_from_timeouts() {
     let services = r#"
         "users": (rate: "40/s", depends_on: ["api"]),
@@ -283,6 +294,7 @@ fn breaker_rejections_are_counted_apart_from_timeouts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_queue_reports_the_backlog_that_its_rates_imply() {
     let services = r#"
         "users": (rate: "40/s", depends_on: ["jobs"]),
@@ -300,6 +312,7 @@ fn a_queue_reports_the_backlog_that_its_rates_imply() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_report_a_stall_that_no_event_announced() {
     let text = r#"Scenario(title: "t", protocol: PhiAccrual(), nodes: 3, workload: Silent,
         faults: [(id: "f", at: "1s", fault: CrashStop(node: Node("n2")))],

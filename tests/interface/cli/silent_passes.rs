@@ -51,6 +51,7 @@ fn assert_says(arguments: &[&str], phrase: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_default_health_check_that_ends_an_outage_is_named_and_can_be_removed() {
     let path = graph("check", SHOP, &fault(r#"Pause(node: Node("bank"))"#, 200));
     let removal = "bank.health_check=None";
@@ -61,6 +62,7 @@ fn a_default_health_check_that_ends_an_outage_is_named_and_can_be_removed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hot_key_stampedes_without_the_refresh_unless_it_is_served_stale() {
     let services = r#""users": (rate: "20/s", depends_on: {"memo": (timeout: "4s")}),
         "memo": (cache: (hit_rate: 1.0, keys: 1, ttl: "30s"), depends_on: ["db"]),
@@ -72,6 +74,7 @@ fn a_hot_key_stampedes_without_the_refresh_unless_it_is_served_stale() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn harm_behind_a_queue_counts() {
     let path = graph("queue", JOBS, &fault(r#"Kill(node: Node("worker"))"#, 18));
     assert!(ends(&["run", &path], 0).starts_with("DEGRADED"));
@@ -84,6 +87,7 @@ fn harm_behind_a_queue_counts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failing_messages_are_told_from_slow_consumers() {
     let failing = graph("failing", JOBS, &fault(r#"Errors(node: Node("worker"), rate: 0.8)"#, 70));
     assert_says(&["run", &failing], "keep failing");
@@ -92,6 +96,7 @@ fn failing_messages_are_told_from_slow_consumers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_autoscaler_settles_before_an_audit_and_its_scaling_down_is_explained() {
     let services = r#""users": (rate: "20/s", depends_on: {"web": (timeout: "3s")}),
         "web": (depends_on: ["api"]),
@@ -105,6 +110,7 @@ fn an_autoscaler_settles_before_an_audit_and_its_scaling_down_is_explained() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_that_the_model_lacks_is_not_called_masked() {
     let path = graph("disk", SHOP, &fault(r#"FullDisk(node: Node("db"))"#, 20));
     let report = ends(&["run", &path], 0);
@@ -112,6 +118,7 @@ fn a_fault_that_the_model_lacks_is_not_called_masked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_run_seeds_and_audit_agree() {
     let mut seen = std::collections::BTreeSet::new();
     for seed in 0..12 {
@@ -148,6 +155,7 @@ fn check_run_seeds_and_audit_agree() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_audit_puts_spreading_faults_first_and_warns_of_side_effects() {
     let path = graph("audit", SHOP, "");
     let audit = json(&["audit", &path, "--service", "bank", "--service", "db"]);
@@ -159,6 +167,7 @@ fn an_audit_puts_spreading_faults_first_and_warns_of_side_effects() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_refuses_an_oversized_run_early() {
     let services = r#""users": (rate: "10000/s", depends_on: ["api"]), "api": ()"#;
     let path = graph(
@@ -193,6 +202,7 @@ fn impossible_values_in_an_incident_are_refused_with_their_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mistakes_are_named_by_their_cause() {
     for (services, rest, cause) in [
         ("", &*fault(r#"Kill(node: Node("users"))"#, 20), "`users` is a traffic source"),

@@ -44,6 +44,7 @@ fn ticks(state: &mut State, frames: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_talk_can_be_presented_with_one_key() {
     for (name, _) in TALKS {
         let talk = talk(name);
@@ -54,6 +55,7 @@ fn every_talk_can_be_presented_with_one_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
     for (name, _) in TALKS {
         let talk = talk(name);
@@ -98,6 +100,7 @@ fn verdict_is_hidden_during_playback() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_step_with_playback_shows_text() {
     for (name, _) in TALKS {
         for beat in talk(name).beats {
@@ -109,6 +112,7 @@ fn every_step_with_playback_shows_text() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audience_experiments_do_not_change_a_talk() {
     for salt in 1..4 {
         let (_, surprises) = rehearse(&talk("silence"), salt);
@@ -117,6 +121,7 @@ fn audience_experiments_do_not_change_a_talk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_talk_is_the_same_at_any_pace() {
     let talk = talk("silence");
     let hurried = give(&talk, KeyTiming::Hurried, |_, _| {});
@@ -126,6 +131,7 @@ fn a_talk_is_the_same_at_any_pace() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn navigation_restores_the_step_after_experiments() {
     let mut state = start_talk("silence");
     press(&mut state, &[KeyCode::PageDown; 4]);
@@ -187,6 +193,7 @@ fn vote_counts_are_hidden_until_the_second_vote() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rehearsal_reports_problems_in_a_talk() {
     let mut talk = talk("silence");
     talk.beats.truncate(2);
@@ -244,6 +251,7 @@ fn submission() -> Replay {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replays_and_lessons_convert_to_talks() {
     let replay = submission();
     let talk = from_replay_or_lesson::of_run(&replay).unwrap();
@@ -264,6 +272,7 @@ fn replays_and_lessons_convert_to_talks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn homework_is_graded_by_the_outcome_of_the_run() {
     let replay = submission();
     let solves = |name: &str| mark(&replay, talk(name).homework.as_ref()).unwrap();
@@ -273,6 +282,7 @@ fn homework_is_graded_by_the_outcome_of_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_write_homework_is_solvable_without_byzantine_faults() {
     let all = || Target::Nodes((1..=5).map(Address::Node).collect());
     let no_sync =
@@ -302,6 +312,7 @@ fn faultlab(data: &Path, arguments: &[&str]) -> (Option<i32>, String) {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn killed_talk_resumes_at_the_same_step() {
     use crate::pty::Pty;
 
@@ -346,6 +357,7 @@ fn killed_talk_resumes_at_the_same_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn grade_turns_a_list_of_tokens_into_a_table() {
     let data = folder("grade");
     let token = submission().to_token();
@@ -364,6 +376,7 @@ fn grade_turns_a_list_of_tokens_into_a_table() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn present_without_a_name_lists_the_talks() {
     let (code, list) = faultlab(&folder("list"), &["present"]);
     assert_eq!((code, list.lines().count()), (Some(0), TALKS.len()));
@@ -371,6 +384,7 @@ fn present_without_a_name_lists_the_talks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn handout_puts_questions_before_answers() {
     let data = folder("handout");
     let (code, page) = faultlab(&data, &["handout", "silence"]);

@@ -19,6 +19,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use crate::pty;
+use crate::share::share;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
@@ -37,6 +38,7 @@ fn lab(at: (u16, u16)) -> Pty {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_match_the_home_screen_instructions() {
     let mut pty = lab((80, 24));
     assert!(pty.is_on_alternate_screen());
@@ -65,6 +67,7 @@ fn first_steps_match_the_home_screen_instructions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_class_with_variants_prompts_for_one() {
     let mut pty = lab((120, 36));
     pty.send("4");
@@ -89,6 +92,7 @@ fn fault_class_with_variants_prompts_for_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn help_and_palette_overlays_open_and_close() {
     let mut pty = home((100, 30));
     pty.send("?");
@@ -112,6 +116,7 @@ fn help_and_palette_overlays_open_and_close() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_resize_is_drawn_at_once_at_any_size() {
     let mut pty = lab((80, 24));
     pty.resize(20, 5);
@@ -132,6 +137,7 @@ fn a_resize_is_drawn_at_once_at_any_size() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mouse_selects_and_capture_is_released_on_exit() {
     let mut pty = home((120, 36));
     let click = |pty: &mut Pty, text: &str| {
@@ -157,6 +163,7 @@ fn mouse_selects_and_capture_is_released_on_exit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn panic_restores_the_terminal_and_prints_its_message() {
     let mut pty = Pty::start(PROGRAM, &[], &[("FAULTLAB_PANIC_KEY", "1")], (80, 24));
     pty.wait_text("LESSONS");
@@ -167,6 +174,7 @@ fn panic_restores_the_terminal_and_prints_its_message() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn signal_restores_the_terminal() {
     for (name, code) in [("TERM", 143), ("HUP", 129), ("INT", 130), ("QUIT", 131)] {
         let mut pty = lab((80, 24));
@@ -177,6 +185,7 @@ fn signal_restores_the_terminal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ctrl_z_suspends_and_fg_resumes() {
     let arguments = ["--norc", "--noprofile", "-i"];
     let mut pty = Pty::start("/bin/bash", &arguments, &[], (100, 30));
@@ -216,6 +225,7 @@ fn error_without_a_terminal_suggests_the_run_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_keymap_only_causes_a_warning() {
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("wrong-keys");
     std::fs::create_dir_all(&folder).unwrap();
@@ -235,6 +245,7 @@ fn invalid_keymap_only_causes_a_warning() {
 
 /// Ctrl-C quits even after an unterminated escape sequence.
 #[test]
+#[ignore = "slow"]
 fn unterminated_escape_sequence_does_not_block_input() {
     for begun in ["\x1b[?", "\x1b[<", "\x1b]", "\x1bP", "\x1b[200~never ends", "\x1b]11;rgb:"] {
         let mut pty = lab((80, 24));
@@ -262,6 +273,7 @@ fn unterminated_escape_sequence_does_not_block_input() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_terminal_response_injects_no_fault() {
     let mut pty = lab((120, 36));
     pty.send("\x1b]11;rgb:1111/2222/3333\x1b\\\x1b[?62;1;2;8c\x1b[1;1R");
@@ -276,6 +288,7 @@ fn late_terminal_response_injects_no_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pasted_text_goes_into_input_fields() {
     let mut pty = lab((100, 30));
     pty.send(":\x1b[200~another\r\n\tseed\x1b[201~");
@@ -289,6 +302,7 @@ fn pasted_text_goes_into_input_fields() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn azerty_digit_row_selects_fault_classes() {
     let mut pty = lab((120, 36));
     pty.send("é");
@@ -300,6 +314,7 @@ fn azerty_digit_row_selects_fault_classes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ctrl_z_does_not_suspend_without_job_control() {
     let mut pty = lab((100, 30));
     pty.send("\x1a");
@@ -313,6 +328,7 @@ fn ctrl_z_does_not_suspend_without_job_control() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_closed_window_ends_the_program_with_and_without_a_signal() {
     for sends_signal in [true, false] {
         let mut command = Pty::command(PROGRAM, &["lab", "raft"], &[]);
@@ -356,6 +372,7 @@ fn screen_is_redrawn_after_an_external_sigstop() {
 /// Sends random keys, escape sequences and garbage. The program must survive them and still quit
 /// normally.
 #[test]
+#[ignore = "slow"]
 fn random_input_does_not_end_the_program() {
     let terms = [
         "\x1b[A",
@@ -472,9 +489,9 @@ fn random_mouse(random: &mut Xoshiro256PlusPlus) -> MouseEvent {
 /// Feeds random keys, mouse events, resizes and ticks through the program's input handling. The
 /// screen is redrawn only after every third event, so some input arrives while it is out of date.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn random_events_do_not_panic() {
-    for seed in 0..4 {
+    for seed in share(0..4) {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
         let mut state = State::new(Start::Home, Options::default()).unwrap();
         let mut screen = Terminal::new(TestBackend::new(80, 24)).unwrap();

@@ -58,6 +58,7 @@ fn unknown_sequences_leak_no_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_burst_is_a_paste_but_repeated_and_scripted_keys_work() {
     let mut pty = Pty::start(env!("CARGO_BIN_EXE_faultlab"), &["lab", "raft"], &[], (120, 36));
     pty.wait_text("None injected");

@@ -191,6 +191,7 @@ fn a_coordinator_crash_blocks_2pc_and_only_fails_new_transactions_in_3pc() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_print_the_stored_table() {
     let text = fitting(&["matrix", "--tolerance", "--protocol", "2pc", "--verbose"]);
     assert!(text.contains("two-phase-commit against crash-stop: blocks"), "{text}");
@@ -205,7 +206,7 @@ fn the_commands_print_the_stored_table() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn the_stored_tables_and_the_readme_are_current() {
     let checkout = Path::new(env!("CARGO_MANIFEST_DIR"));
     let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tolerance");

@@ -30,6 +30,7 @@ fn screen(talk: &Talk, stop: TalkPosition) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_talk_passes_its_rehearsal() {
     let path = file("new-talk.ron", "");
     std::fs::remove_file(&path).unwrap();
@@ -44,6 +45,7 @@ fn a_new_talk_passes_its_rehearsal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_mistake_is_reported_at_its_line_and_column() {
     let crash = "Inject(fault: CrashStop(node: Leader))";
     let (seven, twice) =
@@ -152,6 +154,7 @@ fn every_field_is_documented() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_question_sheet_has_room_terms_and_sources_but_no_answers() {
     for (name, _) in talks::TALKS {
         let talk = talks::find(name).unwrap().unwrap();
@@ -169,6 +172,7 @@ fn the_question_sheet_has_room_terms_and_sources_but_no_answers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_answer_sheet_is_separate() {
     let sheet = ends(&["handout", "silence", "--answers"], 0);
     assert!(sheet.contains("**Correct: B** (None of them)") && !sheet.contains("____"), "{sheet}");
@@ -181,6 +185,7 @@ fn the_answer_sheet_is_separate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn text_from_the_file_is_never_markup() {
     let texts = [
         "Vec<Entry> a*b*c __init__ <!-- x",

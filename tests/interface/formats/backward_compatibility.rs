@@ -1,21 +1,28 @@
 //! Backward compatibility tests: every release must load the samples of each format in
 //! `tests/stored`.
 //!
-//! The first release generated the samples of the formats that the program writes. The scenarios,
-//! lessons and keymap are examples of what a user could have written for it. **Never change the
-//! samples.** Add new ones for a new version of a format or for new syntax.
+//! A folder named after a commit has what that release wrote, including the templates of
+//! `faultlab new`. The other folders belong to the first release: it generated the samples of the
+//! formats that the program writes, and the rest are what a user could have written for it. **Never
+//! change the samples.** Add new ones for a new release, a new version of a format or new syntax.
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use faultlab::lab::replay::{Digest, Source};
 use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Reopened, Replay, Session, read_scenario};
+use faultlab::lab::{Reopened, Replay, Session, read_described, read_scenario};
 use faultlab::lessons::{LESSONS, Progress, Tutor, lint, read_lesson};
 use faultlab::sim::Instant;
+use faultlab::talks::{SavedTalk, read_talk};
+use faultlab::tui::app::controllers::{design, on_call};
 use faultlab::tui::input::action::Action;
 use faultlab::tui::input::keymap::Keymap;
+use faultlab::tui::{Options, Start, State, app};
+
+use crate::common::{press, text};
 
 /// Returns the name and contents of each sample in a directory.
 fn samples(folder: &str) -> Vec<(String, String)> {
@@ -167,4 +174,73 @@ fn a_keymap_of_the_first_release_is_read() {
     assert_eq!(asks(KeyCode::F(1)), Some(Action::Class('1')));
     assert_eq!(asks(KeyCode::Char('y')), Some(Action::Why));
     assert_eq!(asks(KeyCode::Char('1')), None);
+}
+
+#[test]
+fn the_files_of_later_releases_open() {
+    let releases = ["021de09", "b9648ebb", "0024192f"];
+    for (name, text) in releases.into_iter().flat_map(samples) {
+        let fails = |report: &dyn std::fmt::Display| -> ! { panic!("{name}: {report}") };
+        match name.as_str() {
+            "mesh" => {
+                let file = read_described(&name, &text).unwrap_or_else(|it| fails(&it));
+                assert!(Session::new(file.scenario, 1).advance_to(Instant(1_000_000), 1_000_000));
+            }
+            "lesson" => _ = read_lesson(&name, &text).unwrap_or_else(|it| fails(&it)),
+            "talk" => _ = read_talk(&name, &text).unwrap_or_else(|it| fails(&it)),
+            "incident" => {
+                let file = tempfile::Builder::new().suffix(".ron").tempfile().expect("a file");
+                fs::write(&file, &text).expect("it is writable");
+                let mut check = Command::new(env!("CARGO_BIN_EXE_faultlab"));
+                let output = check.arg("check").arg(file.path()).output().expect("it starts");
+                assert!(output.status.success(), "{output:?}");
+            }
+            "keys" => assert_eq!(Keymap::default().take(&name, &text), []),
+            "replay" | "token" => {
+                let replay = Replay::from_ron(&name, &text).or_else(|_| Replay::from_token(&text));
+                let session = replay.and_then(|it| it.open()).unwrap_or_else(|it| fails(&it));
+                assert_eq!(Digest(session.digest()).to_string(), "85fe5a9d9d5f9b70");
+                assert_eq!(session.commands().len(), 2);
+            }
+            "talk-state" => {
+                let saved: SavedTalk = ron::from_str(&text).unwrap_or_else(|it| fails(&it));
+                assert_eq!((saved.talk.as_str(), saved.votes.len()), ("silence", 1));
+            }
+            "progress" => {
+                let progress = Progress::read(&text).unwrap_or_else(|it| fails(&it));
+                let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
+                assert_eq!(json(&progress.write()), json(&text), "nothing is lost");
+            }
+            _ => fails(&"no test reads this sample"),
+        }
+    }
+}
+
+#[test]
+fn stored_results_of_the_exam_of_design_and_of_on_call_are_shown() {
+    let kept = |name: &str| {
+        let progress = Progress::read(include_str!("../../stored/0024192f/progress.json"));
+        Ok(progress.expect("it is valid").lessons.remove(name).unwrap_or_default())
+    };
+    let exam = kept("exam").expect("it is stored");
+    assert_eq!((exam.finished, exam.answers.values().filter(|it| it.right).count()), (1, 2));
+    let options = Options { kept, ..Options::default() };
+    let mut state = State::new(Start::Lesson("exam".to_owned()), options).expect("it never fails");
+    assert!(state.lab.as_ref().is_some_and(|lab| lab.guide.is_some()) && state.toast.is_none());
+    assert_eq!(design::open_link(&mut state, "design"), Some(Ok(())));
+    assert!(text(&mut state, 80, 24).contains("✓ 32"));
+    assert_eq!(on_call::open_link(&mut state, "oncall-4"), Some(Ok(())));
+    let finish = |state: &mut State| {
+        while state.is_busy() {
+            app::tick(state, 33_000, &mut || false);
+        }
+    };
+    finish(&mut state);
+    for key in [KeyCode::Char('1'), KeyCode::Enter] {
+        press(&mut state, key);
+    }
+    finish(&mut state);
+    let debrief = text(&mut state, 80, 24);
+    assert!(debrief.contains("1 of your last 2 right"), "{debrief}");
+    assert!(debrief.contains("played this case before"), "{debrief}");
 }

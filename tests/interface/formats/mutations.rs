@@ -8,6 +8,8 @@ use faultlab::lessons::Progress;
 use faultlab::sim::rng::mix;
 use faultlab::tui::input::keymap::Keymap;
 
+use crate::share::share;
+
 const SAMPLES: [&str; 5] = [
     include_str!("../../../assets/scenarios/basics/gray-stale-answers.ron"),
     include_str!("../../../assets/start/mesh.ron"),
@@ -55,7 +57,7 @@ fn mutant(sample: &str, seed: u64) -> String {
     [&text[..place.start], choices[pick(3, choices.len())], &text[place.end..]].concat()
 }
 
-fn check_mutants(seeds: Range<u64>) {
+fn check_mutants(seeds: impl Iterator<Item = u64>) {
     let folder = tempfile::tempdir().expect("a folder");
     let (path, mut accepted) = (folder.path().join("mutant.ron"), 0);
     for seed in seeds {
@@ -71,17 +73,19 @@ fn check_mutants(seeds: Range<u64>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_changed_value_causes_a_panic() {
     check_mutants(0..60);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn no_changed_value_causes_a_panic_with_many_seeds() {
-    check_mutants(60..600);
+    check_mutants(share(60..600));
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_changed_value_in_a_stored_file_causes_a_panic() {
     let check = |sample: &str, opens: fn(&str) -> bool| {
         let opened = (0..100).filter(|seed| opens(&mutant(sample, *seed))).count();

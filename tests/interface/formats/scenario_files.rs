@@ -12,6 +12,8 @@ use faultlab::oracles::{State, Verdict};
 use faultlab::sim::{Instant, Span, TraceLevel};
 use proptest::prelude::*;
 
+use crate::share::share;
+
 mod documented_examples;
 
 /// A valid scenario file. Each invalid test case is made by editing it.
@@ -341,6 +343,7 @@ fn parentheses_are_written_once_or_twice() {
 
 /// Deeply nested, oversized and degenerate files are rejected with an error.
 #[test]
+#[ignore = "slow"]
 fn hostile_files_are_refused() {
     let deep = format!("Scenario(title: {}", "(".repeat(500_000));
     assert_eq!(&*parse_error(&deep).found, "(");
@@ -409,13 +412,13 @@ const SEEDS: u64 = 10;
 
 /// Each built-in scenario meets its expectations with every seed.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn builtin_scenarios_meet_their_expectations() {
     let scenarios = scenarios();
     assert!(scenarios.len() >= 10);
     for (name, scenario) in scenarios {
         assert!(!scenario.expect.is_empty(), "{name} expects nothing");
-        for seed in 1..=SEEDS {
+        for seed in share(1..=SEEDS) {
             let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
             let end = Instant(scenario.until.0);
             assert!(trial.run(end, |_, _| ControlFlow::Continue(())));
@@ -448,6 +451,7 @@ proptest! {
 
     /// A mutated file either parses or produces an error whose position is inside the file.
     #[test]
+    #[ignore = "slow"]
     fn mutated_file_never_panics_the_parser(
         changes in prop::collection::vec(any::<(u16, u8, u8)>(), 1..6),
     ) {

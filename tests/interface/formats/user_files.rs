@@ -78,6 +78,7 @@ fn a_keymap_is_read_in_any_encoding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_header_changes_neither_the_value_nor_error_positions() {
     let plain = read_described("x.ron", SCENARIO).expect("valid");
     let replay = Replay::of(&Session::new(plain.scenario.clone(), 1));
@@ -149,6 +150,7 @@ fn a_comma_in_a_number_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn control_characters_never_reach_the_output_and_tables_align() {
     let mesh = r#"Scenario(title: "t", until: "2s",
         protocol: Mesh({

@@ -45,6 +45,7 @@ fn plain(tutor: &Tutor, run: &Session) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn multi_run_lesson_passes_the_linter() {
     let reports: Vec<String> = lint("silent.ron", SILENT).iter().map(ToString::to_string).collect();
     assert!(reports.is_empty(), "{}", reports.join("\n\n"));
@@ -161,6 +162,7 @@ fn last_step_summarises_answers_and_stops_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn multi_run_lesson_resumes_at_the_same_step() {
     for name in ["which", "words", "wakes", "old", "slow", "lanes", "check"] {
         let (tutor, run) = until(name);
@@ -176,6 +178,7 @@ fn multi_run_lesson_resumes_at_the_same_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lessons_with_a_guiding_question_pass_the_style_check() {
     let start = ("start.ron", faultlab::lessons::START);
     for (name, text) in LESSONS.iter().copied().chain([start, ("silent.ron", SILENT)]) {

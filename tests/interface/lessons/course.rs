@@ -26,6 +26,7 @@ fn errors_with(step: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_linter_rejects_literals_that_the_run_contradicts() {
     let say = |text: &str| errors_with(&format!("Say(name: \"claim\", text: \"{text}\")"));
     assert_eq!(say("Three nodes send a heartbeat every 50 ms in term 1."), [""; 0]);
@@ -50,6 +51,7 @@ fn the_linter_rejects_literals_that_the_run_contradicts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_linter_rejects_steps_that_do_not_fit_the_screen() {
     let long_name = "a-run-whose-name-is-far-too-long-to-fit";
     for (step, error) in [
@@ -70,6 +72,7 @@ fn the_linter_rejects_steps_that_do_not_fit_the_screen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_about_a_version_1_lesson_are_only_warnings() {
     let text = SMALL.replace("Let it begin.", &format!("Watch n4. {}", "x".repeat(3_000)));
     let (errors, warnings) = app::lint_lesson("old.ron", &text);
@@ -80,6 +83,7 @@ fn findings_about_a_version_1_lesson_are_only_warnings() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_step_of_the_course_fits_the_screen() {
     for (name, text) in LESSONS {
         let (errors, warnings) = app::lint_lesson(name, text);
@@ -88,6 +92,7 @@ fn every_step_of_the_course_fits_the_screen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
     let stored = Progress::read(include_str!("../../stored/progress/course.json")).expect("valid");
     for (name, kept) in &stored.lessons {
@@ -120,6 +125,7 @@ fn options(tutor: &Tutor) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_review_shuffles_the_options_and_gives_the_context() {
     let lesson = built_in("fault-error-failure");
     let reviews = (0..8).map(|turn| Tutor::review(&lesson, "when", turn).expect("it is asked"));
@@ -167,6 +173,7 @@ fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_attempt_at_the_exam_has_new_seeds_and_ends_with_what_to_revisit() {
     let course_lessons = LESSONS[..COURSE].iter();
     let mut seen: BTreeSet<u64> = course_lessons.map(|(it, _)| built_in(it).seed).collect();

@@ -63,6 +63,7 @@ fn a_faulty_commander_and_a_faulty_lieutenant_look_the_same_to_n2() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_picture_stops_at_the_alarm_that_an_experiment_reports() {
     let mut state = open("name-half-green", "what");
     for (key, has_alarm) in [('a', false), ('b', true)] {
@@ -85,6 +86,7 @@ fn the_feedback_gives_the_results_of_fixes_that_were_not_tried() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_split_decision_is_the_transaction_on_screen() {
     let mut state = open("which-protocol", "cell-3pc");
     while can_skip(&state) {
@@ -96,6 +98,7 @@ fn a_split_decision_is_the_transaction_on_screen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_page_has_a_coded_value_or_a_sole_leader_that_is_behind() {
     let is_coded = |word: &str| {
         word.strip_suffix(['b', 'c', 'd']).is_some_and(|number| number.parse::<u32>().is_ok())
@@ -124,6 +127,7 @@ fn the_history_of_a_retried_write_is_not_linearizable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_task_does_not_accept_a_fault_that_its_text_rules_out() {
     for (lesson, task, wrong, right) in
         [("fault-error-failure", "back", "2k", "2u"), ("dead-or-silent", "cut-off", "4p", "8c")]

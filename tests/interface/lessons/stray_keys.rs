@@ -8,6 +8,7 @@ use faultlab::sim::rng::mix;
 use faultlab::tui::{Options, Start, State, app};
 
 use crate::common::{press, text};
+use crate::share::share;
 
 /// Faults and their variants, healing, mechanisms, playback and stepping.
 const LETTERS: &[u8] = b"1122334455667788990cfpsuwmr ,.";
@@ -67,19 +68,21 @@ fn play(name: &str, seed: u64) -> usize {
     panic!("seed {seed} does not end:\n{}", text(&mut state, 80, 24));
 }
 
-fn play_all(seeds: std::ops::Range<u64>) {
+fn play_all(seeds: impl Iterator<Item = u64>) {
+    let seeds: Vec<u64> = seeds.collect();
     let with_tasks = LESSONS.iter().filter(|(_, text)| text.contains(" Do("));
-    let plays = with_tasks.flat_map(|(name, _)| seeds.clone().map(|seed| play(name, seed)));
+    let plays = with_tasks.flat_map(|(name, _)| seeds.iter().map(|seed| play(name, *seed)));
     assert!(plays.sum::<usize>() > 0, "no later step was tried with a learner's own run");
 }
 
 #[test]
+#[ignore = "slow"]
 fn stray_keys_lead_to_no_dead_end() {
     play_all(0..2);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn stray_keys_lead_to_no_dead_end_with_many_seeds() {
-    play_all(2..14);
+    play_all(share(2..14));
 }

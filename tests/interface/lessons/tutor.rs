@@ -20,6 +20,8 @@ use faultlab::tui::State;
 use faultlab::tui::app::controllers;
 use faultlab::tui::screen_context::startup_options::{Options, OwnLesson, Start};
 
+use crate::share::share;
+
 /// A lesson with one step of every kind.
 const SMALL: &str = include_str!("../../lessons/small.ron");
 
@@ -81,6 +83,7 @@ fn stop(node: u16) -> RunCommand {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_lesson_passes_the_linter() {
     let start = ("start.ron", faultlab::lessons::START);
     for (name, text) in LESSONS.iter().copied().chain([("small.ron", SMALL), start]) {
@@ -101,11 +104,11 @@ fn every_lesson_file_is_registered() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_path_through_a_lesson_completes_and_fills_all_placeholders() {
     for (name, text) in LESSONS {
         let lesson = read_lesson(name, text).expect("it is a lesson");
-        for choices in every_way(&lesson) {
+        for choices in share(every_way(&lesson)) {
             let transcript = play(&lesson, choices);
             assert!(transcript.over, "{name} {choices:?}: {:?}", transcript.troubles);
             let plain = transcript.plain();
@@ -143,6 +146,7 @@ fn wrong_answer_shows_the_misconception_and_refuting_event() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failure_in_the_first_lesson_is_caused_by_the_learner() {
     for solution in 0..3 {
         let lesson = first();
@@ -197,6 +201,7 @@ fn skipped_prediction_is_stored_as_unanswered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn task_accepts_any_solution_and_ignores_harmless_faults() {
     let lesson = small();
     let n1 = Target::Node(Address::Node(1));
@@ -252,6 +257,7 @@ fn hints_appear_one_at_a_time_before_the_solution() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn returning_to_a_step_restores_its_state() {
     let lesson = first();
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
@@ -304,6 +310,7 @@ fn free_play_leaves_the_lesson_where_it_was() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lesson_resumes_at_the_same_step() {
     let lesson = first();
     for name in ["when", "quiet", "contained", "label-error", "lost", "means"] {
@@ -322,6 +329,7 @@ fn lesson_resumes_at_the_same_step() {
 /// A lesson must resume even if the step counts in its saved progress are too high, as they would
 /// be if saved by a simulator version that takes more steps for the same run.
 #[test]
+#[ignore = "slow"]
 fn lesson_resumes_after_an_engine_change() {
     for (lesson, names) in [
         (first(), &["planted", "quiet", "back", "contained", "lost", "means"][..]),
@@ -472,6 +480,7 @@ const BAD: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn invalid_lesson_is_reported_with_its_location() {
     for (good, bad, expected) in BAD {
         assert_eq!(SMALL.matches(good).count(), 1, "{good} is there once");
@@ -492,6 +501,7 @@ fn invalid_lesson_is_reported_with_its_location() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncated_lesson_is_an_error_not_a_panic() {
     for end in (0..SMALL.trim_end().len()).step_by(7).filter(|end| SMALL.is_char_boundary(*end)) {
         let cut = &SMALL[..end];

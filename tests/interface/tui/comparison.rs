@@ -90,6 +90,7 @@ fn later_fault_keeps_its_target_if_the_leader_differs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn comparison_run_follows_seeks() {
     let mut run = opened("leader-crash", 1);
     run.advance_to(at(6_000), u64::MAX);
@@ -103,6 +104,7 @@ fn comparison_run_follows_seeks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn divergence_is_found_after_old_records_are_evicted() {
     let mut run = opened("mesh-steady", 1);
     run.advance_to(at(1_000), u64::MAX);
@@ -116,6 +118,7 @@ fn divergence_is_found_after_old_records_are_evicted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn another_protocol_gets_the_same_faults() {
     let mut run = opened("leader-crash", 1);
     run.advance_to(at(7_000), u64::MAX);
@@ -128,6 +131,7 @@ fn another_protocol_gets_the_same_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenario_and_incident_what_ifs_can_be_compared() {
     let run = opened("facebook-2021", 2);
     let names: Vec<String> = RunVariant::all(&run, &[]).iter().map(ToString::to_string).collect();

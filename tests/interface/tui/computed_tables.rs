@@ -61,6 +61,7 @@ fn the_tolerance_table_is_complete_at_once_and_fits_120_columns() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_tolerance_cell_is_visible_and_described_in_full_at_80x24() {
     let stored: serde_json::Value =
         serde_json::from_str(include_str!("../../../assets/tolerance.json")).expect("JSON");
@@ -130,6 +131,7 @@ fn esc_returns_from_every_tab_to_the_classes_if_they_opened_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lattice_is_computed_and_an_arrow_opens_its_run() {
     let mut state = at_home();
     letter(&mut state, 'L');
@@ -148,6 +150,7 @@ fn lattice_is_computed_and_an_arrow_opens_its_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mechanism_can_be_disabled_during_a_run() {
     let mut state = at_home();
     press(&mut state, KeyCode::Enter);
@@ -186,6 +189,7 @@ fn the_remedies_table_is_complete_at_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn board_can_be_closed_while_computing() {
     for board in ['t', 'L', 'R'] {
         let mut state = at_home();

@@ -51,6 +51,7 @@ fn assert_in_order(screen: &str, headings: [&str; 3]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
     let (fault, error) = ("FAULT     crash-stop", "ERROR     no leader");
     let mut state = leader_crashed();
@@ -66,6 +67,7 @@ fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_selected_step_leads_to_its_moment_and_back() {
     let mut state = leader_crashed();
     advance(&mut state, Span::secs(1));

@@ -73,6 +73,7 @@ fn run_name(state: &State) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_home_screen_shows_everything_without_scrolling() {
     let lessons = LESSONS[..COURSE].iter().map(|(name, text)| read_lesson(name, text));
     let titles: Vec<String> = lessons.map(|lesson| lesson.expect("it is valid").title).collect();
@@ -103,6 +104,7 @@ fn the_home_screen_shows_progress() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn arrows_reach_both_columns_and_groups_open_sub_lists() {
     let mut state = at_home((100, 30));
     press(&mut state, "down down right enter");
@@ -126,6 +128,7 @@ fn arrows_reach_both_columns_and_groups_open_sub_lists() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_search_puts_a_term_first_and_shows_its_whole_definition() {
     for (query, last_word, opens) in [
         ("gray failure", "responses.", "all-green"),
@@ -144,6 +147,7 @@ fn the_search_puts_a_term_first_and_shows_its_whole_definition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader() {
     let mut state = at_home((80, 24));
     for (count, digit) in ('1'..='9').enumerate() {
@@ -165,6 +169,7 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_taxonomy_leads_to_lessons_the_incident_and_the_lattice() {
     let mut state = at_home((120, 36));
     press(&mut state, "T 5 i");
@@ -180,6 +185,7 @@ fn the_taxonomy_leads_to_lessons_the_incident_and_the_lattice() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_taxonomy_shows_the_tolerance_table_and_a_cell_opens_its_worst_run() {
     let mut state = at_home((80, 24));
     press(&mut state, "T 6 tab down");
@@ -193,6 +199,7 @@ fn the_taxonomy_shows_the_tolerance_table_and_a_cell_opens_its_worst_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
     let mut state = at_home((80, 24));
     press(&mut state, "enter d");
@@ -215,6 +222,7 @@ fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_menu_panics_on_a_small_screen() {
     let mut state = at_home((80, 24));
     for keys in ["down", "T", "tab", "t", "L", "R", "esc : a", "esc up enter 6", "esc M"] {

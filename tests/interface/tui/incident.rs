@@ -56,7 +56,7 @@ fn shows(state: &State, phrases: &[&str]) {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn the_map_never_moves_and_no_minute_contradicts_itself() {
     let mut state = replay();
     press(&mut state, "home");
@@ -82,7 +82,7 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
     let incidents = [
         ("github-2018", "GitHub", "22:52 partition fault The East is cut off for 43 s*"),
@@ -106,6 +106,7 @@ fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_brackets_visit_each_step_and_the_cascade_keeps_them_all() {
     let mut state = replay();
     let steps = [
@@ -127,6 +128,7 @@ fn the_brackets_visit_each_step_and_the_cascade_keeps_them_all() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_step_follows_from_the_run_and_not_from_the_clock() {
     let mut state = replay();
     go_to(&mut state, "15:36");
@@ -138,6 +140,7 @@ fn a_step_follows_from_the_run_and_not_from_the_clock() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn playback_slows_near_a_step_and_stops_at_the_end_of_the_day() {
     let mut state = replay();
     let mut speed_at = |time| {
@@ -155,6 +158,7 @@ fn playback_slows_near_a_step_and_stops_at_the_end_of_the_day() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
     let mut state = replay();
     go_to(&mut state, "16:30");
@@ -168,7 +172,7 @@ fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_page_can_be_drawn_at_any_size() {
     let mut state = replay();
     go_to(&mut state, "21:40");
@@ -181,6 +185,7 @@ fn every_page_can_be_drawn_at_any_size() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_talk_runs_its_two_what_ifs() {
     let talk = talks::find("facebook-2021").expect("it is built in").expect("it is valid");
     let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
@@ -191,6 +196,7 @@ fn the_talk_runs_its_two_what_ifs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_exam_hides_each_label_until_it_is_answered_and_reruns_the_chosen_changes() {
     let mut state = open(Start::Lesson("facebook".to_owned()));
     press(&mut state, "enter 1 1");
@@ -210,6 +216,7 @@ fn the_exam_hides_each_label_until_it_is_answered_and_reruns_the_chosen_changes(
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_result_is_hidden_until_its_what_if_has_run_and_an_endless_outage_says_so() {
     let mut state = replay();
     let results = |state: &State| screen(state, SIZES[4]).matches("user-minutes lost:").count();
@@ -222,6 +229,7 @@ fn a_result_is_hidden_until_its_what_if_has_run_and_an_endless_outage_says_so() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_users_fault_is_shown_and_is_not_told_as_the_documented_cascade() {
     for tabs in 1..=7 {
         let mut state = replay();
@@ -237,6 +245,7 @@ fn a_users_fault_is_shown_and_is_not_told_as_the_documented_cascade() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_vote_keeps_its_answers_visible_and_the_last_slide_has_the_repair() {
     let talk = talks::find("facebook-2021").expect("it is built in").expect("it is valid");
     let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});

@@ -46,6 +46,7 @@ fn next_key(state: &State) -> Option<KeyCode> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn offered_keys_are_enough_to_finish_every_lesson() {
     let mut incidents = 0;
     for (name, _) in LESSONS.iter().filter(|(name, _)| *name != "exam") {
@@ -117,6 +118,7 @@ fn screens(lesson: &str, (width, height): (u16, u16)) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_picture_shows_the_subject_of_the_lesson_at_every_size() {
     for (lesson, subject) in [
         ("fault-error-failure", &["FAULT F", "ERROR ━", "FAILURE for clients ━"][..]),
@@ -157,6 +159,7 @@ fn a_page_that_is_too_long_scrolls_from_its_top() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn question_shows_the_run_but_hides_its_verdict() {
     let mut state = begin("facebook");
     while guide(&state).page.kind != "name it" {
@@ -215,6 +218,7 @@ fn explanation(state: &mut State) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn explanation_belongs_to_the_run_of_the_current_step() {
     let mut state = begin("no-answer");
     play_to(&mut state, 2);

@@ -63,6 +63,7 @@ fn frames(fault: FaultSpec) -> (Vec<String>, bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_with_a_plain_outage_is_never_gray_or_a_false_alarm() {
     let cuts = [Cut::Complete, Cut::CannotSend, Cut::CannotReceive];
     let partitions = cuts.map(|kind| FaultSpec::Partition { kind, isolate: Target::Node(N1) });

@@ -108,6 +108,7 @@ impl Frame {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
     let effects = [
         ("No leader", "Timing failure"),
@@ -156,6 +157,7 @@ fn a_late_rejection_is_not_listed_as_a_slow_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_variant_is_named_beside_its_class() {
     let mut seen = std::collections::BTreeSet::new();
     let variants = FAULTS.iter().flat_map(|class| class.variants.iter().map(move |v| (class, v)));
@@ -177,6 +179,7 @@ fn every_variant_is_named_beside_its_class() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stale_read_stays_the_headline_while_its_fault_is_active() {
     let mut state = open("steady", 1);
     press(&mut state, "5s");
@@ -219,6 +222,7 @@ fn a_latent_fault_is_not_described_as_acting() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_why_panel_names_the_error_that_the_overview_shows() {
     let cases = ["33", "44", "5s", "66", "88"].map(|keys| ("steady", keys));
     for (name, keys) in cases.into_iter().chain([("two-phase-commit-steady", "1")]) {
@@ -239,6 +243,7 @@ fn the_why_panel_names_the_error_that_the_overview_shows() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_member_reports_silence_only_for_the_period_that_was_searched() {
     let mut state = open("steady", 1);
     press(&mut state, "1");
@@ -329,6 +334,7 @@ fn check_any(frame: &Frame, may_be_gray: bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_frame_of_a_random_run_contradicts_itself() {
     let scenarios = [
         "steady",

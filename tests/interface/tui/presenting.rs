@@ -45,6 +45,7 @@ fn votes(state: &State) -> Votes {
 }
 
 #[test]
+#[ignore = "slow"]
 fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
     for (name, _) in TALKS {
         let mut state = open(name, TalkPosition::OPENS, "");
@@ -89,6 +90,7 @@ fn an_experiment_has_the_keys_of_the_lab_and_ends_at_the_same_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn answering_never_injects_a_fault() {
     for keys in ["1", "2 2", "3 enter", "8 8", "0", "a", "c", "d", "A", "B", "C", "é é"] {
         let mut state = open("silence", QUESTION, r#"{ "crash-stop": ["1", "d"] }"#);
@@ -152,6 +154,7 @@ fn invalid_counts_are_refused_without_trapping_the_speaker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn votes_are_bars_as_long_as_their_shares() {
     for (name, stop) in [("silence", QUESTION), ("facebook-2021", TalkPosition::begins(1))] {
         let mut state = open(name, stop, "");
@@ -173,6 +176,7 @@ fn votes_are_bars_as_long_as_their_shares() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn answers_and_explanations_are_whole_on_a_small_screen() {
     for (name, _) in TALKS {
         let talk = talks::find(name).unwrap().unwrap();
@@ -213,6 +217,7 @@ fn touch_buttons_move_through_a_talk() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn the_notes_window_has_the_keys_of_the_talk() {
     use crate::pty::Pty;
 

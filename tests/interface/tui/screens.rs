@@ -160,6 +160,7 @@ fn rewound_run_is_labelled_as_past() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_hundred_nodes_fit_as_chips_and_a_thousand_as_dots() {
     let mut session = Session::new(scenario(200, "Two hundred nodes"), 1);
     advance_millis(&mut session, 600);
@@ -216,6 +217,7 @@ fn embedded(name: &str, until: Span) -> Session {
 }
 
 #[test]
+#[ignore = "slow"]
 fn gray_node_shows_client_and_monitor_observations() {
     let session = embedded("raft-v12-gray-ping", Span::millis(5_100));
     assert!(plain(&session, (80, 24)).contains("gray: flaky node"));
@@ -322,6 +324,7 @@ fn without_colours_no_cell_has_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_view_panics_at_any_size() {
     let mut past = leader_cut_off();
     assert!(past.seek(Seek::Previous(None)));

@@ -41,6 +41,7 @@ fn key_toggles_the_sequence_diagram() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scrolling_reaches_the_first_and_latest_events() {
     let mut state = crashed();
     press(&mut state, KeyCode::Char('c'));

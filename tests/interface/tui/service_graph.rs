@@ -99,6 +99,7 @@ fn a_dozen_services_are_drawn_with_every_edge() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_small_screen_shows_a_neighbourhood_and_the_arrows_reach_every_service() {
     let mut state = open(SHOP, "", "");
     let first = screen(&mut state, 2, SMALL);
@@ -115,6 +116,7 @@ fn a_small_screen_shows_a_neighbourhood_and_the_arrows_reach_every_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_is_attributed_to_the_dependency_that_fails() {
     let services = r#""users": (rate: "20/s", depends_on: ["api"]),
         "api": (depends_on: {"left": (timeout: "1s"), "right": (timeout: "1s")}),
@@ -134,6 +136,7 @@ fn a_failure_is_attributed_to_the_dependency_that_fails() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rejections_by_a_breaker_or_a_pool_are_not_timeouts_of_the_callee() {
     let services = r#""users": (rate: "50/s", depends_on: ["api"]), "db": (),
         "api": (depends_on: {"db": (timeout: "1s", breaker: (failures: 5, open: "20s"))})"#;
@@ -163,6 +166,7 @@ fn a_slow_but_healthy_system_is_not_blamed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_outage_of_a_rare_kind_is_reported_for_as_long_as_it_lasts() {
     let slo = r#"slo: {"order": (success: 99%)}"#;
     let mut state = open(SHOP, r#"CrashStop(node: Node("billingservice"))"#, slo);

@@ -211,6 +211,7 @@ fn partition_is_contained_by_quorum_and_retries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_write_after_amnesia_blames_all_three_faults() {
     let wiped = |k| FaultSpec::CrashRecovery {
         node: node(k),
@@ -265,6 +266,7 @@ fn a_false_alarm_over_a_slow_link_is_traced_to_it() {
 /// n1 drops half of its incoming messages and so falsely suspects a member. Gossip spreads the
 /// suspicion to other nodes, and the cause analysis must trace it back to the fault on n1.
 #[test]
+#[ignore = "slow"]
 fn gossiped_suspicion_is_traced_to_its_origin() {
     let text = "Scenario(title: \"hearsay\", protocol: Swim(), nodes: 20, workload: Silent, \
                 faults: [(id: \"f\", at: \"6287ms\", fault: ReceiveOmission(node: Node(\"n1\"), \
@@ -305,6 +307,7 @@ fn fault_targeting_a_role_is_pinned_to_the_affected_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn incremental_analysis_gives_the_same_result() {
     let mut all_slices = 0;
     for seed in [2, 7, 12] {
@@ -327,6 +330,7 @@ fn incremental_analysis_gives_the_same_result() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn evicted_records_are_regenerated() {
     let faults = vec![planned(2_000, None, FaultSpec::CrashStop { node: Target::Leader })];
     let mut busy = scenario(5, RaftSpec::default(), faults);
@@ -348,7 +352,7 @@ fn evicted_records_are_regenerated() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn nearly_all_causes_that_are_named_are_confirmed() {
     let (mut tally, mut unexplained) = (BlameStats::default(), 0);
     for seed in 1..=200 {
@@ -369,7 +373,7 @@ fn nearly_all_causes_that_are_named_are_confirmed() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn harmless_fault_is_never_blamed() {
     let mut tally = BlameStats::default();
     for seed in 1..=60 {

@@ -51,6 +51,7 @@ fn raft(settings: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_side_mechanisms_are_named() {
     let turns = raft(
         "workload: Register(pick: InTurn), mechanisms: [Retry, Idempotency, CircuitBreaker], \
@@ -62,6 +63,7 @@ fn client_side_mechanisms_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overload_mechanisms_are_named() {
     let burst = |mechanisms: &str| {
         raft(&format!(
@@ -78,6 +80,7 @@ fn overload_mechanisms_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lease_fencing_and_catch_up_are_named() {
     assert_credited("primary-backup-s1-pauses-fenced", &["lease", "fencing token"]);
     assert_credited("primary-backup-s2-catches-up", &["catch-up"]);
@@ -96,6 +99,7 @@ fn checksum_and_scrub_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn gray_failure_detectors_are_named() {
     let watched = |probe: &str| {
         raft(&format!(
@@ -109,6 +113,7 @@ fn gray_failure_detectors_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn correlated_failure_mechanisms_are_named() {
     assert_credited("raft-s5-zone-spread", &["anti-affinity"]);
     assert_credited("raft-s6-version-staggered", &["staggered versions"]);
@@ -116,6 +121,7 @@ fn correlated_failure_mechanisms_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_fault_is_reported_with_its_own_containment() {
     let session = run_to_end(&raft(
         "mechanisms: [Retry, Idempotency, Scrub], faults: [\
@@ -132,6 +138,7 @@ fn each_fault_is_reported_with_its_own_containment() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn masked_crash_is_credited_to_the_quorum() {
     for protocol in ["Raft()", "MultiPaxos()", "Pbft()"] {
         let stopped = format!(
@@ -143,6 +150,7 @@ fn masked_crash_is_credited_to_the_quorum() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_latent_fault_is_reported_with_its_containment() {
     assert_credited(
         "Scenario(title: \"a test\", protocol: Raft(), nodes: 3, until: \"10s\", \
@@ -154,6 +162,7 @@ fn long_latent_fault_is_reported_with_its_containment() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_is_reported_by_its_worst_finding_with_all_faults() {
     let session = run_to_end(
         "Scenario(title: \"a test\", protocol: Raft(), nodes: 5, until: \"7s\", \
@@ -170,6 +179,7 @@ fn outage_is_reported_by_its_worst_finding_with_all_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_mechanisms_do_not_contain_safety_violations() {
     let session = run_to_end("amnesia-double-vote");
     let mut broken = 0;

@@ -69,7 +69,7 @@ const KEY_STEPS: &[(&str, u64, &str, &str)] = &[
 ];
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn the_key_step_is_named_and_steps_are_in_time_order() {
     let mut wrong = Vec::new();
     for (name, seed, property, phrase) in KEY_STEPS {
@@ -106,6 +106,7 @@ const CUT_LEADER: &str =
     r#"at: "4s", until: "8s", fault: Partition(kind: Complete, isolate: Leader)"#;
 
 #[test]
+#[ignore = "slow"]
 fn a_stale_read_names_the_deposed_leader_and_not_a_decoy() {
     let decoy = r#"at: "1s", fault: SendOmission(node: Followers(1), rate: 0.2)"#;
     let settings = "protocol: Raft(read_index: false), nodes: 5, \
@@ -116,6 +117,7 @@ fn a_stale_read_names_the_deposed_leader_and_not_a_decoy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_that_only_changes_the_first_victim_is_not_blamed() {
     let decoy = r#"at: "2s", until: "6s", fault: Partition(kind: Complete, isolate: Node("n1"))"#;
     let core = r#"at: "3s", fault: WrongCore(node: Node("n4"), rate: 0.5)"#;
@@ -124,6 +126,7 @@ fn a_fault_that_only_changes_the_first_victim_is_not_blamed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn aborting_every_write_is_an_outage_that_names_the_missing_vote() {
     let crash = r#"at: "3s", fault: CrashStop(node: Node("n4"))"#;
     let told = told(&scenario("protocol: TwoPhaseCommit(), nodes: 4", &[crash]), "available", &[1]);
@@ -132,6 +135,7 @@ fn aborting_every_write_is_an_outage_that_names_the_missing_vote() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lease_that_cannot_be_renewed_names_the_lock_service() {
     let crash = r#"at: "3s", until: "7s", fault: CrashStop(node: Node("n1"))"#;
     let told = told(&scenario("protocol: PrimaryBackup(), nodes: 4", &[crash]), "available", &[1]);
@@ -140,6 +144,7 @@ fn a_lease_that_cannot_be_renewed_names_the_lock_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_disk_matters_once_every_quorum_needs_it() {
     let crash = r#"at: "2s", fault: CrashStop(node: Followers(1))"#;
     let disk = r#"at: "4s", until: "8s", fault: SlowDisk(node: Followers(1), by: "400ms")"#;
@@ -160,6 +165,7 @@ pub fn services(api: &str, fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_readiness_probe_that_calls_a_dependency_is_named() {
     let api = r#"copies: 2, needs: {"db": (timeout: "100ms", optional: true)},
                  check: (asks: ["db"], every: "1s")"#;
@@ -168,6 +174,7 @@ fn a_readiness_probe_that_calls_a_dependency_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_tenfold_slowdown_of_a_service_is_a_failure() {
     let api = r#"needs: {"db": (timeout: "1500ms")}"#;
     let text = services(api, r#"at: "10s", fault: Slow(node: Node("db"), by: "800ms")"#);
@@ -175,6 +182,7 @@ fn a_tenfold_slowdown_of_a_service_is_a_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backlog_that_outlasts_its_fault_is_metastable_even_if_no_queue_fills() {
     let api = r#"workers: 2, takes: "15ms", queue: 5000, needs: {"db": (timeout: "60s")}"#;
     let text = services(api, r#"at: "10s", until: "30s", fault: Pause(node: Node("db"))"#);
@@ -182,6 +190,7 @@ fn a_backlog_that_outlasts_its_fault_is_metastable_even_if_no_queue_fills() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outages_with_different_faults_are_explained_separately() {
     let session = run("primary-backup-s1-pauses-fenced", 3);
     let late = episodes(&session).into_iter().filter(|it| it.finding.property == "on time");
@@ -204,6 +213,7 @@ fn a_masked_crash_is_confirmed_and_credited_to_the_vote() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_names_what_the_protocol_waits_for() {
     let crash = r#"at: "3s", fault: CrashStop(node: Leader)"#;
     let settings = r#"protocol: PrimaryBackup(lease: "5s"), nodes: 4"#;
@@ -217,6 +227,7 @@ fn a_crash_names_what_the_protocol_waits_for() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_decoy_on_the_same_node_does_not_hide_its_trouble() {
     let disks = r#"at: "3s", until: "8s", fault: SlowDisk(node: All, by: "450ms")"#;
     let decoy = r#"at: "3800ms", fault: Replay(nodes: Node("n2"), rate: 0.1)"#;
@@ -228,6 +239,7 @@ fn a_decoy_on_the_same_node_does_not_hide_its_trouble() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_that_drop_what_they_send_are_not_called_partitioned() {
     let mute = r#"at: "3s", fault: SendOmission(node: Nodes(["n1", "n2", "n3"]), rate: 1.0)"#;
     let told = told(&scenario("protocol: Tendermint(), nodes: 7", &[mute]), "available", &[1]);

@@ -45,6 +45,7 @@ fn first(events: &[(u64, String, &str)], service: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cascade_matches_the_documented_timeline() {
     let events = service_events(&scenario());
     let minute = |service| {
@@ -63,12 +64,14 @@ fn cascade_matches_the_documented_timeline() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_outage_without_the_bug() {
     let sound = overrides::set(&scenario(), "faults = []").expect("it may have none");
     assert_eq!(service_events(&sound), []);
 }
 
 #[test]
+#[ignore = "slow"]
 fn out_of_band_access_avoids_the_site_visit() {
     let tools = "engineers.resolver.times = 0, engineers.backbone.times = 0";
     for how in [tools, "out-of-band.check.asks = []"] {
@@ -79,6 +82,7 @@ fn out_of_band_access_avoids_the_site_visit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_bug_is_latent_until_the_command_and_the_repair_does_not_fix_it() {
     let mut session = Session::new(scenario(), 2);
     for (second, stage) in [
@@ -94,6 +98,7 @@ fn the_bug_is_latent_until_the_command_and_the_repair_does_not_fix_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_backbone_keeps_running_and_the_network_drops_its_messages() {
     let mut session = Session::new(scenario(), 2);
     let routers = Names::of(session.scenario()).find("backbone");
@@ -125,6 +130,7 @@ fn a_token_of_the_first_model_still_gives_its_digest() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mitigations_rank_in_the_expected_order() {
     let outage = experiments::find(NAME).expect("it is in the catalogue");
     let rows = outage.run(&[], Some(1), 1, 2).expect("its changes can be made").rows;

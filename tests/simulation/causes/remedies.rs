@@ -44,6 +44,7 @@ fn outcome_of(remedies: &[Remedy], name: &str) -> &'static str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_quorum_remedies_an_asymmetric_partition() {
     let session = run_builtin("raft-v5-one-way-leader", 5);
     let chain = chain(&session);
@@ -62,6 +63,7 @@ fn check_quorum_remedies_an_asymmetric_partition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_remedy_opens_as_the_run_that_was_tried() {
     let session = run_builtin("raft-v5-one-way-leader", 5);
     let all = evaluate_remedies(&session);
@@ -76,6 +78,7 @@ fn a_remedy_opens_as_the_run_that_was_tried() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn majority_in_one_zone_is_a_latent_condition() {
     let session = run_builtin("raft-v6-zone-packed", 6);
     let chain = chain(&session);
@@ -85,6 +88,7 @@ fn majority_in_one_zone_is_a_latent_condition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn background_failures_do_not_hide_those_caused_by_a_fault() {
     let session = run_builtin("gossip-s2-crash", 25);
     let chain = chain(&session);
@@ -93,6 +97,7 @@ fn background_failures_do_not_hide_those_caused_by_a_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failure_from_a_leader_crash_is_likely_from_the_start() {
     let session = run_builtin("leader-crash", 6);
     let chain = chain(&session);
@@ -132,6 +137,7 @@ fn stall_during_a_fault_meets_an_interrupted_expectation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn idempotency_keys_are_the_remedy_for_a_write_that_was_applied_twice() {
     let text = r#"Scenario(
         title: "A lost response", protocol: Raft(read_index: true), nodes: 3,
@@ -156,6 +162,7 @@ fn relevant_remedies(text: &str, property: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unsafe_settings_are_named_as_latent_conditions() {
     for (name, seed, property, latent) in [
         ("paxos-disjoint-quorums", 7, "agreement", "quorums that may not overlap"),
@@ -170,6 +177,7 @@ fn unsafe_settings_are_named_as_latent_conditions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn read_index_ranks_above_check_quorum_against_stale_reads() {
     let settings = "protocol: Raft(read_index: false), nodes: 5, \
                     workload: Register(clients: 6, rate_per_second: 120, keys: 2)";
@@ -181,6 +189,7 @@ fn read_index_ranks_above_check_quorum_against_stale_reads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn heuristic_decisions_are_never_recommended() {
     assert_eq!(
         relevant_remedies("two-phase-commit-v1-blocked", "non-blocking"),
@@ -189,6 +198,7 @@ fn heuristic_decisions_are_never_recommended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_timeout_is_suggested() {
     assert!(
         relevant_remedies("hotstuff-s2-silent-leader", "on time")[0]
@@ -197,6 +207,7 @@ fn a_timeout_is_suggested() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn more_nodes_are_not_suggested_if_quorums_would_stop_overlapping() {
     let settings = "protocol: QuorumStore(read: 1, write: 3), nodes: 3";
     let crash = r#"at: "3s", until: "7s", fault: CrashStop(node: Node("n3"))"#;
@@ -224,6 +235,7 @@ fn best_fix(api: &str, db: &str, fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_settings_of_an_existing_circuit_breaker_are_candidates() {
     let api = r#"depends_on: {"db": (circuit_breaker: (scope: Whole, failures: 1))}"#;
     let fixes = best_fix(api, "replicas: 3", r#"Errors(node: Node("db.1"), rate: 1.0)"#);
@@ -231,12 +243,14 @@ fn the_settings_of_an_existing_circuit_breaker_are_candidates() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_on_the_failing_call_are_a_candidate() {
     let fixes = best_fix(r#"depends_on: ["db"]"#, "", r#"Errors(node: Node("db"), rate: 0.3)"#);
     assert!(fixes.contains("api.db.attempts = 3"), "{fixes}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pool_that_is_much_too_small_is_enlarged_enough() {
     let api = r#"workers: 500, depends_on: {"db": (pool: 2, timeout: "1s")}"#;
     let fixes = best_fix(api, "", r#"Slow(node: Node("db"), by: "200ms")"#);
@@ -244,6 +258,7 @@ fn a_pool_that_is_much_too_small_is_enlarged_enough() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_smaller_pool_is_a_candidate() {
     let api = r#"workers: 8, depends_on: {"db": (timeout: "1500ms", optional: true)}"#;
     let text = explanations::services(api, r#"at: "10s", fault: Pause(node: Node("db"))"#);

@@ -24,6 +24,7 @@ fn assert_mentions(text: &str, phrases: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn probes_that_wait_for_a_worker_restart_busy_instances() {
     let graph = r#""users": (rate: "45/s", depends_on: ["web"]),
         "web": (replicas: 3, workers: 2, service_time: "100ms", startup: "5s",
@@ -33,6 +34,7 @@ fn probes_that_wait_for_a_worker_restart_busy_instances() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_health_check_that_shares_the_pool_takes_instances_out() {
     let graph = r#""users": (rate: "30/s", depends_on: ["web"]),
         "web": (replicas: 2, workers: 1000, depends_on: {"db": (pool: 1)},
@@ -43,6 +45,7 @@ fn a_health_check_that_shares_the_pool_takes_instances_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_instance_that_fails_fast_attracts_a_least_request_balancer() {
     let graph = |balancer: &str| {
         format!(
@@ -76,6 +79,7 @@ fn a_service_that_calls_itself_waits_for_its_own_worker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_without_a_fault_names_the_call_that_is_too_slow() {
     let many = r#""users": (rate: "10/s", depends_on: {"web": (timeout: "300ms")}),
         "web": (depends_on: {"db": (per_request: 12)}), "db": (service_time: "20ms")"#;
@@ -88,6 +92,7 @@ fn a_failure_without_a_fault_names_the_call_that_is_too_slow() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn autoscaled_pools_use_up_the_connections_of_a_shared_database() {
     let graph = r#""users": (rate: "20/s", depends_on: ["web"]),
         "web": (workers: 10, queue: 1000, depends_on: {"db": (pool: 10)},
@@ -101,6 +106,7 @@ fn autoscaled_pools_use_up_the_connections_of_a_shared_database() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn work_that_outlasts_the_visibility_timeout_is_redelivered() {
     let graph = r#""shop": (rate: "4/s", depends_on: ["jobs"]),
         "jobs": (message_queue: (visibility_timeout: "2s"), depends_on: ["mailer"]),
@@ -111,6 +117,7 @@ fn work_that_outlasts_the_visibility_timeout_is_redelivered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partial_response_names_the_missing_dependency_and_the_inverted_timeouts() {
     let graph = r#""users": (rate: "10/s", depends_on: ["page"]),
         "page": (depends_on: {"ads": (timeout: "1s", optional: true)}),
@@ -123,6 +130,7 @@ fn a_partial_response_names_the_missing_dependency_and_the_inverted_timeouts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fallback_that_overloads_the_database_is_named() {
     let graph = r#""users": (rate: "100/s", depends_on: {"web": (timeout: "2s")}),
         "web": (depends_on: {"cache": (fallback: "db"), "db": (per_request: 0, timeout: "1s")}),
@@ -135,6 +143,7 @@ fn a_fallback_that_overloads_the_database_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crashed_service_is_not_called_busy_and_a_healthy_one_not_slow() {
     let graph = r#""users": (rate: "60/s", depends_on: {"web": (timeout: "10s")}),
         "web": (workers: 1000, depends_on: {"list": (per_request: 5), "pay": (timeout: "5s")}),

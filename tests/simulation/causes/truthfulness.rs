@@ -4,6 +4,7 @@
 use super::explanations::{explained, run, scenario, told};
 
 #[test]
+#[ignore = "slow"]
 fn a_load_spike_names_the_full_queues_and_the_retries() {
     let settings = r#"protocol: MultiPaxos(), nodes: 3,
                       switches: [(at: "2s", switch: "capacity_limit", on: true)]"#;
@@ -13,6 +14,7 @@ fn a_load_spike_names_the_full_queues_and_the_retries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_are_no_storm_if_nothing_can_queue() {
     let crash = r#"at: "2s", fault: CrashStop(node: Nodes(["n1", "n2"]))"#;
     let told = told(&scenario("protocol: Raft(), nodes: 3", &[crash]), "available", &[1]);
@@ -20,6 +22,7 @@ fn retries_are_no_storm_if_nothing_can_queue() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_dormant_fault_is_not_an_error() {
     let leak = r#"at: "1s", fault: Leak(node: Leader)"#;
     let session = run(&scenario("protocol: Raft(), nodes: 3", &[leak]), 1);
@@ -31,6 +34,7 @@ fn a_dormant_fault_is_not_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_node_that_times_out_does_not_make_a_view_fail() {
     let silence = r#"at: "2s", fault: Withhold(nodes: Node("n3"))"#;
     let told = told(&scenario("protocol: HotStuff(), nodes: 4", &[silence]), "on time", &[1]);
@@ -51,6 +55,7 @@ fn a_false_death_is_explained_by_the_suspicion_of_its_victim() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn aborts_in_a_rerun_do_not_stand_in_for_timeouts() {
     let crash = r#"at: "3s", fault: CrashStop(node: Node("n1"))"#;
     let cut = r#"at: "3s", until: "6s", fault: Partition(kind: Complete, isolate: Node("n4"))"#;
@@ -58,6 +63,7 @@ fn aborts_in_a_rerun_do_not_stand_in_for_timeouts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_write_that_is_read_later_is_explained() {
     let settings = "protocol: QuorumStore(read: 2, write: 2), nodes: 3, \
                     workload: Register(keys: 60, reads_percent: 70, retry: Never, pick: InTurn)";
@@ -67,6 +73,7 @@ fn a_failed_write_that_is_read_later_is_explained() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unexplained_failure_admits_the_gap() {
     let cut = r#"at: "2s", fault: CrashStop(node: All)"#;
     let session = run(&scenario("protocol: Raft(), nodes: 3", &[cut]), 1);

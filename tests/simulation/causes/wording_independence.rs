@@ -13,6 +13,7 @@ fn reworded(finding: &Finding) -> Finding {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_chain_shows_the_same_errors_and_faults_whatever_their_texts_say() {
     for (name, seconds) in [("leader-crash", 6), ("pbft-v1-two-liars", 3)] {
         let text = builtin::find(name).expect("it is built in");

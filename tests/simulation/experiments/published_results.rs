@@ -26,6 +26,7 @@ fn assert_within(share: f64, found: f64, expected: f64, what: &str) {
 /// Compares with figure 16 of the Raft paper: medians and means are within 15%, the 99th percentile
 /// is within 40%, and no election takes less than half the shortest timeout.
 #[test]
+#[ignore = "slow"]
 fn election_times_match_published_results() {
     let ranges = "timeout_ms=150..155;150..175;150..200;150..300;12..24";
     let outcome = run("raft-election", 1_000, 1, &[ranges]);
@@ -48,6 +49,7 @@ fn election_times_match_published_results() {
 /// A narrower timeout range causes more split votes. Without randomisation, votes split
 /// indefinitely.
 #[test]
+#[ignore = "slow"]
 fn the_narrower_the_timeouts_the_longer_the_election() {
     let ranges = "timeout_ms=150..151;150..155;150..175;150..200";
     let rows = run("raft-election", 300, 2, &[ranges]).rows;
@@ -62,6 +64,7 @@ fn the_narrower_the_timeouts_the_longer_the_election() {
 /// Nine servers elect a leader about as fast as five (Raft paper, §9.3). If latency is as long as
 /// the timeouts, no leader is elected for a long time.
 #[test]
+#[ignore = "slow"]
 fn elections_follow_their_parameters() {
     let median = |settings: &[&str]| {
         let outcome = run("raft-election", 300, 3, settings);
@@ -83,7 +86,7 @@ fn elections_follow_their_parameters() {
 /// The split vote formula in Ongaro's dissertation (§9.2) is exact for this setup, so results are
 /// within 3.5 standard errors at every cluster size.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn split_vote_rate_matches_the_formula() {
     for (servers, failed, latency) in [
         (1, 0, "0.5"),
@@ -123,6 +126,7 @@ fn split_vote_rate_matches_the_formula() {
 /// has failed, and 40% if two have. Latency varies from 0.1 to 0.2 of the timeout range, a case for
 /// which there is no formula.
 #[test]
+#[ignore = "slow"]
 fn split_vote_rate_matches_published_results() {
     for (failed, expected) in [("failed=1", 0.16), ("failed=2", 0.40)] {
         let outcome = run("split-vote", 10_000, 5, &["latency=0.1..0.2", failed]);
@@ -191,6 +195,7 @@ fn adversarial_scheduler_prevents_a_decision() {
 /// If messages are delivered in random order, Paxos and Raft must reach a decision even with 25
 /// nodes, where each round needs many more deliveries.
 #[test]
+#[ignore = "slow"]
 fn random_scheduler_decides_in_large_clusters() {
     for protocol in ["protocol=paxos", "protocol=raft"] {
         let rows = run("flp", 20, 1, &[protocol, "nodes=25", "steps=20000"]).rows;
@@ -201,7 +206,7 @@ fn random_scheduler_decides_in_large_clusters() {
 /// For every experiment, one seed gives the same output on one thread and on three, and another
 /// seed gives different output.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn an_outcome_is_the_same_on_any_number_of_threads() {
     for experiment in EXPERIMENTS {
         let json = |seed, threads| {
@@ -256,6 +261,7 @@ fn atomic_commit_message_complexity() {
 /// coordinator crash can block them until the coordinator restarts. With cooperative termination,
 /// they block only if all of them are in doubt. In three-phase commit, they never block.
 #[test]
+#[ignore = "slow"]
 fn locks_are_held_until_coordinator_recovery_or_termination() {
     let rows = run("commit-blocking", 60, 3, &["loss=0.1"]).rows;
     let [alone, cooperative, three] = &rows[..] else { panic!("{rows:?}") };
@@ -277,6 +283,7 @@ fn locks_are_held_until_coordinator_recovery_or_termination() {
 /// Without retries, it could handle either burst in twenty seconds. With cancellation or backoff,
 /// it recovers from larger bursts too.
 #[test]
+#[ignore = "slow"]
 fn burst_at_the_threshold_causes_a_permanent_retry_storm() {
     let outcome = run("retry-storm", 4, 1, &["burst=350;400"]);
     let column = |row: usize, name: &str| outcome.rows[row].number(name).expect("a number");
@@ -293,6 +300,7 @@ fn burst_at_the_threshold_causes_a_permanent_retry_storm() {
 
 /// If a tenth of all failures have a common cause, five servers are hardly better than three.
 #[test]
+#[ignore = "slow"]
 fn common_cause_failures_limit_the_benefit_of_replication() {
     let outcome = run("common-cause", 20_000, 1, &["beta=0;0.1"]);
     for row in &outcome.rows {
@@ -332,6 +340,7 @@ fn a_write_to_a_quorum_store_takes_a_round_trip_or_two() {
 /// Matches the trend in Hayashibara et al. (2004): a higher Φ threshold gives fewer false
 /// suspicions and slower detection.
 #[test]
+#[ignore = "slow"]
 fn phi_threshold_trades_false_suspicions_for_detection_time() {
     let outcome = run("phi", 10, 3, &["threshold=0.5;1;2;3;5;8;12", "watch_s=30"]);
     for form in outcome.rows.chunks(7) {
@@ -349,6 +358,7 @@ fn phi_threshold_trades_false_suspicions_for_detection_time() {
 /// If both sides of a partition accept writes, the number of divergent writes equals the write rate
 /// times the partition's duration. If only one side does, there are none.
 #[test]
+#[ignore = "slow"]
 fn divergence_is_rate_times_duration_or_nothing() {
     let rows = run("divergence", 10, 5, &["cut_s=1;4"]).rows;
     for row in &rows[..2] {
@@ -397,6 +407,7 @@ fn hotstuff_message_complexity() {
 /// (Yin et al. 2019, table 1). A certificate counts as one, and a node's messages to itself are
 /// included.
 #[test]
+#[ignore = "slow"]
 fn authenticator_complexity_matches_published_results() {
     for (protocol, expected) in [("protocol=tendermint", 2.0), ("protocol=hotstuff", 1.0)] {
         let points = [4, 7, 13, 25, 49].map(|n: u32| {

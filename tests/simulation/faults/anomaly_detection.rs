@@ -31,6 +31,7 @@ fn reports(misses: u16, seed: u64) -> Vec<(Instant, Address, bool)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_readmitted_node_is_ejected_again_for_as_long_as_it_is_slow() {
     for (misses, seed) in [(3, 1), (1, 2), (8, 3)] {
         let reports = reports(misses, seed);

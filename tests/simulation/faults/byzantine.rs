@@ -50,6 +50,7 @@ fn contained(records: &[Record], name: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn equivocating_leader_causes_divergent_logs() {
     let faults = "(id: \"two\", at: \"2s\", fault: Equivocate(nodes: Leader))";
     let mut broken = 0;
@@ -78,6 +79,7 @@ fn both_instances_of_an_equivocator_share_one_address() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn equivocation_is_harmless_if_only_one_version_is_seen() {
     // n2 equivocates, but only n3 would receive the conflicting messages, and n3 has crashed. n1
     // sees a single consistent version, so safety must hold.
@@ -91,6 +93,7 @@ fn equivocation_is_harmless_if_only_one_version_is_seen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn healing_ends_byzantine_behaviour() {
     let faults = "(id: \"lie\", at: \"1s\", until: \"2s\", \
                   fault: Lie(nodes: Leader, says: Value))";
@@ -104,6 +107,7 @@ fn healing_ends_byzantine_behaviour() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn raft_tolerates_withheld_and_replayed_messages() {
     let faults = "(id: \"mute\", at: \"1s\", until: \"3s\", fault: Withhold(nodes: Leader)), (id: \
                   \"again\", at: \"1s\", until: \"4s\", fault: Replay(nodes: Leader, rate: 0.3))";
@@ -116,6 +120,7 @@ fn raft_tolerates_withheld_and_replayed_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn checksum_catches_corrupt_messages_but_not_a_faulty_cpu() {
     let transit = "(id: \"cable\", at: \"1s\", until: \"4s\", fault: FlipBit(node: Leader, place: \
                    Transit, rate: 0.2))";
@@ -143,6 +148,7 @@ fn checksum_catches_corrupt_messages_but_not_a_faulty_cpu() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn disk_corruption_is_detected_by_checksum_and_repaired_by_scrub() {
     let faults = "(id: \"rot\", at: \"2s\", fault: FlipBit(node: Node(\"n1\"), place: Disk)), (id: \
                   \"crash\", at: \"4s\", fault: CrashRecovery(node: Node(\"n1\"), \
@@ -160,6 +166,7 @@ fn disk_corruption_is_detected_by_checksum_and_repaired_by_scrub() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_with_byzantine_nodes_is_deterministic() {
     let faults = "(id: \"two\", at: \"1s\", until: \"4s\", fault: Equivocate(nodes: Nodes([\"n1\", \
                   \"n2\"]))), (id: \"again\", at: \"2s\", fault: Replay(nodes: Node(\"n3\"), rate: \

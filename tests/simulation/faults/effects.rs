@@ -139,6 +139,7 @@ fn asymmetric_partition_drops_one_direction() {
 /// A disk that does not honour fsync has no effect until the node crashes. The crash then loses
 /// writes, even if it is a kind of crash that normally keeps all of them.
 #[test]
+#[ignore = "slow"]
 fn forgetful_disk_is_latent_until_a_crash() {
     let crash = crash(CrashDurability::Durable);
     for disk in [CrashDurability::UnsyncedLost, CrashDurability::Wiped] {
@@ -193,6 +194,7 @@ fn unsynced_writes_are_lost_only_on_power_failure() {
 /// Followers on the minority side of a partition keep redirecting clients to their stale leader.
 /// Clients must still find the majority side.
 #[test]
+#[ignore = "slow"]
 fn clients_find_the_majority_side_of_a_partition() {
     for (nodes, seed) in [5, 9].into_iter().flat_map(|nodes| (1..=10).map(move |k| (nodes, k))) {
         let few = Target::Nodes((1..=nodes / 2).map(Address::Node).collect());
@@ -303,6 +305,7 @@ fn a_monitor_whose_own_link_fails_raises_a_false_alarm() {
 /// A fault that targets the leader would wait forever in a leaderless protocol. It is rejected for
 /// exactly those protocols.
 #[test]
+#[ignore = "slow"]
 fn leader_target_is_rejected_for_leaderless_protocols() {
     for entry in PROTOCOLS {
         let mut scenario = Scenario::plain("who leads", (entry.make)(), 4);

@@ -53,6 +53,7 @@ fn assert_no_phantom(settings: &str, node: &str, stops: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_retired_instance_never_runs_again() {
     for protocol in ["Raft()", "Pbft()", "Gossip()"] {
         let load = "workload: Register(clients: 4, rate_per_second: 60)";

@@ -10,6 +10,8 @@ use faultlab::oracles::{Severity, State};
 use faultlab::sim::rng::mix;
 use faultlab::sim::{Address, Instant, Span, TraceLevel};
 
+use crate::share::share;
+
 /// Number of random fault schedules to run per protocol configuration.
 const MIXES: u64 = 40;
 /// Duration of each run.
@@ -126,11 +128,11 @@ fn broken(trial: &Trial) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn asynchronous_protocols_are_safe_in_every_mix() {
     let mut wrong = Vec::new();
     for setting in &SAFE {
-        for seed in 0..MIXES {
+        for seed in share(0..MIXES) {
             let scenario = mixed(setting, seed, &EXTRA_CLASSES);
             let found = broken(&play(&scenario, seed));
             if !found.is_empty() {
@@ -144,10 +146,10 @@ fn asynchronous_protocols_are_safe_in_every_mix() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_mix_runs_deterministically_without_panicking() {
     for setting in SAFE.iter().chain(&CONDITIONAL) {
-        for seed in 0..MIXES / 4 {
+        for seed in share(0..MIXES / 4) {
             let scenario = mixed(setting, seed, &UNSAFE_CLASSES);
             let digest = || {
                 let trial = play(&scenario, seed);
@@ -162,6 +164,7 @@ fn every_mix_runs_deterministically_without_panicking() {
 /// Checks that the random fault schedules are harsh enough: each deliberately unsafe configuration
 /// violates safety under some of them.
 #[test]
+#[ignore = "slow"]
 fn mixes_break_unsafe_configurations() {
     let broken_by = |protocol, nodes, mechanisms| {
         let setting = ProtocolConfig { protocol, nodes, mechanisms };

@@ -56,6 +56,7 @@ fn contained(chain: &Chain, by: &str) -> Option<bool> {
 /// A retry storm keeps the cluster overloaded after the load surge that triggered it has ended.
 /// Only mechanisms that remove the retry load let the cluster recover.
 #[test]
+#[ignore = "slow"]
 fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
     let storm = scenario("raft-v9-retry-storm");
     let cured = |change: fn(&mut Scenario)| {
@@ -75,12 +76,14 @@ fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn metastable_failure_is_traced_to_its_trigger() {
     let (chain, explanation) = explained(scenario("raft-v9-retry-storm"), 1, "metastable");
     assert_eq!(names(&chain), [1], "{explanation:#?}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn surge_does_not_change_regular_requests() {
     let calls = |scenario: &Scenario| {
         let mut calls = Vec::new();
@@ -102,6 +105,7 @@ fn surge_does_not_change_regular_requests() {
 /// The bulkhead gives peer messages their own queue, so an overloaded leader stays leader. The
 /// cause analysis must credit the bulkhead with containing the overload.
 #[test]
+#[ignore = "slow"]
 fn bulkhead_protects_the_leader_and_is_credited() {
     let (chain, explanation) = explained(scenario("overload-bulkhead"), 1, "overloaded");
     assert_eq!(names(&chain), [1], "{explanation:#?}");
@@ -109,6 +113,7 @@ fn bulkhead_protects_the_leader_and_is_credited() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn staged_rollout_stops_at_the_first_unhealthy_node() {
     let guarded = scenario("raft-s9-staged-rollout");
     let mut changed = Vec::new();

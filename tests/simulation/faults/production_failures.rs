@@ -60,6 +60,7 @@ fn written(records: &[Record], from: u64, to: u64) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_with_a_hung_disk_stays_leader_and_blocks_writes() {
     let hangs = "faults: [(id: \"f\", at: \"3s\", until: \"6s\", fault: FrozenDisk(node: Leader))]";
     for seed in 1..=5 {
@@ -88,6 +89,7 @@ fn watchdog_turns_a_hung_disk_into_a_crash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_disk_delays_requests_only_on_the_leader() {
     let slow = |node: &str| {
         let fault = format!("SlowDisk(node: {node}, by: \"300ms\")");
@@ -113,6 +115,7 @@ fn full_disk_causes_a_crash_loop_that_the_cluster_tolerates() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_waits_for_its_trigger_event() {
     let stop = |event: &str| {
         let fault = format!("After(event: {event}, lasts: \"1s\", fault: CrashStop(node: Leader))");
@@ -152,6 +155,7 @@ fn leader_and_target_includes_the_current_leader() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn asynchronous_replication_loses_writes_on_failover() {
     // Partition the primary. It keeps accepting writes until its lease expires, but cannot
     // replicate any of them.
@@ -170,6 +174,7 @@ fn asynchronous_replication_loses_writes_on_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn resumed_node_may_fire_timers_before_reading_its_inbox() {
     let naps = |inbox_first: bool| {
         let more = format!(
@@ -191,6 +196,7 @@ fn resumed_node_may_fire_timers_before_reading_its_inbox() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn partial_pre_vote_rollout_helps_only_on_the_partitioned_node() {
     // The closure `back` partitions n5 from 3 s to 5 s, and counts the leaders elected afterwards.
     // Without pre-vote, n5 rejoins with a higher term and forces the leader to step down.

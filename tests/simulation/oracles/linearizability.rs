@@ -207,7 +207,7 @@ fn history_until(history: &[Operation], event: EventId) -> Vec<Operation> {
 /// Our linearizability checker agrees with `porcupine-rs` on thousands of histories, including many
 /// linearizable and many non-linearizable ones.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn the_checker_agrees_with_porcupine() {
     let (mut held, mut violated, mut given_up) = (0, 0, 0);
     let mut histories = Vec::new();
@@ -239,6 +239,7 @@ fn the_checker_agrees_with_porcupine() {
 /// report a violation at the first response that makes the history non-linearizable, and the
 /// operations that it cites as evidence must suffice to prove the violation.
 #[test]
+#[ignore = "slow"]
 fn the_checker_agrees_with_trying_every_order() {
     let (mut held, mut violated) = (0, 0);
     for seed in 0..6_000 {
@@ -411,6 +412,7 @@ fn noise(record: &Record) -> Record {
 /// clone must not be affected by events that the original observes later, or by extra message
 /// records in the trace.
 #[test]
+#[ignore = "slow"]
 fn forked_oracle_set_gives_the_same_signals() {
     let mut heard: BTreeSet<&'static str> = BTreeSet::new();
     for seed in 0..60 {
@@ -450,6 +452,7 @@ fn forked_oracle_set_gives_the_same_signals() {
 /// For each finding, the "raised" and "cleared" signals must alternate, starting with "raised". The
 /// active findings must be exactly those that were raised and not yet cleared.
 #[test]
+#[ignore = "slow"]
 fn signals_come_in_pairs() {
     for seed in 100..160 {
         let mut rng = TestRng(seed << 32);

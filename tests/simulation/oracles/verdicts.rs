@@ -62,6 +62,7 @@ fn an_acknowledged_order_that_never_arrives_is_a_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn orders_are_delivered_despite_one_faulty_general() {
     for protocol in ["Generals()", r#"Generals(signatures: true, round: "300ms..600ms")"#] {
         let settings = format!("protocol: {protocol}, nodes: 4, {LOAD}");
@@ -79,6 +80,7 @@ fn orders_are_delivered_despite_one_faulty_general() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failure_detectors_meet_their_default_bounds() {
     let crash = r#"CrashStop(node: Node("n2"))"#;
     for (settings, property) in [
@@ -122,6 +124,7 @@ fn assert_isolation_is_reported(base: &Scenario, kind: &str, span: Span) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_isolated_gossip_node_is_reported() {
     for bound in [2, 6, 8] {
         let settings = format!(
@@ -139,7 +142,7 @@ fn an_isolated_gossip_node_is_reported() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn an_isolated_node_is_reported_in_the_default_gossip_scenario() {
     let text = builtin::find("gossip-steady").expect("it is built in");
     let base = read_scenario("steady", text).expect("it is valid");
@@ -149,6 +152,7 @@ fn an_isolated_node_is_reported_in_the_default_gossip_scenario() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_frequently_written_key_is_not_mistaken_for_isolation() {
     for (nodes, clients) in [(2, 6), (3, 2), (20, 2)] {
         let text = format!(
@@ -218,13 +222,14 @@ fn assert_monotonic_under_faults(protocols: &[&str], seeds: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_looser_bound_never_gives_a_worse_verdict() {
     let protocols = ["PhiAccrual()", "Swim()", "Gossip()", "QuorumStore()", "TwoPhaseCommit()"];
     assert_monotonic_under_faults(&protocols, 1);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn a_looser_bound_never_gives_a_worse_verdict_in_any_protocol() {
     let protocols = "Raft() Paxos() MultiPaxos() PrimaryBackup() QuorumStore() TwoPhaseCommit() \
                      ThreePhaseCommit() Pbft() Tendermint() HotStuff() Generals() Gossip() Swim() \

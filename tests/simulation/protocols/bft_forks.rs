@@ -52,6 +52,7 @@ fn play(protocol: &str, nodes: u16, network: &str, fault: &str, seed: u64) -> Ru
 }
 
 #[test]
+#[ignore = "slow"]
 fn fork_violates_agreement_and_identifies_the_byzantine_nodes() {
     for seed in 1..=4 {
         let lie = "Lie(nodes: Nodes([\"n1\", \"n2\"]), says: Contrary)";
@@ -63,6 +64,7 @@ fn fork_violates_agreement_and_identifies_the_byzantine_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn byzantine_denials_cause_no_message_loop() {
     for protocol in ["Tendermint", "HotStuff", "Pbft"] {
         let lie = "Lie(nodes: Nodes([\"n2\", \"n5\"]), says: Denial)";
@@ -79,6 +81,7 @@ fn forked_honest_replicas_cause_no_message_loop() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn progress_continues_after_f_consecutive_leaders_crash() {
     let stop = "CrashStop(node: Nodes([\"n1\", \"n2\", \"n3\", \"n4\"]))";
     for protocol in ["HotStuff", "Tendermint"] {

@@ -10,6 +10,8 @@ use faultlab::oracles::{State, Verdict};
 use faultlab::sim::rng::mix;
 use faultlab::sim::{Instant, TraceLevel};
 
+use crate::share::share;
+
 /// Number of seeds, and of random fault schedules, for each scenario in the fault tolerance matrix.
 const CELL_SEEDS: u64 = 12;
 
@@ -97,16 +99,15 @@ fn describe_violations(scenario: &Scenario, seed: u64, properties: &[&str]) -> O
 }
 
 fn check_random_schedules(protocol: &str, properties: &[&str], seeds: std::ops::Range<u64>) {
-    let all = seeds.end - seeds.start;
-    let found: Vec<String> = seeds
+    let found: Vec<String> = share(seeds)
         .filter_map(|seed| describe_violations(&random_scenario(protocol, seed), seed, properties))
         .collect();
     let shown = found.iter().take(5).cloned().collect::<Vec<_>>().join("\n");
-    assert!(found.is_empty(), "{} of {all} storms:\n{shown}", found.len());
+    assert!(found.is_empty(), "{} storms:\n{shown}", found.len());
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn tendermint_survives_faults_within_its_tolerance() {
     let properties =
         ["agreement", "validity", "linearizable", "accountability", "durable", "progress"];
@@ -114,6 +115,7 @@ fn tendermint_survives_faults_within_its_tolerance() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hotstuff_survives_faults_within_its_tolerance() {
     let properties = ["agreement", "validity", "linearizable", "durable", "progress"];
     check_random_schedules("HotStuff", &properties, 0..120);
@@ -123,11 +125,11 @@ fn hotstuff_survives_faults_within_its_tolerance() {
 /// checks its expected outcome. If a scenario's fault is tolerated, the test also injects it at
 /// other times and tries random faults of the same class. Those must be tolerated too.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn matrix_cells_are_as_expected_for_many_seeds() {
     let mut wrong = Vec::new();
     let ours = |cell: &Cell| matches!(cell.protocol, "tendermint" | "hotstuff");
-    for cell in cells().expect("they can be read").into_iter().filter(ours) {
+    for cell in share(cells().expect("they can be read").into_iter().filter(ours)) {
         for seed in 1..=CELL_SEEDS {
             if !judge(&cell.scenario, seed).as_expected {
                 wrong.push(format!("{} with seed {seed}", cell.name));
@@ -143,6 +145,7 @@ fn matrix_cells_are_as_expected_for_many_seeds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_free_runs_have_no_findings() {
     for protocol in ["Tendermint", "HotStuff"] {
         for nodes in [4, 5, 6, 7, 10, 13] {

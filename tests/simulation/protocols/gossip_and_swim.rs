@@ -31,7 +31,7 @@ fn assert_within(share: f64, found: f64, expected: f64, what: &str) {
 /// the time of the last delivery within 6%. The residue (the fraction of nodes never reached) is
 /// within 10% if it is large enough to measure with this few trials.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn rumour_residue_matches_published_results() {
     for variant in [["counts=feedback", "interest=counter"], ["counts=blind", "interest=coin"]] {
         let (found, published) = rows("rumour", 60, &[variant[0], variant[1]]);
@@ -63,6 +63,7 @@ fn rumour_residue_matches_published_results() {
 /// nodes never reached must then match the differential equation in Demers et al. (1987). The
 /// paper's table does not apply to this variant.
 #[test]
+#[ignore = "slow"]
 fn immediate_updates_match_the_differential_equation() {
     let (found, published) = rows("rumour", 60, &["knows=now", "k=1;2;3"]);
     assert_eq!(published, None, "the table is of the other reading");
@@ -75,6 +76,7 @@ fn immediate_updates_match_the_differential_equation() {
 /// Anti-entropy reaches all n nodes. The push variant needs slightly more than log2 n + ln n gossip
 /// cycles. Pull needs fewer, and push-pull about half as many as push.
 #[test]
+#[ignore = "slow"]
 fn anti_entropy_converges_in_logarithmic_time() {
     for (way, expected) in
         [("way=push", [12.2, 18.2]), ("way=pull", [9.5, 13.7]), ("way=push-pull", [6.6, 9.2])]
@@ -94,6 +96,7 @@ fn anti_entropy_converges_in_logarithmic_time() {
 /// The mean time until SWIM first detects a crash matches the exact formula, which tends to e/(e-1)
 /// protocol periods.
 #[test]
+#[ignore = "slow"]
 fn crash_detection_time_matches_the_formula() {
     let (found, published) = rows("swim", 1_200, &["periods=1"]);
     let published = published.expect("it is a formula");
@@ -109,6 +112,7 @@ fn crash_detection_time_matches_the_formula() {
 /// If a member is falsely suspected shortly before it crashes, the experiment must not count that
 /// suspicion as the detection of the crash.
 #[test]
+#[ignore = "slow"]
 fn earlier_false_suspicion_does_not_count_as_detection() {
     let (found, published) = rows("swim", 400, &["members=10", "loss=0.3", "helpers=0"]);
     let expected = number(&published.expect("it is a formula")[0], "first_detection");
@@ -117,6 +121,7 @@ fn earlier_false_suspicion_does_not_count_as_detection() {
 
 /// With round-robin probing of a shuffled list, every member is probed within two rounds.
 #[test]
+#[ignore = "slow"]
 fn round_robin_probing_detects_within_two_rounds() {
     let (found, _) = rows("swim", 400, &["members=6", "order=turn", "periods=7"]);
     assert!(number(&found[0], "first_detection") < 2.0, "{found:?}");
@@ -124,6 +129,7 @@ fn round_robin_probing_detects_within_two_rounds() {
 
 /// The number of messages per member does not grow with the group.
 #[test]
+#[ignore = "slow"]
 fn the_load_of_a_member_is_constant() {
     let (found, _) = rows("swim", 12, &["members=8;32;128;256", "periods=20"]);
     for row in &found {
@@ -135,7 +141,7 @@ fn the_load_of_a_member_is_constant() {
 /// With 5% message loss, each additional helper for SWIM's indirect probes makes it about 5.4 times
 /// less likely that a probe of a live member goes unanswered.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn indirect_probes_reduce_false_suspicions() {
     let settings = ["members=50", "helpers=0;1;2", "loss=0.05", "periods=40"];
     let (found, _) = rows("swim", 80, &settings);
@@ -174,6 +180,7 @@ fn is_violated(scenario: &Scenario, seed: u64, property: &str) -> bool {
 /// less, but not to zero. A node that pauses for longer than the suspicion timeout is still
 /// declared dead.
 #[test]
+#[ignore = "slow"]
 fn suspicion_reduces_false_deaths_of_slow_nodes() {
     let pauses = |lasts: &str| {
         let pause = |k: u64| {
@@ -200,6 +207,7 @@ fn suspicion_reduces_false_deaths_of_slow_nodes() {
 /// even if the partition drops all gossip about a suspicion, because the suspecting node probes the
 /// suspect again before the timeout.
 #[test]
+#[ignore = "slow"]
 fn partition_shorter_than_the_suspicion_timeout_causes_no_false_death() {
     let cut = "(id: \"cut\", at: \"3s\", until: \"4s\", fault: Partition(kind: Complete, isolate: \
                Nodes([\"n1\", \"n2\", \"n3\"])))";

@@ -113,6 +113,7 @@ fn graph(random: &mut Random) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_request_ends_and_frees_its_workers_and_connections() {
     let mut still_busy = 0;
     for seed in 0..GRAPHS {

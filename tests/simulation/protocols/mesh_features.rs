@@ -143,6 +143,7 @@ fn chain(rate: u32, call: &str, db: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_instance_fails_its_share_at_once_unless_refusals_are_retried() {
     let kill = [r#"at: "1s", fault: Kill(node: Node("db.2"))"#];
     let db = r#"replicas: 3, service_time: "10ms", health_check: (interval: "1h")"#;
@@ -156,6 +157,7 @@ fn a_killed_instance_fails_its_share_at_once_unless_refusals_are_retried() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn independent_errors_multiply_with_attempts_and_add_up_along_a_chain() {
     let errors = [r#"at: "0s", fault: Errors(node: Node("db"), rate: 0.5)"#];
     let retried = run(&chain(1_000, "attempts: 3, retry_on: [Error]", ""), &errors, 30);
@@ -172,12 +174,14 @@ fn independent_errors_multiply_with_attempts_and_add_up_along_a_chain() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_gray_fault_applies_to_calls_between_services() {
     let gray = [r#"at: "0s", fault: Gray(node: Node("db"), rate: 0.5)"#];
     assert_near(run(&chain(500, r#"timeout: "10ms""#, ""), &gray, 10).failed(ALWAYS), 0.5);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_retry_budget_below_one_percent_is_not_rounded_down() {
     let run = run(&chain(1_000, "attempts: 2, retry_budget: 0.005", "error_rate: 1.0"), &[], 20);
     // Calls to `db` (n2) minus calls to `api` (n1) is the number of retries. The budget allows 0.5%
@@ -186,6 +190,7 @@ fn a_retry_budget_below_one_percent_is_not_rounded_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn service_times_have_the_given_percentiles() {
     let db = r#"workers: 10000, service_time: (p50: "20ms", p99: "150ms")"#;
     let run = run(&chain(2_000, "", db), &[], 20);
@@ -196,6 +201,7 @@ fn service_times_have_the_given_percentiles() {
 /// By Little's law, 10 connections that are each held for 0.27 s complete 37 queries per second.
 /// The remaining queries must time out waiting for a connection, never after they have one.
 #[test]
+#[ignore = "slow"]
 fn a_pool_timeout_leaves_a_query_that_has_a_connection_alone() {
     let db = r#"service_time: (p50: "270ms", p99: "270ms")"#;
     let run = run(&chain(50, r#"pool: 10, pool_timeout: "1s", timeout: "1s""#, db), &[], 400);
@@ -208,6 +214,7 @@ fn a_pool_timeout_leaves_a_query_that_has_a_connection_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_deadline_bounds_all_attempts_and_the_calls_below_it() {
     let graph = |deadline: &str| {
         format!(
@@ -233,6 +240,7 @@ fn a_deadline_bounds_all_attempts_and_the_calls_below_it() {
 /// A 20 s pause leaves 1,600 requests in the queue. The service handles 100 per second while 80
 /// more arrive, so this backlog shrinks by only 20 per second unless expired requests are dropped.
 #[test]
+#[ignore = "slow"]
 fn expired_requests_are_dropped_so_a_backlog_ends_with_its_cause() {
     let graph = |call: &str| {
         format!(
@@ -248,6 +256,7 @@ fn expired_requests_are_dropped_so_a_backlog_ends_with_its_cause() {
 
 /// The expected maximum of n exponential service times is their mean times the nth harmonic number.
 #[test]
+#[ignore = "slow"]
 fn parallel_calls_take_as_long_as_the_slowest() {
     let db = r#"workers: 10000, service_time: "30ms""#;
     let harmonic: f64 = (1..=20).map(|k| 1.0 / f64::from(k)).sum();
@@ -265,6 +274,7 @@ fn parallel_calls_take_as_long_as_the_slowest() {
 /// With exponential service times, a fraction e^(−delay / mean) of calls lasts longer than the
 /// hedging delay. Those calls get a second attempt, which halves their expected remaining wait.
 #[test]
+#[ignore = "slow"]
 fn hedging_cuts_the_tail_and_adds_load() {
     let db = r#"replicas: 2, workers: 10000, service_time: "100ms""#;
     let (run, hedged) = (run(&chain(500, r#"hedge: "100ms""#, db), &[], 30), (-1.0_f64).exp());
@@ -273,6 +283,7 @@ fn hedging_cuts_the_tail_and_adds_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fallback_takes_the_failed_calls_and_gives_complete_responses() {
     let graph = r#""users": (rate: "1000/s", depends_on: ["api"]),
         "api": (depends_on: {"cache": (fallback: "db"), "db": (per_request: 0)}),
@@ -284,6 +295,7 @@ fn a_fallback_takes_the_failed_calls_and_gives_complete_responses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_liveness_probe_ends_a_hang_after_its_threshold_and_the_start_up_time() {
     let db =
         r#"startup: "7s", liveness: (interval: "4s", failure_threshold: 2, initial_delay: "7s")"#;
@@ -322,6 +334,7 @@ fn shortest_queue_response_time() -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_balancing_is_four_mm1_queues_and_least_request_joins_the_shortest() {
     let millis = |balancer: &str| {
         let graph = format!(
@@ -351,6 +364,7 @@ fn last_backlog(run: &Run) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backlog_grows_by_the_excess_rate_while_producers_see_no_error() {
     let consumer = r#"workers: 4, service_time: (p50: "100ms", p99: "100ms")"#;
     let run = run(&queue(100, "", consumer), &[], 100);
@@ -361,6 +375,7 @@ fn a_backlog_grows_by_the_excess_rate_while_producers_see_no_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_messages_are_redelivered_until_they_are_dead_lettered() {
     let settings = r#"visibility_timeout: "100ms", max_deliveries: 3"#;
     // The consumer needs only one worker, because a failed message does not hold a worker while it
@@ -371,6 +386,7 @@ fn failed_messages_are_redelivered_until_they_are_dead_lettered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_accepted_message_is_lost_while_the_queue_or_its_consumer_is_down() {
     let faults = [
         r#"at: "2s", fault: Kill(node: Node("consumer"), down: "10s")"#,
@@ -386,6 +402,7 @@ fn no_accepted_message_is_lost_while_the_queue_or_its_consumer_is_down() {
 /// that to 30. The autoscaler aims for 4 busy workers per instance, so it must scale from 3
 /// instances to 8.
 #[test]
+#[ignore = "slow"]
 fn the_autoscaler_follows_the_utilisation_after_its_delays() {
     let db = r#"replicas: 3, workers: 20, service_time: "100ms", startup: "4s",
         autoscale: (max_replicas: 12, target: 0.2, interval: "10s", delay: "20s",
@@ -402,6 +419,7 @@ fn the_autoscaler_follows_the_utilisation_after_its_delays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cycle_must_end_and_is_followed_a_geometric_number_of_times() {
     let graph = |back: &str| {
         format!(
@@ -417,6 +435,7 @@ fn a_cycle_must_end_and_is_followed_a_geometric_number_of_times() {
 
 /// By Little's law, 10 connections that are held for 0.5 s serve 20 requests a second.
 #[test]
+#[ignore = "slow"]
 fn a_held_connection_is_busy_for_the_whole_request() {
     let graph = |hold: bool| {
         format!(
@@ -490,6 +509,7 @@ fn the_digest_differs_with_the_outcomes_and_older_replays_still_verify() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failover_strands_the_writes_since_the_last_fetch() {
     let services = r#"
         "users": (rate: "1000/s", depends_on: ["app"]),
@@ -511,6 +531,7 @@ fn a_failover_strands_the_writes_since_the_last_fetch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lease_hides_an_outage_of_its_source_until_it_expires() {
     let services = r#"
         "users": (rate: "200/s", depends_on: ["store"]),
@@ -526,6 +547,7 @@ fn a_lease_hides_an_outage_of_its_source_until_it_expires() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bad_update_survives_a_restart_and_a_staged_rollout_stops_at_the_canaries() {
     let services = |stages| {
         format!(

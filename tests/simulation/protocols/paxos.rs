@@ -24,6 +24,7 @@ fn scenarios() -> Vec<(&'static str, Scenario)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenarios_meet_their_expectations() {
     let mut wrong = Vec::new();
     for (name, scenario) in scenarios() {
@@ -44,6 +45,7 @@ fn scenarios_meet_their_expectations() {
 /// If a built-in scenario expects Paxos to tolerate a class of fault, Paxos must also tolerate
 /// random schedules of faults of that class.
 #[test]
+#[ignore = "slow"]
 fn random_faults_of_tolerated_classes_are_survived() {
     let trials = Trials { count: SEEDS, seed: 1, threads: 2 };
     let mut wrong = Vec::new();

@@ -8,6 +8,8 @@ use faultlab::lab::{Scenario, read_scenario};
 use faultlab::oracles::State;
 use faultlab::sim::rng::{Identity, KeyedRng, Purpose};
 
+use crate::share::share;
+
 fn scenario(nodes: u16, rest: &str) -> Scenario {
     let text = format!("(title: \"sweep\", protocol: Pbft(), nodes: {nodes}, {rest})");
     read_scenario("sweep", &text).unwrap_or_else(|report| panic!("{report}"))
@@ -37,6 +39,7 @@ fn seeds(default: u64) -> u64 {
 
 /// Runs PBFT without faults at cluster sizes that tolerate f = 0 to 4 Byzantine replicas.
 #[test]
+#[ignore = "slow"]
 fn fault_free_runs_meet_all_expectations() {
     let steady = "expect: [Held(\"available\"), Held(\"on time\"), Held(\"false suspicion\")], \
                   until: \"6s\"";
@@ -47,6 +50,7 @@ fn fault_free_runs_meet_all_expectations() {
 
 /// Every PBFT scenario in the fault tolerance matrix has its expected outcome, over many seeds.
 #[test]
+#[ignore = "slow"]
 fn matrix_cells_have_their_expected_outcomes() {
     for cell in cells().expect("they can be read").iter().filter(|cell| cell.protocol == "pbft") {
         let wanted = match cell.demand() {
@@ -140,9 +144,9 @@ fn random_scenario(seed: u64) -> Scenario {
 
 /// Up to f replicas misbehave, together or in sequence, on an unreliable network.
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn f_faulty_replicas_violate_neither_safety_nor_progress() {
-    for seed in 0..seeds(60) {
+    for seed in share(0..seeds(60)) {
         assert_verdict_for_seeds(&random_scenario(seed), std::iter::once(seed), State::Held);
     }
 }

@@ -62,6 +62,7 @@ fn commits(scenario: &Scenario, running: usize) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_commits_with_exactly_the_quorum_and_not_with_one_node_fewer() {
     let mut wrong = Vec::new();
     for (protocol, fewest) in PROTOCOLS {

@@ -34,6 +34,7 @@ fn nodes(numbers: &[u16]) -> Vec<Address> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn membership_changes_complete_despite_a_partition_or_crash() {
     for seed in 1..=10 {
         let session = run_builtin("raft-members-partition", seed);
@@ -53,6 +54,7 @@ fn run_random_schedules(how: u64, trials: u64) -> Row {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_membership_change_methods_survive_random_faults() {
     for (how, trials) in [(1, 30), (2, 20)] {
         let row = run_random_schedules(how, trials);
@@ -63,6 +65,7 @@ fn both_membership_change_methods_survive_random_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_faults_find_the_published_membership_change_bug() {
     let row = run_random_schedules(3, 60);
     assert!(row.number("breached") > Some(0.0), "{row:?}");
@@ -77,6 +80,7 @@ fn explained(session: &Session) -> Chain {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commit_before_change_or_joint_consensus_prevents_disjoint_majorities() {
     let session = run_builtin("raft-members-two-majorities", 1);
     for switch in ["commit_before_change", "joint_consensus"] {
@@ -113,6 +117,7 @@ fn pre_vote_or_check_quorum_stops_disruption_by_a_removed_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn double_bootstrap_is_traced_to_one_fault() {
     let session = run_builtin("raft-members-two-clusters", 1);
     let chain = explained(&session);

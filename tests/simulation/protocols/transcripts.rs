@@ -1,7 +1,7 @@
 //! Golden transcript tests. Each script in `tests/transcripts/PROTOCOL` lists commands, the nodes'
 //! reactions, and any violations (`VIOLATED`) found by the protocol's safety oracles.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --test simulation transcripts` regenerates the transcripts.
+//! `UPDATE_GOLDENFILES=1 cargo slow transcripts` regenerates the transcripts.
 //! Review the diff before committing it. The commands are listed in `transcripts/script.rs`.
 //!
 //! To add a protocol, implement `Scriptable` in `transcripts/protocol_adapters.rs`, add a line to

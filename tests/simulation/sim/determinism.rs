@@ -52,6 +52,7 @@ fn records_of(scenario: &Scenario, seed: u64) -> (Vec<Record>, u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_same_seed_gives_the_same_records_and_another_seed_others() {
     for seed in 0..12 {
         let scenario = with_random_faults(seed);
@@ -78,6 +79,7 @@ fn planned_switch_equals_a_user_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn session_and_trial_give_the_same_run_and_findings() {
     for seed in 0..6 {
         let scenario = with_random_faults(seed);
@@ -102,6 +104,7 @@ fn session_and_trial_give_the_same_run_and_findings() {
 /// most messages. Cloning the world must not change the run either. In tests, each clone also
 /// checks that no message or timer has leaked.
 #[test]
+#[ignore = "slow"]
 fn tracing_and_cloning_do_not_change_a_run() {
     for cell in cells().expect("they can be read") {
         let end = cell.scenario.until.0;
@@ -119,6 +122,7 @@ fn tracing_and_cloning_do_not_change_a_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seek_restores_the_earlier_state() {
     let mut session = Session::new(with_random_faults(3), 3);
     let mut seen = Vec::new();
@@ -231,7 +235,7 @@ fn seek_finds_milestones_in_both_directions() {
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn evicted_records_are_regenerated() {
     let mut session = Session::new(steady(), 4);
     session.advance_to(Instant(320_000_000), u64::MAX);

@@ -252,6 +252,7 @@ fn load_shedding_switch_works_at_runtime_and_needs_a_service_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn congested_network_drops_excess_messages() {
     let (mut world, mut sink) = new_world(1 << 19, |_| {});
     run(&mut world, &mut sink, 1);

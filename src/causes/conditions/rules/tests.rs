@@ -64,6 +64,7 @@ fn heartbeats_keep_a_deaf_leader_but_not_a_partitioned_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_view_or_round_is_charged_to_its_own_leader() {
     for protocol in ["HotStuff()", "Tendermint()"] {
         let cluster = format!("protocol: {protocol}, nodes: 4");
@@ -90,6 +91,7 @@ fn equal_election_timeouts_split_the_vote() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_delay_is_measured_on_the_slow_link_only() {
     let fault = r#"SlowLink(from: Node("n1"), to: Node("n2"), by: "80ms")"#;
     let conditions = logged(messages::Messages::new, "protocol: Pbft(), nodes: 4", fault);
@@ -102,6 +104,7 @@ fn a_delay_is_measured_on_the_slow_link_only() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_conflicting_messages_are_equivocation() {
     let equivocates = |fault| {
         let rule = |_: &Scenario| altered_data::Tampering::default();

@@ -9,6 +9,7 @@ use crate::causes::{CauseAnalysis, episodes};
 use crate::cli::explain_run::ExplainedChain;
 use crate::lab::Session;
 use crate::oracles::Severity;
+use crate::share::share;
 use crate::tui::app::sweep::{all_variants, play_keys};
 
 /// Maximum number of failures of one run that are explained.
@@ -47,30 +48,31 @@ fn sweep_keys(other: u16) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_claim_about_a_few_random_schedules_is_refuted() {
     sweep_schedules(0..36);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn no_claim_about_the_first_thousand_random_schedules_is_refuted() {
-    sweep_schedules(0..1_000);
+    sweep_schedules(share(0..1_000));
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn no_claim_about_the_second_thousand_random_schedules_is_refuted() {
-    sweep_schedules(1_000..2_000);
+    sweep_schedules(share(1_000..2_000));
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn no_claim_about_a_fault_on_the_leader_is_refuted() {
     sweep_keys(0);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn no_claim_about_a_fault_on_a_follower_is_refuted() {
     sweep_keys(1);
 }

@@ -205,6 +205,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn built_in_scenarios_have_no_warnings() {
         for (name, text) in builtin::SCENARIOS.iter().chain([&("start", builtin::START)]) {
             let scenario = read_scenario(name, text).expect("built-in scenarios are valid");

@@ -83,6 +83,7 @@ fn suspects(seen: &Seen, node: Address, subject: Address) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn phi_is_over_the_threshold_exactly_when_its_observer_suspects() {
     sweep("phi-accrual-steady", |seen| {
         let Body::Curve(curve) = &seen.diagram.body else { panic!("not a curve") };
@@ -101,6 +102,7 @@ fn phi_is_over_the_threshold_exactly_when_its_observer_suspects() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_member_that_has_declared_another_dead_is_marked() {
     sweep("swim-steady", |seen| {
         let Body::Marks(marks) = &seen.diagram.body else { panic!("no marks") };
@@ -119,6 +121,7 @@ fn a_member_that_has_declared_another_dead_is_marked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_gossip_caption_counts_the_nodes_that_stored_the_update() {
     sweep("gossip-steady", |seen| {
         let newest = |node: &Address| {
@@ -139,6 +142,7 @@ fn the_gossip_caption_counts_the_nodes_that_stored_the_update() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn majority_quorums_have_their_size_and_overlap() {
     sweep("quorum-store-steady", |seen| {
         let Body::Table(table) = &seen.diagram.body else { panic!("not a table") };
@@ -170,6 +174,7 @@ fn a_paxos_value_is_shown_as_chosen_by_the_nodes_that_decided_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_slot_is_shown_as_chosen_before_it_is_decided() {
     sweep("multi-paxos-steady", |seen| {
         for (node, cells) in seen.rows() {
@@ -182,6 +187,7 @@ fn no_slot_is_shown_as_chosen_before_it_is_decided() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pbft_replica_has_a_quorum_of_commits_for_what_it_executed() {
     sweep("pbft-steady", |seen| {
         let executors = seen.rows().filter(|(node, cells)| {
@@ -197,6 +203,7 @@ fn a_pbft_replica_has_a_quorum_of_commits_for_what_it_executed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_validator_is_done_only_with_a_quorum_of_precommits() {
     sweep("tendermint-steady", |seen| {
         let done =
@@ -206,6 +213,7 @@ fn a_validator_is_done_only_with_a_quorum_of_precommits() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hotstuff_replica_votes_in_a_later_phase_only_after_a_certificate() {
     sweep("hotstuff-steady", |seen| {
         let leader = seen.rows().find(|(_, cells)| matches!(cells[0], Cell::Votes { .. }));
@@ -216,6 +224,7 @@ fn a_hotstuff_replica_votes_in_a_later_phase_only_after_a_certificate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_participant_that_reported_a_vote_and_no_outcome_holds_a_lock() {
     for name in ["two-phase-commit-steady", "three-phase-commit-steady"] {
         sweep(name, |seen| {
@@ -240,6 +249,7 @@ fn a_participant_that_reported_a_vote_and_no_outcome_holds_a_lock() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_primary_has_a_lease_and_its_token_is_its_epoch() {
     sweep("primary-backup-steady", |seen| {
         let holders = seen.rows().filter(|(_, cells)| matches!(cells[0], Cell::Remaining(_)));
@@ -254,6 +264,7 @@ fn only_a_primary_has_a_lease_and_its_token_is_its_epoch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lieutenant_decides_what_most_of_its_row_says() {
     sweep("generals-steady", |seen| {
         let decided = seen.rows().skip(1).filter(|(node, cells)| {

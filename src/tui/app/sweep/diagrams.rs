@@ -17,6 +17,7 @@ impl Run<'_> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_diagram_is_shown_whole_at_every_size() {
     let mut tally = Tally::default();
     for (name, digit) in SCENARIOS.iter().flat_map(|name| ['0', '1', '6', '8'].map(|it| (name, it)))
@@ -46,6 +47,7 @@ fn every_diagram_is_shown_whole_at_every_size() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_election_takes_about_ten_steps_and_each_is_told() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
@@ -72,6 +74,7 @@ fn an_election_takes_about_ten_steps_and_each_is_told() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn going_to_a_time_works_in_both_directions() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);

@@ -18,6 +18,7 @@ use crate::faults::{FAULTS, Variant};
 use crate::lab::assessment::Assessment;
 use crate::lab::scenario::builtin;
 use crate::lab::{Seek, Session, read_scenario};
+use crate::share::share;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Span};
 use crate::tui::input::action::{self, Action};
@@ -216,9 +217,7 @@ pub(crate) fn play_keys(
     visit: &mut dyn FnMut(&str, &Session),
 ) {
     let mut tally = Tally::default();
-    for (name, variant) in
-        SCENARIOS.iter().flat_map(|name| variants.iter().map(move |it| (name, it)))
-    {
+    for (name, variant) in share(in_every_protocol(variants)) {
         let mut run = Run::open(name, 1, &mut tally);
         if run.inject(variant, other) {
             run.advance(WAITS[0].iter().sum());
@@ -229,16 +228,18 @@ pub(crate) fn play_keys(
     }
 }
 
-fn sweep(variants: &[&'static Variant], others: &[u16], asks_why: bool) {
+fn in_every_protocol(
+    variants: &[&'static Variant],
+) -> impl Iterator<Item = (&'static str, &'static Variant)> {
+    SCENARIOS.into_iter().flat_map(|name| variants.iter().map(move |variant| (name, *variant)))
+}
+
+fn sweep(runs: impl Iterator<Item = (&'static str, &'static Variant)>, other: u16, asks_why: bool) {
     let mut tally = Tally::default();
-    for name in SCENARIOS {
-        for (variant, other) in
-            variants.iter().flat_map(|it| others.iter().map(move |other| (it, other)))
-        {
-            let mut run = Run::open(name, 1, &mut tally);
-            if run.inject(variant, *other) {
-                run.follow(asks_why);
-            }
+    for (name, variant) in runs {
+        let mut run = Run::open(name, 1, &mut tally);
+        if run.inject(variant, other) {
+            run.follow(asks_why);
         }
     }
     tally.assert_clean();
@@ -253,6 +254,7 @@ pub(crate) fn all_variants() -> Vec<&'static Variant> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_healthy_run_is_assessed_as_healthy() {
     let mut tally = Tally::default();
     for name in SCENARIOS {
@@ -263,33 +265,34 @@ fn a_healthy_run_is_assessed_as_healthy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_keys_are_assessed_truthfully() {
-    sweep(&default_variants(), &[0], false);
+    sweep(in_every_protocol(&default_variants()), 0, false);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn explanations_of_default_keys_agree_with_the_assessment() {
-    sweep(&default_variants(), &[0], true);
+    sweep(share(in_every_protocol(&default_variants())), 0, true);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_fault_on_the_leader_is_assessed_truthfully() {
-    sweep(&all_variants(), &[0], false);
+    sweep(share(in_every_protocol(&all_variants())), 0, false);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_fault_on_a_follower_is_assessed_truthfully() {
-    sweep(&all_variants(), &[1], false);
+    sweep(share(in_every_protocol(&all_variants())), 1, false);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn random_pairs_of_faults_are_assessed_truthfully() {
     let (variants, mut tally) = (all_variants(), Tally::default());
-    for seed in 0..700 {
+    for seed in share(0..700) {
         let draw = |purpose: u64, below: usize| (mix(mix(seed) ^ purpose) % below as u64) as usize;
         let mut run =
             Run::open(SCENARIOS[(seed % SCENARIOS.len() as u64) as usize], seed, &mut tally);

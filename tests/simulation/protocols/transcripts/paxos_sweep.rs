@@ -296,6 +296,7 @@ fn single_decree_paxos_is_safe_under_random_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn multi_paxos_is_safe_under_random_faults() {
     sweep::<MultiPaxos>();
 }

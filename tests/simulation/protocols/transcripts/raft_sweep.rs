@@ -230,6 +230,7 @@ fn play(seed: u64) -> (RandomRun, Vec<u64>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn raft_is_safe_under_random_faults_and_recovers() {
     let (mut answers, mut decided) = (0, 0);
     for seed in 0..SEEDS {
