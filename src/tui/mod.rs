@@ -1,15 +1,13 @@
-//! The terminal UI: keys become actions, actions update the state, and the state is drawn.
+//! The terminal UI: keys become commands, commands update the state, and the state is drawn.
 //!
-//! Data flows one way. A key or mouse event is mapped to an `Action`, and `app::update` applies it
-//! to the `State`, which owns the `Session`. `app::draw` draws the state without modifying it.
-//! `terminal` contains the event loop and is the only module that reads the clock.
+//! Data flows one way. The keymap turns a key into a command, and `app` applies it to the screen in
+//! front or to the `State`, which owns the `Session`. `app::draw` draws the state without modifying
+//! it. `terminal` contains the event loop and is the only module that reads the clock.
 //!
 //! Non-goals: file I/O and argument parsing, which the caller of `run` handles. Input reaches the
 //! simulation only through `Session::apply` and `Session::seek`.
 //!
-//! To add an action, add an `Action` variant, its entry in `ACTIONS`, a match arm in `app` or
-//! `lab`, and a key in `assets/keys.ron`. Help, the palette and the footer list it automatically.
-//! To add a pane, add a file in `views` and an entry in `VIEWS`.
+//! CONTRIBUTING.md says how to add a screen or a command.
 
 pub mod app;
 pub mod boards;
@@ -24,7 +22,6 @@ pub mod lesson;
 pub(crate) mod oncall;
 pub mod overlays;
 pub mod overview;
-pub(crate) mod practice;
 pub mod screen_context;
 pub mod talk;
 #[cfg(feature = "terminal")]

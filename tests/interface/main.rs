@@ -54,6 +54,7 @@ mod tui {
     mod explanation;
     mod home_and_taxonomy;
     mod incident;
+    mod keys;
     mod lesson_screen;
     mod outage_labels;
     mod overview;

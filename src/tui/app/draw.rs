@@ -5,23 +5,24 @@ use ratatui::layout::{Margin, Position, Rect};
 use ratatui::style::{Color, Style};
 use unicode_width::UnicodeWidthStr;
 
-use super::controllers::practice;
 use super::state::{Overlay, State};
 use crate::talks::audience_votes;
 use crate::tui::input::action::{ACTIONS, Action, Entry};
-use crate::tui::lab::{Lab, Menu, choose_overview};
+use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
+use crate::tui::screen_context::screen::Offer;
 use crate::tui::screen_context::{OpenScreen, key_hints, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::drawing::{clear_area, draw_centred_box, put, put_measured};
-use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top, wrapped};
+use crate::tui::widgets::drawing::{clear_area, put, put_measured};
+use crate::tui::widgets::menu;
+use crate::tui::widgets::paragraphs::{Prose, split_top, wrapped};
 use crate::tui::widgets::styled_row::clip;
-use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::theme::{StyleRole, Theme};
 use crate::tui::{boards, home, incident, lesson, overview, views};
 
 /// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
@@ -35,7 +36,7 @@ const CLASS_BAR_HEIGHT_MIN: u16 = 24;
 pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     let mut drawn = Drawn::default();
     if pane_layout::too_small(area) {
-        views::too_small(&state.theme, area, buf);
+        draw_too_small(&state.theme, area, buf);
         return drawn;
     }
     if state.show.as_ref().is_some_and(|show| show.is_blank) {
@@ -53,15 +54,13 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     // Full-screen pages such as the home screen use every row except the footer's. A status message
     // is drawn on top of the page.
     let page = Rect { height: area.height - status_rows.min(1), ..area };
-    match (&state.over, state.place, &state.lab) {
+    match (state.base_overlay(), state.place, &state.lab) {
         (Some(Overlay::Board(board)), ..) => {
             boards::draw(&state.context(), board, page, buf, &mut drawn);
             draw_status_message(state, bottom, buf);
             draw_footer(state, bottom, buf);
         }
-        _ if let Some(practice) = practice::shown(state) => {
-            practice.draw((&state.theme, state.context().toast), area, buf, &mut drawn);
-        }
+        (_, OpenScreen::Lab, None) if state.screen().is_some() => {}
         (_, OpenScreen::Lab, Some(lab)) => match lab
             .guide
             .as_deref()
@@ -103,9 +102,23 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
             draw_footer(state, bottom, buf);
         }
     }
+    if let Some(screen) = state.screen().filter(|_| !is_board(state)) {
+        screen.draw(&state.context(), area, buf, &mut drawn);
+    }
     draw_overlay(state, area, buf, &mut drawn);
     state.theme.finish(area, buf);
     drawn
+}
+
+fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
+    // No other key works now.
+    let hint = clip("Ctrl-c quits", area.width.into());
+    put(buf, area, area.height / 2 + 1, &hint, theme.ink(StyleRole::Muted));
+    views::too_small(theme, area, buf);
+}
+
+fn is_board(state: &State) -> bool {
+    matches!(state.base_overlay(), Some(Overlay::Board(_)))
 }
 
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
@@ -179,7 +192,7 @@ fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
 fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     let rows = area.height.saturating_sub(1).max(1);
-    let is_page = state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Board(_)));
+    let is_page = state.place == OpenScreen::Home || is_board(state);
     let message = match (&state.toast, &state.lab) {
         (Some(toast), _) => Some((toast.text.as_str(), StyleRole::Accent)),
         (None, Some(lab)) if !is_page => Some((lab.news.text.as_str(), lab.news.ink)),
@@ -232,14 +245,15 @@ pub fn footer(state: &State) -> Vec<(String, &'static str)> {
 
 /// Returns the footer's key hints for the current screen, as (key, label).
 pub(crate) fn footer_hints(state: &State) -> Vec<(String, &'static str)> {
-    if let Some(Overlay::Board(board)) = &state.over {
-        let keys = [("↑↓←→", "move"), ("Enter", board.enter()), ("Esc", "back")];
-        let keys = keys.into_iter().chain(board.key_hints());
-        return keys.map(|(key, label)| (key.to_owned(), label)).collect();
+    let context = state.context();
+    if let Some(front) = context.front {
+        let offers = front.offers(&context).into_iter().chain([Offer::of(Action::Help, "help")]);
+        let hints = offers.map(|offer| (state.keymap.hint(&offer.commands), offer.label));
+        return hints.filter(|(keys, _)| !keys.is_empty()).collect();
     }
     if state.place == OpenScreen::Home {
         let key = |(action, label)| (state.keymap.key(action), label);
-        return home::footer_actions(&state.home, &state.context()).into_iter().map(key).collect();
+        return home::footer_actions(&state.home, &context).into_iter().map(key).collect();
     }
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     if lesson.is_some_and(|lesson| lesson.leads() && lesson.waits()) {
@@ -331,35 +345,11 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             draw_at_bottom(state, prose, area, buf);
         }
         Prompt::Branch { .. } | Prompt::Other { .. } => {
-            draw_choices(state, prompt, area, buf, drawn);
+            let Some((title, items, selected)) = prompt.list() else { return };
+            let rows = menu::draw(theme, (title, &items, selected), area, buf);
+            *drawn = Drawn { rows, ..Drawn::default() };
         }
     }
-}
-
-/// Draws a prompt that offers a list, in a box at the centre of `area`.
-fn draw_choices(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let theme = &state.theme;
-    let Some((title, items, selected)) = prompt.list() else { return };
-    let title = match (prompt, state.lab.as_ref().map(|lab| lab.menu)) {
-        (Prompt::Branch { .. }, Some(Menu::Protocols)) => " Replace this run with … ",
-        (Prompt::Branch { .. }, Some(Menu::KeepFaults(_))) => " Keep the faults? ",
-        _ => title,
-    };
-    let height = (items.len() as u16).saturating_add(2).min(area.height);
-    let inner = draw_centred_box(theme, area, 80, height, title, buf);
-    *drawn = Drawn::default();
-    let room = usize::from(inner.height);
-    let room = (room - usize::from(items.len() > room)).min(items.len());
-    let first = first_visible(selected, items.len(), room);
-    let shown = items.iter().enumerate().skip(first).take(room);
-    for (row, (place, item)) in (0..).zip(shown) {
-        let style = if place == selected { StyleRole::Selection } else { StyleRole::Text };
-        let item = theme.tell(item);
-        put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(style));
-        drawn.rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
-    }
-    let hidden = scroll_hint(first, items.len() - first - room);
-    put(buf, inner, room as u16, &hidden, theme.ink(StyleRole::Muted));
 }
 
 /// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
@@ -375,7 +365,7 @@ pub fn aloud(state: &State) -> String {
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     let text = match (&state.toast, &state.lab) {
         (Some(toast), _) => toast.text.clone(),
-        _ if let Some(practice) = practice::shown(state) => practice.aloud(),
+        _ if let Some(screen) = state.screen() => screen.aloud(),
         (None, Some(_)) if state.place == OpenScreen::Home => {
             home::selected_description(&state.home, &state.context())
         }

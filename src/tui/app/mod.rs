@@ -1,11 +1,13 @@
-//! The application's update logic: applies keys, mouse events and actions to the state.
+//! The application's update logic: applies commands to the screen in front or to the state.
 
 pub mod controllers;
 pub mod draw;
+mod keys;
 mod lesson_layout_lint;
 pub mod mouse_and_arrows;
 #[cfg(feature = "terminal")]
 pub(crate) mod question_sheet_diagram;
+mod stack;
 pub mod state;
 #[cfg(test)]
 pub(crate) mod sweep;
@@ -13,18 +15,23 @@ pub mod talk_rehearsal;
 pub mod touch_buttons;
 
 use self::controllers::open_home_selection as home;
+#[cfg(feature = "terminal")]
+pub(super) use keys::is_too_small;
 pub use lesson_layout_lint::lint as lint_lesson;
 use state::{Overlay, State};
 
 use super::boards::Board;
-use super::input::{Code, Event, Key, Modifiers};
+use super::input::Event;
+use super::input::command::{Command, Scope};
+use super::lab::Lab;
 use super::lab::playback_speed::PlaybackSpeed;
 use super::lab::remedy_search::RemedySearch;
-use super::lab::{Lab, Menu};
 use super::overlays::modal_prompts::{Ask, Prompt};
 use super::overlays::palette::Palette;
+use super::overlays::protocol_menu::ProtocolMenu;
 use super::overview::Picture;
 use super::screen_context::builtin_content;
+use super::screen_context::screen::{PAGE_ROWS, Request};
 use super::screen_context::startup_options::Shared;
 use super::views::view_inputs::{Pane, Selection};
 use super::widgets::theme::THEMES;
@@ -37,8 +44,6 @@ use crate::tui::input::action;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen_context::OpenScreen;
 
-/// Number of rows that Page Up and Page Down scroll.
-const PAGE_ROWS: isize = 10;
 /// Handles an input event. Returns whether the screen may need to be redrawn.
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
     match event.into() {
@@ -46,126 +51,107 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             // If the previous key asked to quit, `ends` may open a confirmation prompt. Call it
             // before handling this key, so that this key answers the prompt.
             ends(state);
-            self::handle_key(state, key);
+            keys::handle(state, key);
             true
         }
-        Event::Mouse(does, at) => mouse_and_arrows::handle_mouse(state, does, at),
         Event::Resize(width, height) => {
             state.size = (width, height);
             true
         }
-        Event::Paste(text) if controllers::navigate_talk::paste(state, &text) => true,
+        _ if keys::is_too_small(state) => false,
+        Event::Mouse(does, at) => mouse_and_arrows::handle_mouse(state, does, at),
         Event::Paste(text) => {
-            paste(state, &text);
+            keys::paste(state, &text);
             true
         }
         Event::Other => false,
     }
 }
 
-/// Types pasted text as a single line if a text field is open. Otherwise ignores it, because each
-/// character would trigger an action.
-fn paste(state: &mut State, text: &str) {
-    if !state.has_text_input() {
-        return state.say("Pasted text is ignored here, because each key is a command.");
-    }
-    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    for c in line.chars().filter(|c| !c.is_control()) {
-        handle_key(state, Code::Char(c).into());
-    }
-}
-
-fn handle_key(state: &mut State, key: Key) {
-    state.toast = None;
-    let key = as_digit(state, key);
-    let control = key.held.control;
-    match key.code {
-        Code::Char('c') if control => (state.quit, state.at_once) = (true, true),
-        Code::Char('z') if control => state.suspend = true,
-        Code::F(12) if state.options.panic_key => panic!("the panic key was pressed"),
-        _ if controllers::navigate_talk::key(state, key) => {}
-        _ if state.over.is_none() && controllers::practice::key(state, key) => {}
-        _ if state.over.is_none() && controllers::drive_lesson::key(state, key) => {}
-        _ => match &state.over {
-            Some(Overlay::Palette(_)) => controllers::palette_keys::handle_key(state, key),
-            Some(Overlay::Prompt(_)) => controllers::prompt_keys::handle_key(state, key),
-            Some(Overlay::Glossary(_)) => {
-                controllers::drive_lesson::handle_glossary_key(state, key);
-            }
-            Some(Overlay::Board(_)) => controllers::open_full_screen_pages::handle_key(state, key),
-            Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) | None => {
-                match state.keymap.action(key) {
-                    Some(action) => update(state, action),
-                    None => state
-                        .say(format!("That key does nothing. Press {} for help.", help_key(state))),
-                }
-            }
-        },
-    }
-}
-
-/// Maps a character on the digit row, such as `é` on AZERTY, to its digit, unless the user is
-/// typing text or the character has its own binding.
-fn as_digit(state: &mut State, key: Key) -> Key {
-    let Code::Char(written) = key.code else { return key };
-    if state.has_text_input() || key.held != Modifiers::NONE || state.keymap.is_bound(key) {
-        return key;
-    }
-    state.keymap.digit(written).map_or(key, |digit| Code::Char(digit).into())
-}
-
-fn help_key(state: &State) -> String {
-    state.keymap.key(Action::Help)
-}
-
 /// Performs an action, or shows why it is unavailable.
 pub fn update(state: &mut State, action: Action) {
-    if let Some(Overlay::Help(scroll)) = state.over {
-        return update_help(state, scroll, action);
-    }
-    if state.over.is_none() && controllers::forward_incident_actions::handle_action(state, action) {
-        return;
-    }
-    let opened_by = match state.over {
-        Some(Overlay::Why) => Some(Action::Why),
-        Some(Overlay::Share(_)) => Some(Action::Share),
-        _ => None,
+    perform(state, action.into());
+}
+
+/// Gives a command to whatever is in front: the help, a full-screen page, a screen or the run.
+pub(crate) fn perform(state: &mut State, command: Command) {
+    let is_taken = match state.over {
+        Some(Overlay::Help(scroll)) => return update_help(state, scroll, command),
+        Some(Overlay::Board(_)) => controllers::open_full_screen_pages::perform(state, command),
+        None => offer_to_screen(state, command) || offer_to_incident(state, command),
+        Some(_) => offer_to_overlay(state, command),
     };
-    if opened_by == Some(Action::Why) && controllers::open_explanation::select_step(state, action) {
+    if is_taken {
         return;
     }
-    if matches!(opened_by, None | Some(Action::Why))
-        && controllers::open_explanation::jump_to_steepest_rise(state, action)
-    {
-        return;
-    }
-    if opened_by.is_some() {
-        state.over = None;
-        if matches!(action, Action::Back | Action::Open) || opened_by == Some(action) {
-            return;
-        }
-    }
+    let heals = command == Action::Heal.into();
     let healed_before = match &mut state.lab {
-        Some(lab) => std::mem::replace(&mut lab.healed_just_now, action == Action::Heal),
+        Some(lab) => std::mem::replace(&mut lab.healed_just_now, heals) && heals,
         None => false,
     };
-    if let Some(reason) = action.unavailable(state) {
+    if let Some(reason) = command.unavailable_reason(&state.context()) {
         // Pressing the heal key twice heals all faults. If the first press left no faults, the
         // second is unavailable, but report it as a success rather than an error.
-        let done = healed_before && action == Action::Heal;
-        return state.say(if done { "All faults are healed." } else { reason });
+        return state.say(if healed_before { "All faults are healed." } else { reason });
     }
-    let action = if healed_before && action == Action::Heal { Action::HealAll } else { action };
-    dispatch(state, action);
+    match command {
+        _ if healed_before => dispatch(state, Action::HealAll),
+        Command::Action(action) => dispatch(state, action),
+        Command::ChangeProtocol => state.push_screen(ProtocolMenu::new(state.lab.as_deref())),
+        _ if command.applies_in(Scope::Lesson) => {
+            controllers::drive_lesson::perform(state, command);
+        }
+        _ => change_run(state, command),
+    }
+}
+
+/// Returns whether the screen of the stack that is shown, if any, has dealt with the command.
+fn offer_to_screen(state: &mut State, command: Command) -> bool {
+    let handled = state.with_screen(|it, context| (it.handle(command, context), it.is_dialog()));
+    match handled {
+        None => return false,
+        Some((Some(requests), _)) => state.serve(requests),
+        Some((None, _)) if !command.is_global() => keys::refuse(state),
+        Some((None, is_dialog)) => {
+            if is_dialog && !matches!(command, Command::HELP | Command::PALETTE) {
+                state.serve(vec![Request::Close]);
+            }
+            return false;
+        }
+    }
+    true
+}
+
+fn offer_to_incident(state: &mut State, command: Command) -> bool {
+    let Command::Action(action) = command else { return false };
+    controllers::forward_incident_actions::handle_action(state, action)
+        || controllers::open_explanation::jump_to_steepest_rise(state, action)
+}
+
+/// Returns whether the explanation or the share dialog has dealt with the command. Any command that
+/// they have no use for closes them.
+fn offer_to_overlay(state: &mut State, command: Command) -> bool {
+    let opened_by = match state.over {
+        Some(Overlay::Why) => Action::Why,
+        Some(Overlay::Share(_)) => Action::Share,
+        _ => return false,
+    };
+    if let (Action::Why, Command::Action(action)) = (opened_by, command)
+        && (controllers::open_explanation::select_step(state, action)
+            || controllers::open_explanation::jump_to_steepest_rise(state, action))
+    {
+        return true;
+    }
+    state.over = None;
+    matches!(command, Command::BACK | Command::OPEN) || command == opened_by.into()
 }
 
 /// Carries out an action that is available, and that no overlay has taken.
 fn dispatch(state: &mut State, action: Action) {
     let is_home = state.place == OpenScreen::Home;
     match action {
-        Action::PROTOCOL => controllers::change_protocol::open(state),
-        Action::Palette => state.over = Some(Overlay::Palette(Palette::new(state))),
-        Action::Help => state.over = Some(Overlay::Help(0)),
+        Action::Palette => state.cover(Overlay::Palette(Palette::new(state))),
+        Action::Help => state.cover(Overlay::Help(0)),
         Action::Taxonomy
         | Action::Switches
         | Action::Table
@@ -270,25 +256,24 @@ fn move_home_selection(state: &mut State, direction: Arrow, by: isize) {
     }
 }
 
-fn update_help(state: &mut State, scroll: usize, action: Action) {
+fn update_help(state: &mut State, scroll: usize, command: Command) {
     let most = controllers::help_text::scroll_max(state);
     let scroll = scroll.min(most);
-    let to = match action {
-        Action::Move(Arrow::Up) => scroll.saturating_sub(1),
-        Action::Move(Arrow::Down) => scroll + 1,
-        Action::Page(Arrow::Up) => scroll.saturating_add_signed(-PAGE_ROWS),
-        Action::Page(Arrow::Down) => scroll.saturating_add_signed(PAGE_ROWS),
-        Action::Beginning => 0,
-        Action::Frontier => most,
-        Action::Suspend | Action::Quit => {
-            state.suspend = action == Action::Suspend;
-            state.quit = action == Action::Quit;
-            scroll
+    let to = match command {
+        Command::UP => scroll.saturating_sub(1),
+        Command::DOWN => scroll + 1,
+        Command::PAGE_UP => scroll.saturating_add_signed(-PAGE_ROWS),
+        Command::PAGE_DOWN => scroll.saturating_add_signed(PAGE_ROWS),
+        Command::Action(Action::Beginning) => 0,
+        Command::Action(Action::Frontier) => most,
+        Command::Action(action @ (Action::Suspend | Action::Quit)) => {
+            return dispatch(state, action);
         }
-        _ => {
-            state.over = None;
-            return;
+        Command::PALETTE => {
+            state.close_overlay();
+            return dispatch(state, Action::Palette);
         }
+        _ => return state.close_overlay(),
     };
     state.over = Some(Overlay::Help(to.min(most)));
 }
@@ -308,7 +293,7 @@ fn back(state: &mut State) {
         if home::back(state) {
             return;
         }
-        if state.lab.is_some() {
+        if state.lab.is_some() || state.app().top().is_some() {
             state.place = OpenScreen::Lab;
         } else {
             state.say("This is the home screen. Press q to quit.");
@@ -332,10 +317,10 @@ fn back(state: &mut State) {
         (lab.aim, lab.mark) = (Selection::Nothing, None);
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
-    } else if lab.practice.is_some() {
-        (lab.hides_practice, lab.running) = (false, false);
     } else if state.show.is_some() {
         controllers::navigate_talk::resume(state);
+    } else if state.app().top().is_some() {
+        state.reveal_screen();
     } else {
         state.place = OpenScreen::Home;
         state.home.selected = 0;
@@ -358,7 +343,6 @@ fn update_run_screen(state: &mut State, action: Action) {
         }
         Action::Move(way) => return mouse_and_arrows::move_selection(state, way),
         Action::SwitchBranch => {
-            state.lab.iter_mut().for_each(|lab| lab.menu = Menu::Branches);
             let prompt = state.lab.as_ref().map(|lab| Prompt::branches(lab.session()));
             state.over = prompt.map(Overlay::Prompt);
             return;
@@ -380,8 +364,16 @@ fn update_run_screen(state: &mut State, action: Action) {
         Action::Talk(action) => return controllers::navigate_talk::perform(state, action),
         _ => {}
     }
+    change_run(state, action.into());
+}
+
+fn change_run(state: &mut State, command: Command) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let message = apply_to_lab(lab, action);
+    lab.jump = None;
+    let message = match command {
+        Command::Action(action) => apply_to_lab(lab, action),
+        _ => step(lab, command).map(str::to_owned),
+    };
     lab.refresh();
     if let Some(message) = message {
         state.say(message);
@@ -392,7 +384,6 @@ fn update_run_screen(state: &mut State, action: Action) {
 /// Returns a message for the user, if any.
 fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
     let mut message = None;
-    lab.jump = None;
     match action {
         Action::Run => {
             lab.running = !lab.running;
@@ -401,9 +392,7 @@ fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
                 lab.scroll = 0;
             }
         }
-        Action::Next | Action::Previous | Action::SINGLE_STEP | Action::SINGLE_BACK => {
-            message = step(lab, action);
-        }
+        Action::Next | Action::Previous => message = step(lab, action.into()),
         Action::NextMilestone => {
             let found = lab.next_milestone();
             message =
@@ -462,14 +451,16 @@ fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
 }
 
 /// Steps forward or back. Returns a message for the user if there was nothing to step to.
-fn step(lab: &mut Lab, action: Action) -> Option<&'static str> {
+fn step(lab: &mut Lab, command: Command) -> Option<&'static str> {
     const NOTHING_NEAR: &str = "Only routine events were found. Press the key again to go on.";
-    match action {
-        Action::Next if lab.skips_routine() => (!lab.next_key_event()).then_some(NOTHING_NEAR),
-        Action::Previous if lab.skips_routine() => {
+    match command {
+        Command::Action(Action::Next) if lab.skips_routine() => {
+            (!lab.next_key_event()).then_some(NOTHING_NEAR)
+        }
+        Command::Action(Action::Previous) if lab.skips_routine() => {
             (!lab.previous_key_event()).then_some("No earlier event that matters was found.")
         }
-        Action::Next | Action::SINGLE_STEP => {
+        Command::Action(Action::Next) | Command::SingleStep => {
             (!lab.forwards()).then_some("There are no more events.")
         }
         _ => (!lab.backwards()).then_some("This is the start of the run."),
@@ -535,15 +526,15 @@ fn begin_fault(state: &mut State, digit: char) {
 /// `out_of_time` returns `true`, so that the next frame is not late.
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     state.age_toast();
-    if matches!(&state.over, Some(Overlay::Board(board)) if !matches!(board, Board::Switches(_))) {
+    if matches!(state.base_overlay(), Some(Overlay::Board(board)) if !matches!(board, Board::Switches(_)))
+    {
         return controllers::open_full_screen_pages::tick(state, out_of_time);
     }
-    if controllers::practice::tick(state, out_of_time) {
-        return;
-    }
+    let requests = state.with_screen(|screen, context| screen.work(context, out_of_time));
+    state.serve(requests.unwrap_or_default());
     // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
-    if matches!(state.over, Some(Overlay::Prompt(_) | Overlay::Glossary(_)))
+    if matches!(state.base_overlay(), Some(Overlay::Prompt(_) | Overlay::Glossary(_)))
         && state.lab.as_ref().is_some_and(|lab| lab.guide.is_some())
     {
         return;

@@ -46,16 +46,16 @@ fn pane_at(state: &State, at: Position) -> Option<Pane> {
 fn handle_click(state: &mut State, at: Position) {
     state.toast = None;
     let row = state.drawn.rows.iter().find(|(area, _)| area.contains(at)).map(|(_, row)| *row);
-    if let (None, Some(row)) = (&state.over, row)
-        && let Some(case) = controllers::on_call::shown_mut(state)
+    if state.over.is_none()
+        && let Some(requests) = state.with_screen(|screen, context| screen.click(row, context))
     {
-        return case.select(row);
+        return state.serve(requests);
     }
     match (&state.over, row) {
         (Some(Overlay::Palette(_)), Some(row)) => controllers::palette_keys::choose(state, row),
         (Some(Overlay::Prompt(_)), Some(row)) => controllers::prompt_keys::choose(state, row),
         (Some(Overlay::Board(_)), row) => controllers::open_full_screen_pages::click(state, row),
-        (Some(_), _) => state.over = None,
+        (Some(_), _) => state.close_overlay(),
         (None, Some(row)) if state.place == OpenScreen::Home => {
             state.home.selected = row;
             controllers::open_home_selection::choose(state, row);
@@ -120,7 +120,7 @@ fn handle_wheel(state: &mut State, at: Position, up: bool) {
             controllers::open_home_selection::move_selection(state, if up { -1 } else { 1 });
         }
         None => {
-            if controllers::practice::scroll(state, rows)
+            if state.with_screen(|screen, context| screen.scroll_by(rows, context)).is_some()
                 || controllers::drive_lesson::scroll(state, rows)
                 || select_row(state, up, WHEEL_ROWS as usize)
             {

@@ -10,12 +10,14 @@ use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
 use crate::tui::home::user_lessons::UserLesson;
 use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::input::keymap::{Keymap, KeysError};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::palette::Palette;
 use crate::tui::screen_context::Context;
 pub use crate::tui::screen_context::OpenScreen;
+use crate::tui::screen_context::screen::{Commands, Screen};
 use crate::tui::screen_context::startup_options::{FIRST_RUN, Options, Shared, Start, first_run};
 use crate::tui::talk::presenter::Presenter;
 pub use crate::tui::views::view_inputs::Drawn;
@@ -109,6 +111,7 @@ impl State {
     /// Never fails. The `Result` is kept for backward compatibility.
     pub fn new(start: Start, options: Options) -> Result<State, KeysError> {
         let mut keymap = Keymap::default();
+        keymap.spells_arrows = options.ascii;
         let own = options.keys.as_ref();
         let wrong = own.map_or(Vec::new(), |(file, text)| keymap.take(file, text));
         let theme = resolve_theme(&options, &options.theme);
@@ -182,18 +185,12 @@ impl State {
                 self.show = Some(show);
                 controllers::navigate_talk::stand(self, stop);
             }
-            Start::Lesson(name) => {
-                self.place = OpenScreen::Home;
-                controllers::drive_lesson::open(self, &name);
-            }
+            Start::Lesson(name) => controllers::drive_lesson::open(self, &name),
             Start::Incident { incident, run } => {
                 self.open(*run);
                 self.lab.iter_mut().for_each(|lab| lab.show_as_incident(incident));
             }
-            Start::Review => {
-                self.place = OpenScreen::Home;
-                controllers::run_spaced_review::open(self);
-            }
+            Start::Review => controllers::run_spaced_review::open(self),
         }
     }
 
@@ -228,11 +225,17 @@ impl State {
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
-        let names = Names::of(lab.session().scenario());
-        self.theme = self.theme.clone().with_names(names);
+        self.make_way_for_run();
         self.lab = Some(Box::new(lab));
         self.place = OpenScreen::Lab;
         self.over = None;
+        self.after_run_changed();
+    }
+
+    /// Forgets the names and the layout of the run that was shown before.
+    pub(super) fn after_run_changed(&mut self) {
+        let names = self.scenario().map(Names::of).unwrap_or_default();
+        self.theme = self.theme.clone().with_names(names);
         self.drawn = Drawn::default();
     }
 
@@ -266,7 +269,13 @@ impl State {
 
     /// Returns whether there is work to do without user input, so that the event loop must tick.
     pub fn is_busy(&self) -> bool {
-        matches!(&self.over, Some(Overlay::Board(board)) if board.is_busy()) || self.is_playing()
+        self.is_computing() || self.is_playing()
+    }
+
+    /// Returns whether a full-screen page or a screen of the stack is computing its results.
+    fn is_computing(&self) -> bool {
+        let is_board = matches!(&self.over, Some(Overlay::Board(board)) if board.is_busy());
+        is_board || self.screen().is_some_and(Screen::is_busy)
     }
 
     /// Returns whether the visible run advances without user input.
@@ -277,8 +286,7 @@ impl State {
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
     pub fn only_asks(&self) -> bool {
-        let is_board = matches!(&self.over, Some(Overlay::Board(board)) if board.is_busy());
-        is_board || self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
+        self.is_computing() || self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
     }
 
     /// Switches to the named theme, or shows a message if it does not exist.
@@ -293,7 +301,13 @@ impl State {
 
     /// Returns the read-only view of the application state that is passed to each screen.
     pub(crate) fn context(&self) -> Context<'_> {
+        let front = match self.base_overlay() {
+            Some(Overlay::Board(board)) => Some(board as &dyn Commands),
+            _ => self.screen().map(|screen| screen as &dyn Commands),
+        };
         Context {
+            front,
+            stacked: self.app().top().filter(|screen| !screen.is_dialog()).map(Screen::name),
             open_screen: self.place,
             lab: self.lab.as_deref(),
             presenter: self.show.as_deref(),
@@ -316,6 +330,6 @@ fn resolve_theme(options: &Options, name: &str) -> Option<Theme> {
 impl Action {
     /// Returns why the action is unavailable, or `None` if it is available.
     pub fn unavailable(self, state: &State) -> Option<&'static str> {
-        self.unavailable_reason(&state.context())
+        Command::from(self).unavailable_reason(&state.context())
     }
 }

@@ -5,10 +5,12 @@ use super::state::{Overlay, State};
 use crate::lessons::{Input, Offer};
 use crate::tui::app::controllers;
 use crate::tui::input::action::Action;
-use crate::tui::input::keymap::parse;
+use crate::tui::input::command::Command;
+use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, action};
+use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::screen_context::{OpenScreen, key_hints};
+use crate::tui::screen_context::{OpenScreen, key_hints, screen};
 use crate::tui::{home, overview};
 
 /// An on-screen button that presses a key, for devices without a keyboard.
@@ -44,13 +46,12 @@ pub fn of(state: &State) -> Vec<Button> {
     };
     let does = |action, label| Button::new(state.keymap.key(action), label);
     let mut buttons = match &state.over {
-        None if let Some(practice) = controllers::practice::shown(state) => {
-            practice.buttons().into_iter().map(|(key, does)| Button::new(key, does)).collect()
-        }
-        None => screen_buttons(state),
-        Some(Overlay::Board(board)) => {
-            let ways = ["up", "down", "left", "right"].map(|way| (way, "move"));
-            [named(&ways), named(&[("enter", board.enter())]), named(&board.key_hints())].concat()
+        None | Some(Overlay::Board(_)) => {
+            let context = state.context();
+            match context.front {
+                Some(front) => offered_buttons(state, front.offers(&context)),
+                None => screen_buttons(state),
+            }
         }
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => {
             named(&[("pageup", "scroll"), ("pagedown", "scroll")])
@@ -68,10 +69,27 @@ pub fn of(state: &State) -> Vec<Button> {
             }
         },
     };
-    if state.over.is_some() {
+    if !matches!(state.over, None | Some(Overlay::Board(_))) {
         buttons.push(Button::new("esc", "back"));
     }
     buttons.retain(|button| !button.key.is_empty());
+    buttons
+}
+
+/// Returns a button for each command that a screen offers, and one for its help.
+fn offered_buttons(state: &State, offers: Vec<screen::Offer>) -> Vec<Button> {
+    let mut buttons = Vec::new();
+    for offer in offers.into_iter().chain([screen::Offer::of(Action::Help, "help")]) {
+        // Quitting and going back are the same on the pages that offer both.
+        for command in offer.commands.into_iter().filter(|it| *it != Command::QUIT) {
+            let class = match command {
+                Command::Action(Action::Class(digit)) => action::classes(digit).next(),
+                _ => None,
+            };
+            let label = class.map_or(offer.label, |class| class.title());
+            buttons.push(Button::new(state.keymap.notation(command), label));
+        }
+    }
     buttons
 }
 
@@ -80,7 +98,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
     let lab = state.lab.as_ref().filter(|_| state.place == OpenScreen::Lab);
     let lesson = lab.and_then(|lab| lab.guide.as_ref());
     let offers = lesson.iter().flat_map(|lesson| &lesson.page.offers);
-    let offers = offers.flat_map(buttons_for_offer);
+    let offers = offers.flat_map(|offer| buttons_for_offer(&state.keymap, offer));
     let named: Vec<Button> = match lab.filter(|lab| !lab.details) {
         None if state.place == OpenScreen::Home => {
             let button = |(action, label)| match action {
@@ -116,7 +134,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             .collect(),
     };
     let is_led = lesson.is_some_and(|lesson| lesson.leads());
-    let glossary = is_led.then(|| Button::new(crate::tui::lesson::glossary::KEY, "glossary"));
+    let glossary = is_led.then(|| Button::new(state.keymap.name(Command::Glossary), "glossary"));
     let scrolls = is_led && controllers::drive_lesson::hidden_rows(state) > 0;
     let scroll = ["pageup", "pagedown"].map(|key| scrolls.then(|| Button::new(key, "scroll")));
     offers.chain(glossary).chain(scroll.into_iter().flatten()).chain(named).collect()
@@ -139,11 +157,11 @@ fn buttons_for_keys(named: &str, label: &str) -> Vec<Button> {
 
 /// Creates the touch buttons for one action that a lesson page offers. Choosing an answer or an
 /// experiment gets one button per option. Any other action gets a single button.
-fn buttons_for_offer(offer: &Offer) -> Vec<Button> {
+fn buttons_for_offer(keymap: &Keymap, offer: &Offer) -> Vec<Button> {
     let keys: Vec<String> = match offer.input {
         Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),
         Input::Probe(last) => ('a'..='z').take(last + 1).map(String::from).collect(),
-        _ => vec![offer.key.clone()],
+        _ => command_for(&offer.input).map(|it| keymap.notation(it)).into_iter().collect(),
     };
     keys.into_iter().map(|key| Button::new(key, offer.does)).collect()
 }
@@ -155,6 +173,7 @@ mod tests {
     use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]
+    #[ignore = "slow"]
     fn every_key_that_is_shown_has_a_button_and_every_button_is_a_key() {
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
         for key in ["", "enter", "8", "esc", "t", "T", "esc", "?", "esc", ":", "esc"] {

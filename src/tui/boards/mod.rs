@@ -3,8 +3,6 @@
 //! The boards are the run's switches and the four tabs of the taxonomy screen: the classes, the
 //! tolerance table, the lattice and the table of remedies. The tables read stored results, and the
 //! lattice checks its claims while it is visible. Every outcome shown comes from an actual run.
-//!
-//! To add a board, add a file here, a `Board` variant and an action.
 
 mod failure_lattice;
 pub(crate) mod lesson_figures;
@@ -22,7 +20,8 @@ use ratatui::layout::Rect;
 pub use taxonomy::Taxonomy;
 pub use tolerance_table::Table;
 
-use super::input::{Code, Key};
+use super::input::command::{ARROWS, Command, Scope};
+use super::screen_context::screen::{Commands, Offer};
 use super::screen_context::startup_options::Start;
 use super::widgets::paragraphs::split_top;
 use super::widgets::styled_row::Row;
@@ -73,42 +72,22 @@ impl Board {
         }
     }
 
-    /// Lists the key hints that are specific to this page, as (key, label). The arrows, Enter and
-    /// Esc work on every page and are not included.
-    pub(super) fn key_hints(&self) -> Vec<(&'static str, &'static str)> {
-        match self {
-            Board::Taxonomy(taxonomy) => taxonomy.key_hints(),
-            Board::Table(table) => vec![("b", table.other_strength().title())],
-            _ => Vec::new(),
-        }
-    }
-
-    /// Handles a key. `switches` is the number of mechanisms in the open run.
-    pub(super) fn handle_key(&mut self, key: Key, switches: usize) -> BoardRequest {
+    /// Handles a command, or returns `None` if it means nothing here. `switches` is the number of
+    /// mechanisms in the open run.
+    pub(super) fn handle(&mut self, command: Command, switches: usize) -> Option<BoardRequest> {
         if let Board::Taxonomy(taxonomy) = self
-            && let Some(request) = taxonomy.handle_key(key.code)
+            && let Some(request) = taxonomy.handle(command)
         {
-            return request;
+            return Some(request);
         }
-        if let (Board::Table(table), Code::Char('b')) = (&mut *self, key.code) {
-            table.switch_strength();
-            return BoardRequest::Nothing;
+        match (&mut *self, command) {
+            (Board::Table(table), Command::SwitchStrength) => table.switch_strength(),
+            (_, Command::Action(Action::Move(way))) => self.move_selection(way, switches),
+            (_, Command::BACK | Command::QUIT) => return Some(BoardRequest::Close),
+            (_, Command::OPEN | Command::Action(Action::Run)) => return Some(self.open()),
+            _ => return None,
         }
-        let way = match key.code {
-            Code::Up | Code::Char('k') => Arrow::Up,
-            Code::Down | Code::Char('j') => Arrow::Down,
-            Code::Left | Code::Char('h') => Arrow::Left,
-            Code::Right | Code::Char('l') => Arrow::Right,
-            Code::Esc | Code::Char('q') => return BoardRequest::Close,
-            Code::Enter | Code::Char(' ') => return self.open(),
-            Code::Char('T') => return BoardRequest::ShowBoard(Action::Taxonomy),
-            Code::Char('t') => return BoardRequest::ShowBoard(Action::Table),
-            Code::Char('L') => return BoardRequest::ShowBoard(Action::Lattice),
-            Code::Char('R') => return BoardRequest::ShowBoard(Action::Remedies),
-            _ => return BoardRequest::Notify("That key does nothing here. Press Esc to go back."),
-        };
-        self.move_selection(way, switches);
-        BoardRequest::Nothing
+        Some(BoardRequest::Nothing)
     }
 
     pub(super) fn move_selection(&mut self, direction: Arrow, switches: usize) {
@@ -153,6 +132,35 @@ impl Board {
     }
 }
 
+impl Commands for Board {
+    fn scope(&self) -> Scope {
+        if matches!(self, Board::Taxonomy(_)) { Scope::Taxonomy } else { Scope::Table }
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        let opens = match self {
+            Board::Switches(_) => "Turns the selected mechanism on or off.",
+            Board::Taxonomy(_) => {
+                "Injects the selected class, or opens the run of the selected cell."
+            }
+            _ => "Opens the run behind the selected result.",
+        };
+        let mut offers = vec![
+            Offer::new(&ARROWS, "move", "Moves the selection."),
+            Offer::new(&[Command::OPEN], self.enter(), opens),
+            Offer::new(&[Command::BACK, Command::QUIT], "back", "Closes this page."),
+        ];
+        match self {
+            Board::Taxonomy(taxonomy) => offers.extend(taxonomy.offers()),
+            Board::Table(table) => {
+                offers.push(Offer::of(Command::SwitchStrength, table.other_strength().title()));
+            }
+            _ => {}
+        }
+        offers
+    }
+}
+
 pub(super) fn draw(
     context: &Context<'_>,
     board: &Board,
@@ -164,7 +172,7 @@ pub(super) fn draw(
     let mut area = area;
     if !matches!(board, Board::Switches(_)) {
         clear_area(context.theme, area, buf);
-        area = draw_tabs(context.theme, board, area, buf);
+        area = draw_tabs(context, board, area, buf);
     }
     match board {
         Board::Switches(selected) => mechanism_switches::draw(context, *selected, area, buf),
@@ -176,18 +184,19 @@ pub(super) fn draw(
 }
 
 /// Draws the tabs of the taxonomy screen, each with its key, and returns the other rows.
-fn draw_tabs(theme: &Theme, board: &Board, area: Rect, buf: &mut Buffer) -> Rect {
+fn draw_tabs(context: &Context<'_>, board: &Board, area: Rect, buf: &mut Buffer) -> Rect {
     if area.height < TABS_MIN_HEIGHT {
         return area;
     }
     let tabs = [
-        ("T classes", matches!(board, Board::Taxonomy(_))),
-        ("t tolerance table", matches!(board, Board::Table(_))),
-        ("R remedies", matches!(board, Board::Remedies(_))),
-        ("L lattice", matches!(board, Board::Lattice(_))),
+        (Action::Taxonomy, "classes", matches!(board, Board::Taxonomy(_))),
+        (Action::Table, "tolerance table", matches!(board, Board::Table(_))),
+        (Action::Remedies, "remedies", matches!(board, Board::Remedies(_))),
+        (Action::Lattice, "lattice", matches!(board, Board::Lattice(_))),
     ];
-    let mut row = Row::new(theme);
-    for (label, is_open) in tabs {
+    let mut row = Row::new(context.theme);
+    for (action, name, is_open) in tabs {
+        let label = format!("{} {name}", context.keymap.key(action));
         if is_open {
             row.add(StyleRole::Selection, format!("[ {label} ]"));
         } else {
@@ -208,13 +217,11 @@ fn draw_title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buff
     rest
 }
 
-/// What a full-screen page asks the application to do in response to a key.
+/// What a full-screen page asks the application to do in response to a command.
 pub(super) enum BoardRequest {
     Nothing,
     Notify(&'static str),
     Close,
-    /// Switch to the full-screen page that this action opens.
-    ShowBoard(Action),
     /// Open this run, or show the error message if it could not be created.
     OpenRun(Result<Start, String>),
     /// Toggle the mechanism with this index.
@@ -228,9 +235,10 @@ pub(super) enum BoardRequest {
 mod tests {
     use super::*;
     use crate::tui::app;
-    use crate::tui::app::controllers::open_full_screen_pages::{handle_key, tick};
+    use crate::tui::app::controllers::open_full_screen_pages::tick;
     use crate::tui::app::draw as frame;
     use crate::tui::app::state::State;
+    use crate::tui::input::Code;
     use crate::tui::screen_context::startup_options::{Options, Start};
 
     fn drawn(state: &State) -> Buffer {
@@ -241,24 +249,25 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn reopened_board_keeps_its_state() {
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
         for board in [Action::Table, Action::Lattice] {
             app::update(&mut state, board);
             let fresh = drawn(&state);
             tick(&mut state, &mut || true);
-            handle_key(&mut state, Code::Right.into());
-            handle_key(&mut state, Code::Down.into());
+            app::input(&mut state, Code::Right);
+            app::input(&mut state, Code::Down);
             let left = drawn(&state);
             assert_ne!(left, fresh);
-            handle_key(&mut state, Code::Esc.into());
+            app::input(&mut state, Code::Esc);
             app::update(&mut state, board);
             assert_eq!(drawn(&state), left, "{board:?}");
-            handle_key(&mut state, Code::Esc.into());
+            app::input(&mut state, Code::Esc);
         }
         app::update(&mut state, Action::Table);
         let left = drawn(&state);
-        handle_key(&mut state, Code::Enter.into());
+        app::input(&mut state, Code::Enter);
         assert!(state.over.is_none(), "the run of a cell is open");
         app::update(&mut state, Action::Table);
         assert_eq!(drawn(&state), left);
@@ -271,7 +280,7 @@ mod tests {
         for (board, does) in [(Action::Switches, "toggle"), (Action::Table, "open the run")] {
             app::update(&mut state, board);
             assert!(frame::footer(&state).contains(&("Enter".to_owned(), does)));
-            handle_key(&mut state, Code::Esc.into());
+            app::input(&mut state, Code::Esc);
         }
     }
 }

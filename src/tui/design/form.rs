@@ -2,7 +2,7 @@
 
 use super::{Challenge, text};
 use crate::design::Brief;
-use crate::tui::widgets::frame::Frame;
+use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -1,131 +1,149 @@
-//! What each key does on the design screen.
+//! What each command does on the design screen.
 
-use super::{Challenge, Designer, Page, text};
+use super::{Challenge, Designer, Page, pages};
 use crate::design::attempt::Attempt;
 use crate::oncall::Class;
-use crate::tui::input::Code;
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, Scope, UP_DOWN};
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::screen::{Commands, Offer, PAGE_ROWS, Request, Screen, say};
+use crate::tui::screen_context::startup_options::Start;
 
-/// Number of rows that Page Up and Page Down scroll.
-const PAGE_ROWS: isize = 10;
-const UNBOUND: &str = "That key does nothing here.";
-
-/// What the screen asks the application to do in response to a key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Request {
-    Nothing,
-    Say(String),
-    OpenLab,
-    /// Open the glossary at the terms that this text uses.
-    Glossary(&'static str),
-    Taxonomy,
-    Home,
-    Quit,
-}
+/// The command that switches between the form and the results, if they are not side by side.
+pub(super) const SWITCH: Command = Command::Action(Action::NextPane);
 
 impl Designer {
-    /// Handles a key. `hidden_rows` is how far the screen, which is `width` wide, can be scrolled.
-    pub fn handle_key(&mut self, code: Code, hidden_rows: usize, width: u16) -> Request {
-        let (last, is_wide) = (self.challenges.len() - 1, width >= super::pages::WIDE);
+    pub(super) fn perform(
+        &mut self,
+        command: Command,
+        context: &Context<'_>,
+    ) -> Option<Vec<Request>> {
+        let (last, is_wide) = (self.challenges.len() - 1, context.size.0 >= pages::WIDE);
         let challenge = &mut self.challenges[self.selected];
-        let place = (self.is_open, challenge.page);
-        let has_form = challenge.page == Page::Form || is_wide && challenge.page == Page::Results;
-        let step = match code {
-            Code::Up | Code::Char('k') => -1,
-            Code::Down | Code::Char('j') => 1,
-            _ => 0,
-        };
-        let mut request = Request::Nothing;
-        match code {
-            Code::Char('q') => return Request::Quit,
-            Code::Char('T') => return Request::Taxonomy,
-            Code::Char('g') if self.is_open && has_form => {
-                return Request::Glossary(&challenge.brief.options[challenge.option].about);
+        let has_form = challenge.has_form(context);
+        let step = isize::from(command == Command::DOWN) - isize::from(command == Command::UP);
+        match command {
+            Command::Glossary if self.is_open && has_form => {
+                let option = &challenge.brief.options[challenge.option];
+                return Some(vec![Request::Glossary(&option.about)]);
             }
-            Code::Char('g') => return Request::Glossary(""),
-            Code::PageUp => self.scroll_by(-PAGE_ROWS, hidden_rows),
-            Code::PageDown => self.scroll_by(PAGE_ROWS, hidden_rows),
-            Code::Esc if !self.is_open => return Request::Home,
-            Code::Enter if !self.is_open => self.is_open = true,
+            Command::Glossary => return Some(vec![Request::Glossary("")]),
+            Command::PAGE_UP => self.scroll_by(-PAGE_ROWS, context),
+            Command::PAGE_DOWN => self.scroll_by(PAGE_ROWS, context),
+            Command::BACK if !self.is_open => return Some(vec![Request::Home]),
+            Command::OPEN if !self.is_open => self.is_open = true,
             _ if !self.is_open && step != 0 => {
                 self.selected = self.selected.saturating_add_signed(step).min(last);
             }
-            _ if !self.is_open => return Request::Say(UNBOUND.to_owned()),
-            Code::Esc if challenge.page == Page::Results && !is_wide => challenge.page = Page::Form,
-            Code::Esc => self.is_open = false,
-            Code::Char('n') if challenge.has_passed => {
+            _ if !self.is_open => return None,
+            Command::BACK if challenge.page == Page::Results && !is_wide => {
+                challenge.page = Page::Form;
+            }
+            Command::BACK => self.is_open = false,
+            Command::NextBrief if challenge.has_passed => {
                 (self.is_open, self.selected) =
                     (self.selected < last, (self.selected + 1).min(last));
-                self.scroll = 0;
             }
+            Command::OpenInLab => return Some(self.open_in_lab(context)),
             _ if step != 0 && has_form => {
                 let moved = challenge.option.saturating_add_signed(step);
                 challenge.option = moved.min(challenge.brief.options.len() - 1);
             }
-            _ if step != 0 => self.scroll_by(step, hidden_rows),
-            _ => request = challenge.handle_key(code, has_form),
+            _ if step != 0 => self.scroll_by(step, context),
+            _ => return challenge.perform(command, context),
         }
-        if place != (self.is_open, self.challenges[self.selected].page) {
-            self.scroll = 0;
-        }
-        request
+        Some(Vec::new())
     }
 
-    pub fn scroll_by(&mut self, rows: isize, hidden_rows: usize) {
-        self.scroll = self.scroll.min(hidden_rows).saturating_add_signed(rows).min(hidden_rows);
+    fn open_in_lab(&self, context: &Context<'_>) -> Vec<Request> {
+        let Some((session, name)) = self.defeating_run() else {
+            return say("There is a run to open only after an attack has defeated a design.");
+        };
+        let (session, back) = (Box::new(session.clone()), context.keymap.name(Command::BACK));
+        let notice = format!("The run at the moment of the defeat. {back} returns to your design.");
+        vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)]
+    }
+}
+
+impl Commands for Designer {
+    fn scope(&self) -> Scope {
+        Scope::Design
     }
 
-    /// Lists the keys that work now, in keymap notation and with their labels.
-    pub fn buttons(&self) -> Vec<(String, String)> {
-        let mut keys = vec![("up", "up"), ("down", "down")];
-        let mut classes = Vec::new();
-        match self.open() {
-            None => keys.push(("enter", "open")),
-            Some(it) if it.page == Page::Question => {
-                keys.push(("enter", "check"));
-                classes.extend(text::classes());
+    fn offers(&self, context: &Context<'_>) -> Vec<Offer> {
+        let enter = |label, says| Offer::new(&[Command::OPEN], label, says);
+        let scroll = Offer::new(&UP_DOWN, "scroll", "Scrolls the page.");
+        let mut offers = match self.open() {
+            None => vec![
+                Offer::new(&UP_DOWN, "choose", "Chooses a brief."),
+                enter("open", "Opens the brief."),
+            ],
+            Some(it) if it.page == Page::Question => vec![
+                Offer::new(&CLASSES, "choose", "Chooses a failure class, or takes it back."),
+                enter("check", "Checks your choice of classes."),
+                scroll,
+            ],
+            Some(it) if it.page == Page::Answer => vec![enter("design", "Opens the form."), scroll],
+            Some(it) if it.has_form(context) => vec![
+                Offer::new(&UP_DOWN, "option", "Chooses an option."),
+                Offer::new(&LEFT_RIGHT, "change", "Changes the option."),
+                enter("test", "Attacks your design, and shows the results."),
+            ],
+            Some(_) => vec![scroll, enter("change", "Returns to the form.")],
+        };
+        if let Some(it) = self.open().filter(|it| matches!(it.page, Page::Form | Page::Results)) {
+            if context.size.0 < pages::WIDE {
+                let says = "Switches between the form and the attacks.";
+                offers.push(Offer::new(&[SWITCH], "form or attacks", says));
             }
-            Some(it) if it.page == Page::Answer => keys.push(("enter", "design")),
-            Some(it) => {
-                keys.extend([("left", "less"), ("right", "more"), ("enter", "test or change")]);
-                keys.extend([("tab", "form or results"), ("i", "hint"), ("g", "glossary")]);
-                keys.extend(self.defeating_run().map(|_| ("l", "open in the lab")));
-                keys.extend(it.next_label().map(|label| ("n", label)));
-            }
+            offers.push(Offer::of(Command::Hint, "hint"));
+            let in_lab = Offer::of(Command::OpenInLab, "open in the lab");
+            offers.extend(self.defeating_run().map(|_| in_lab));
+            offers.extend(it.next_label().map(|label| Offer::of(Command::NextBrief, label)));
         }
-        keys.push(("esc", "back"));
-        let classes = classes.into_iter().map(|class| (class.digit().to_string(), class.title()));
-        let keys = keys.into_iter().map(|(key, does)| (key.to_owned(), does));
-        keys.chain(classes).map(|(key, does)| (key, does.to_owned())).collect()
+        offers.extend([Offer::of(Command::Glossary, "glossary"), Offer::of(Command::BACK, "back")]);
+        offers
     }
 }
 
 impl Challenge {
-    fn handle_key(&mut self, code: Code, has_form: bool) -> Request {
-        let say = |text: &str| Request::Say(text.to_owned());
-        match (self.page, code) {
-            (Page::Question, Code::Char(digit @ '1'..='9')) => self.toggle(digit),
-            (Page::Question, Code::Enter) if self.classes.is_empty() => {
-                return say("First choose at least one class, with the keys 1 to 9.");
+    fn has_form(&self, context: &Context<'_>) -> bool {
+        self.page == Page::Form || self.page == Page::Results && context.size.0 >= pages::WIDE
+    }
+
+    fn perform(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        let has_form = self.has_form(context);
+        match (self.page, command) {
+            (Page::Question, Command::Action(Action::Class(digit))) => self.toggle(digit),
+            (Page::Question, Command::OPEN) if self.classes.is_empty() => {
+                let keys = context.keymap.hint(&CLASSES);
+                return Some(say(format!(
+                    "First choose at least one class, with the keys {keys}."
+                )));
             }
-            (Page::Question, Code::Enter) => self.page = Page::Answer,
-            (Page::Question, _) => return say(UNBOUND),
-            (_, Code::Enter) if !has_form => self.page = Page::Form,
-            (Page::Answer, _) => return say(UNBOUND),
-            (_, Code::Enter) => self.test(),
-            (_, Code::Left) if has_form => self.change(-1),
-            (_, Code::Right) if has_form => self.change(1),
-            (Page::Form, Code::Tab) => self.page = Page::Results,
-            (Page::Results, Code::Tab) => self.page = Page::Form,
-            (_, Code::Char('l')) => return Request::OpenLab,
-            (_, Code::Char('i')) => {
+            (Page::Question, Command::OPEN) => self.page = Page::Answer,
+            (Page::Question, _) => return None,
+            (_, Command::OPEN) if !has_form => self.page = Page::Form,
+            (Page::Answer, _) => return None,
+            (_, Command::OPEN) => self.test(),
+            (_, Command::LEFT) if has_form => self.change(-1),
+            (_, Command::RIGHT) if has_form => self.change(1),
+            (Page::Form, SWITCH) => self.page = Page::Results,
+            (Page::Results, SWITCH) => self.page = Page::Form,
+            (_, Command::Hint) => {
                 let hints = &self.brief.hints;
                 let index = self.hints_shown % hints.len();
                 self.hints_shown += 1;
-                return say(&format!("Hint {} of {}: {}", index + 1, hints.len(), hints[index]));
+                return Some(say(format!(
+                    "Hint {} of {}: {}",
+                    index + 1,
+                    hints.len(),
+                    hints[index]
+                )));
             }
-            _ => return say(UNBOUND),
+            _ => return None,
         }
-        Request::Nothing
+        Some(Vec::new())
     }
 
     fn toggle(&mut self, digit: char) {

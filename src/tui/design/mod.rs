@@ -11,10 +11,12 @@ pub(crate) mod text;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-pub(super) use self::keys::Request;
 use self::text::Report;
-use super::widgets::frame::Frame;
-use super::widgets::theme::Theme;
+use super::input::command::Command;
+use super::screen_context::Context;
+use super::screen_context::frame::Frame;
+use super::screen_context::screen::{Request, Screen, say};
+use super::views::view_inputs::Drawn;
 use crate::design::attempt::Attempt;
 use crate::design::{self, Brief, Design, records};
 use crate::lab::Session;
@@ -104,13 +106,9 @@ impl Designer {
         self.challenges.get(self.selected).filter(|_| self.is_open)
     }
 
-    pub fn is_busy(&self) -> bool {
-        self.open().and_then(|it| it.attempt.as_ref()).is_some_and(|it| !it.is_complete())
-    }
-
     /// Tests the design until that is done or the frame must be drawn. Returns the progress to
     /// save, if the design has just passed.
-    pub fn work(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> Option<LessonProgress> {
+    fn test_design(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> Option<LessonProgress> {
         if !self.is_busy() {
             return None;
         }
@@ -131,14 +129,46 @@ impl Designer {
     }
 
     /// Returns the run that defeated the latest attempt, and a name for it.
-    pub fn defeating_run(&self) -> Option<(&Session, String)> {
+    fn defeating_run(&self) -> Option<(&Session, String)> {
         let challenge = self.open()?;
         let session = challenge.attempt.as_ref()?.defeating_run()?;
         Some((session, format!("design {}", challenge.brief.name)))
     }
+}
 
-    /// Returns the screen's main statement, for screen readers.
-    pub fn aloud(&self) -> String {
+impl Screen for Designer {
+    fn name(&self) -> &'static str {
+        "design challenges"
+    }
+
+    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        let place = |it: &Designer| (it.is_open, it.selected, it.challenges[it.selected].page);
+        let before = place(self);
+        let requests = self.perform(command, context);
+        if place(self) != before {
+            self.scroll = 0;
+        }
+        requests
+    }
+
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
+
+    fn is_busy(&self) -> bool {
+        self.open().and_then(|it| it.attempt.as_ref()).is_some_and(|it| !it.is_complete())
+    }
+
+    fn work(
+        &mut self,
+        context: &Context<'_>,
+        out_of_time: &mut dyn FnMut() -> bool,
+    ) -> Vec<Request> {
+        let save = |result| (context.options.keep)(records::PROGRESS_NAME, &result).err();
+        self.test_design(out_of_time).and_then(save).map(say).unwrap_or_default()
+    }
+
+    fn aloud(&self) -> String {
         let Some(it) = self.open() else {
             return self.challenges[self.selected].brief.title.clone();
         };
@@ -150,9 +180,8 @@ impl Designer {
         }
     }
 
-    /// Draws the screen, and returns how many rows of it can be scrolled.
-    pub fn draw(&self, look: (&Theme, Option<&str>), area: Rect, buf: &mut Buffer) -> usize {
-        let mut frame = Frame::new("Design", look, area, buf);
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, _: &mut Drawn) -> usize {
+        let mut frame = Frame::new("Design", context, area, buf);
         let parts = match self.open() {
             None => pages::list(&frame, self),
             Some(it) if matches!(it.page, Page::Question | Page::Answer) => {

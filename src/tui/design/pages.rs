@@ -1,9 +1,11 @@
 //! Lays out the pages of the design screen.
 
 use super::text::{self, Verdict};
-use super::{Challenge, Designer, Page, form, results};
+use super::{Challenge, Designer, Page, form, keys, results};
 use crate::design::records;
-use crate::tui::widgets::frame::Frame;
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
+use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -40,12 +42,9 @@ pub(super) fn list<'a>(frame: &Frame<'a, '_>, designer: &Designer) -> Parts<'a> 
     let score = format!("{passed} of {} passed", designer.challenges.len());
     let titles = ["choose a design for a failure model".to_owned()];
     let header = frame.header(&titles, frame.row().say(StyleRole::Muted, score));
-    let keys = [("↑↓", "choose"), ("Esc", "home"), ("q", "quit")];
-    (header, body, frame.keys(main_key(frame, "Open the brief"), keys.into_iter()))
-}
-
-fn main_key<'a>(frame: &Frame<'a, '_>, label: &str) -> Row<'a> {
-    frame.row().say(StyleRole::Selection, " Enter ").say(StyleRole::Title, format!(" {label}  "))
+    let keys: [(&[Command], _); 3] =
+        [(&UP_DOWN, "choose"), (&[Command::BACK], "home"), (&[Command::QUIT], "quit")];
+    (header, body, frame.keys(frame.main_key("Open the brief"), &keys))
 }
 
 pub(super) fn question<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Parts<'a> {
@@ -56,23 +55,24 @@ pub(super) fn question<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Parts<'a> {
         let is_chosen = it.classes.contains(&class);
         let (mark, style) =
             if is_chosen { ('x', StyleRole::Title) } else { (' ', StyleRole::Text) };
-        let label = format!("{} [{mark}] {}", class.digit(), padded(class.title(), 16));
+        let key = frame.keymap.name(Action::Class(class.digit()));
+        let label = format!("{key} [{mark}] {}", padded(class.title(), 16));
         let label = frame.row().say(style, label);
         match text::feedback(it.brief, class, is_chosen).filter(|_| it.page == Page::Answer) {
             Some((style, text)) => body.extend(frame.hanging(&label, style, &text)),
             None => body.push(label),
         }
     }
-    let (main, first) = match it.page {
-        Page::Question => ("Check", Some(("1-9", "choose one or more"))),
-        _ => ("Design for these classes", None),
+    let keys: [(&[Command], _); 3] = [
+        (&CLASSES, "choose one or more"),
+        (&[Action::Taxonomy.into()], "the nine classes"),
+        (&[Command::BACK], "back"),
+    ];
+    let footer = match it.page {
+        Page::Question => frame.keys(frame.main_key("Check"), &keys),
+        _ => frame.keys(frame.main_key("Design for these classes"), &keys[1..]),
     };
-    let keys = first.into_iter().chain([("T", "the nine classes"), ("Esc", "back")]);
-    (
-        frame.header(&text::titles(it.brief), frame.row()),
-        body,
-        frame.keys(main_key(frame, main), keys),
-    )
+    (frame.header(&text::titles(it.brief), frame.row()), body, footer)
 }
 
 /// Returns the form, the results or, on a wide screen, both. `best` is the learner's lowest cost.
@@ -149,16 +149,16 @@ fn footer<'a>(frame: &Frame<'a, '_>, it: &Challenge, is_wide: bool) -> Vec<Row<'
         (true, true) => (!is_wide).then_some("Show the results"),
     };
     let has_run = it.attempt.as_ref().is_some_and(|attempt| attempt.defeating_run().is_some());
-    let keys = [
-        (has_form, ("↑↓", "choose an option")),
-        (has_form, ("←→", "change it")),
-        (it.has_passed, ("n", it.next_label().unwrap_or_default())),
-        (has_run, ("l", "this run in the lab")),
-        (!is_wide && has_form, ("Tab", "attacks")),
-        (true, ("i", "hint")),
-        (true, ("g", "glossary")),
-        (true, ("Esc", "back")),
+    let keys: [(bool, (&[Command], _)); 8] = [
+        (has_form, (&UP_DOWN, "choose an option")),
+        (has_form, (&LEFT_RIGHT, "change it")),
+        (it.has_passed, (&[Command::NextBrief], it.next_label().unwrap_or_default())),
+        (has_run, (&[Command::OpenInLab], "this run in the lab")),
+        (!is_wide && has_form, (&[keys::SWITCH], "attacks")),
+        (true, (&[Command::Hint], "hint")),
+        (true, (&[Command::Glossary], "glossary")),
+        (true, (&[Command::BACK], "back")),
     ];
-    let keys = keys.into_iter().filter(|(works, _)| *works).map(|(_, key)| key);
-    frame.keys(main.map_or_else(|| frame.row(), |label| main_key(frame, label)), keys)
+    let keys: Vec<_> = keys.into_iter().filter(|(works, _)| *works).map(|(_, key)| key).collect();
+    frame.keys(main.map_or_else(|| frame.row(), |label| frame.main_key(label)), &keys)
 }

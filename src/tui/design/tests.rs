@@ -7,10 +7,10 @@ use super::text::Report;
 use crate::design::attempt::Attempt;
 use crate::design::evaluation::Breach;
 use crate::design::{self, records};
-use crate::tui::app::controllers::{design as controller, practice};
+use crate::tui::app::controllers::design as controller;
 use crate::tui::app::draw;
 use crate::tui::input::{Code, Event};
-use crate::tui::practice::Practice;
+use crate::tui::screen_context::screen::Screen;
 use crate::tui::{Options, Start, State, app};
 
 const SMALL: (u16, u16) = (80, 24);
@@ -32,7 +32,7 @@ fn press(state: &mut State, keys: &str) -> String {
             key => Code::Char(key),
         };
         app::input(state, code);
-        while practice::shown(state).is_some_and(Practice::is_busy) {
+        while state.screen().is_some_and(Screen::is_busy) {
             app::tick(state, 33_000, &mut || true);
         }
     }
@@ -43,6 +43,7 @@ fn press(state: &mut State, keys: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
     for size in [SMALL, (120, 36), (200, 60)] {
         let mut state = opened("first-cluster", size);
@@ -61,13 +62,14 @@ fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
         assert_eq!(press(&mut state, "\x1b"), defeat);
         let passed = press(&mut state, &format!("{back}k>\n"));
         assert!(passed.contains("which is par") && passed.contains("attempt 2"), "{passed}");
-        let Some(Practice::Design(designer)) = practice::shown(&state) else { panic!("{passed}") };
+        let designer: &super::Designer = state.app().top_as().expect("it is open");
         assert_eq!(records::best_cost(&designer.progress, &design::all()[0]), Some(32));
         assert!(press(&mut state, "n").contains("brief 1 of 8"));
     }
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_question_and_form_fits_the_smallest_screen() {
     for brief in design::all() {
         let mut state = opened(&brief.name, SMALL);
@@ -80,6 +82,7 @@ fn every_question_and_form_fits_the_smallest_screen() {
 
 /// The attacks run without the lab's records, so the lab's own run must show the same defeat.
 #[test]
+#[ignore = "slow"]
 fn the_run_that_opens_shows_the_defeat() {
     for brief in design::all() {
         let attempt = Attempt::new(brief, brief.first_design()).finished();

@@ -45,7 +45,7 @@ pub(super) fn file_stem(name: &str) -> &str {
 
 /// Lists the runs and lessons that can be chosen.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
-    let open = context.lab.map(|lab| Choice::Return(&lab.name));
+    let open = context.lab.map(|lab| lab.name.as_str()).or(context.stacked).map(Choice::Return);
     let listed = context.home_entries.iter().map(Choice::Listed);
     open.into_iter().chain([Choice::FirstRun]).chain(listed).collect()
 }

@@ -132,7 +132,7 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     let first = first_visible(place, entries.len(), room);
     let title = match entries.len().saturating_sub(room) {
         0 => "THE CASCADE".to_owned(),
-        hidden => format!("THE CASCADE ({hidden} more ↑↓)"),
+        hidden => format!("THE CASCADE ({hidden} more {})", theme.up_down()),
     };
     let notes: &[&str] = match (&view.baseline, detail_level.source) {
         _ if room == 0 => &[],

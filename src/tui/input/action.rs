@@ -1,12 +1,12 @@
 //! The actions that keys, the palette and the mouse can trigger, with their names and descriptions.
 //!
-//! Help, the palette, the footer and the keymap get all their information about an action from its
-//! entry in `ACTIONS`.
+//! These types are released and cannot grow. Later commands are defined in `command`.
 
 use crate::faults::classes::service_variants::FOR_SERVICES;
 use crate::faults::{Class, FAULTS, Variant};
 use crate::lab::Scenario;
 use crate::tui::input::action::Group::{Faults, Looking, Program, Time};
+use crate::tui::input::command::Command;
 
 /// A direction on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -203,6 +203,10 @@ const fn entry(
     Entry { action, id, name, says, hint, group }
 }
 
+const fn released(command: Command) -> Action {
+    command.as_released().expect("`ACTIONS` lists only released commands")
+}
+
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_action::*;
 
@@ -241,11 +245,11 @@ pub static ACTIONS: &[Entry] = &[
         "Steps back to the previous event that matters."),
     entry(Action::Next, "next", "next event", Some("step"), Time,
         "Steps to the next event that matters, such as a timeout, a vote or a commit."),
-    entry(Action::SINGLE_BACK, "previous-single", "single step back", None, Time,
+    entry(released(Command::SingleBack), "previous-single", "single step back", None, Time,
         "Steps back by one event, even a routine one."),
-    entry(Action::SINGLE_STEP, "next-single", "single step", None, Time,
+    entry(released(Command::SingleStep), "next-single", "single step", None, Time,
         "Steps forward by one event, even a routine one."),
-    entry(Action::PROTOCOL, "protocol", "change protocol", None, Program,
+    entry(released(Command::ChangeProtocol), "protocol", "change protocol", None, Program,
         "Starts a run of another protocol, with the same faults if you want."),
     entry(Action::Help, "help", "help", Some("help"), Program, "Lists all keys."),
     entry(Action::PreviousMilestone, "previous-milestone", "previous milestone",
@@ -342,8 +346,7 @@ pub(crate) static TALK_ACTIONS: &[Entry] = &[
         "Starts an experiment, in which you can select nodes, step and inject faults."),
 ];
 
-/// Returns every action that a keymap can bind.
-pub(crate) fn bindable() -> impl Iterator<Item = &'static Entry> {
+fn entries() -> impl Iterator<Item = &'static Entry> {
     ACTIONS.iter().chain(TALK_ACTIONS)
 }
 
@@ -359,11 +362,20 @@ const FORMER_NAMES: [(&str, &str); 5] = [
 /// Finds an action's entry by its keymap name or display name. Spaces and hyphens are
 /// interchangeable.
 pub fn find(name: &str) -> Option<&'static Entry> {
-    let plain = |name: &str| name.trim().to_lowercase().replace([' ', '_'], "-");
-    let wanted = plain(name);
-    let former = FORMER_NAMES.iter().find(|(former, _)| plain(former) == wanted);
-    let wanted = former.map_or(wanted.as_str(), |(_, id)| *id);
-    bindable().find(|entry| entry.id == wanted || plain(entry.name) == wanted)
+    let wanted = current_name(name);
+    entries().find(|entry| entry.id == wanted || plain(entry.name) == wanted)
+}
+
+/// Returns a name in lower case, with hyphens between its words.
+pub(super) fn plain(name: &str) -> String {
+    name.trim().to_lowercase().replace([' ', '_'], "-")
+}
+
+/// Returns the plain form of a name, or the action's id if the name is a former one.
+pub(super) fn current_name(name: &str) -> String {
+    let name = plain(name);
+    let former = FORMER_NAMES.iter().find(|(former, _)| plain(former) == name);
+    former.map_or(name, |(_, id)| (*id).to_owned())
 }
 
 /// Returns the fault classes bound to a digit. Most digits have one class, but two related classes
@@ -411,21 +423,12 @@ pub fn variant(digit: char, letter: char) -> Option<&'static Variant> {
 }
 
 impl Action {
-    // `Action` is exhaustive and released, so later actions use values that had no meaning.
-    pub(crate) const SINGLE_STEP: Action = Action::Page(Arrow::Right);
-    pub(crate) const SINGLE_BACK: Action = Action::Page(Arrow::Left);
-    pub(crate) const PROTOCOL: Action = Action::Class('P');
-
     /// Returns the action's name, description and other metadata, if it has any.
     pub fn entry(self) -> Option<&'static Entry> {
-        bindable().find(|entry| entry.action == self)
-    }
-
-    /// Returns whether the action exists only during a talk.
-    pub(crate) const fn is_for_talks(self) -> bool {
-        matches!(self, Action::Talk(_))
+        entries().find(|entry| entry.action == self)
     }
 }
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,6 +11,7 @@
 pub mod action;
 #[cfg(feature = "terminal")]
 mod classify_escape_sequence;
+pub(crate) mod command;
 #[cfg(feature = "terminal")]
 mod convert_crossterm;
 mod event;

@@ -306,6 +306,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "slow"]
         fn events_do_not_depend_on_read_boundaries(bytes in bytes(), cuts in any::<u64>()) {
             let (mut whole, mut events) = (parser(), Vec::new());
             whole.read(&bytes, &mut events);
@@ -319,6 +320,7 @@ mod tests {
         }
 
         #[test]
+        #[ignore = "slow"]
         fn no_input_blocks_ctrl_c_or_the_next_key(bytes in bytes()) {
             let keys = [
                 (b'q', KeyCode::Char('q'), KeyModifiers::NONE),

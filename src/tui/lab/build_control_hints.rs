@@ -1,34 +1,32 @@
 //! Builds the controls that the overview shows: the fault target, key hints and playback speed.
 
 use crate::faults::Target;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::overview::footer::next_step_hint;
 use crate::tui::overview::{Controls, Picture};
 
 /// The keys that the overview lists, most useful first.
-pub(in crate::tui) const KEYS: [(&[Action], &str); 13] = [
-    (&[Action::Heal], "heal"),
-    (&[Action::Run], "run"),
-    (&[Action::Previous, Action::Next], "step"),
-    (&[Action::Why], "why"),
-    (&[Action::Taxonomy], "taxonomy"),
-    (&[Action::Help], "help"),
-    (&[Action::Compare], "compare"),
-    (&[Action::PROTOCOL], "protocol"),
-    (&[Action::Picture], "sequence diagram"),
-    (&[Action::Details], "details"),
-    (&[Action::PreviousMilestone, Action::NextMilestone], "jump"),
-    (&[Action::Again], "restart"),
-    (&[Action::Quit], "quit"),
+pub(in crate::tui) const KEYS: [(&[Command], &str); 13] = [
+    (&[Command::Action(Action::Heal)], "heal"),
+    (&[Command::Action(Action::Run)], "run"),
+    (&[Command::Action(Action::Previous), Command::Action(Action::Next)], "step"),
+    (&[Command::Action(Action::Why)], "why"),
+    (&[Command::Action(Action::Taxonomy)], "taxonomy"),
+    (&[Command::Action(Action::Help)], "help"),
+    (&[Command::Action(Action::Compare)], "compare"),
+    (&[Command::ChangeProtocol], "protocol"),
+    (&[Command::Action(Action::Picture)], "sequence diagram"),
+    (&[Command::Action(Action::Details)], "details"),
+    (&[Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)], "jump"),
+    (&[Command::Action(Action::Again)], "restart"),
+    (&[Command::Action(Action::Quit)], "quit"),
 ];
 
 /// Returns the key hint for choosing the target of the next fault, as (keys, label).
 pub(crate) fn target_key_hint(keymap: &Keymap, target: &Target) -> (String, String) {
-    (
-        [Arrow::Left, Arrow::Right].map(|way| keymap.key(Action::Move(way))).concat(),
-        next_step_hint::breaks(target),
-    )
+    (keymap.hint(&LEFT_RIGHT), next_step_hint::breaks(target))
 }
 
 /// Joins key names into one key hint labelled `label`, skipping empty names (unbound actions).
@@ -44,8 +42,8 @@ pub(in crate::tui) fn key_hint(
 /// Returns the default key hints and controls for a run that is exported as a still image.
 pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
     let target = Target::Leader;
-    let named = KEYS.iter().filter_map(|(actions, label)| {
-        key_hint(actions.iter().map(|action| keymap.key(*action)), label)
+    let named = KEYS.iter().filter_map(|(commands, label)| {
+        key_hint(commands.iter().map(|command| keymap.name(*command)), label)
     });
     let keys = named.collect();
     let picture = Picture::Cluster;

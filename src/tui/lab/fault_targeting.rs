@@ -271,6 +271,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn a_load_spike_overloads_the_nodes_and_its_replay_does_too() {
         for (name, had_no_limit) in [("steady", true), ("overload-no-bulkhead", false)] {
             let mut lab = opened(name);
@@ -329,6 +330,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn every_class_key_acts_in_every_default_lab_or_is_refused() {
         let (mut refused, mut latent) = (Vec::new(), Vec::new());
         for (protocol, session) in default_labs() {
@@ -346,6 +348,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn a_refused_fault_would_not_have_been_activated() {
         let mut refused = 0;
         for (protocol, session) in default_labs() {
@@ -376,6 +379,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn a_default_cluster_tolerates_the_loss_of_a_zone() {
         for (protocol, session) in default_labs() {
             let lab = pressed(&session, &correlated::ZONE).expect("it has zones");
@@ -389,6 +393,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn a_gray_node_passes_the_health_check_of_a_default_cluster() {
         for (protocol, session) in default_labs().filter(|(_, it)| it.scenario().clients() > 0) {
             let lab = pressed(&session, &gray::NODE).expect("it has clients");

@@ -8,14 +8,16 @@ use std::collections::VecDeque;
 
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
+use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, FREE_PLAY};
 use crate::lessons::progress::Answer;
 use crate::lessons::review_plan::Topic;
 use crate::lessons::tutor::comparison::Beside;
-use crate::lessons::{Input, Lesson, Page, Tutor};
+use crate::lessons::{Exercise, Input, Lesson, Page, Tutor};
 use crate::sim::{Instant, Span};
 use crate::tui::input::Code;
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::views::view_inputs::Selection;
 
@@ -45,6 +47,19 @@ pub struct LessonController {
     next: Option<(String, String)>,
     /// Scroll offset of the lesson page, in rows.
     pub(crate) scroll: usize,
+}
+
+/// Returns the command for a lesson's input. Answers and trials have none: the page labels them.
+pub(crate) const fn command_for(input: &Input) -> Option<Command> {
+    Some(match input {
+        Input::Next | Input::Reason(_) => Command::OPEN,
+        Input::Skip => Command::Skip,
+        Input::Hint => Command::Hint,
+        Input::Back => Command::Undo,
+        Input::Restart => Command::RestartStep,
+        Input::FreePlay => Command::FreePlay,
+        Input::Digit(_) | Input::Probe(_) | Input::Goto(_) => return None,
+    })
 }
 
 impl LessonController {
@@ -170,25 +185,45 @@ impl LessonController {
         self.tutor.judge(session);
     }
 
-    /// Returns the lesson input that the key `code` triggers on the current page, if any.
-    pub(crate) fn input_for_key(&self, code: Code) -> Option<Input> {
-        let name = match code {
+    /// Returns the answer or the trial that the current page labels with the key `code`, if any.
+    pub(crate) fn choice_for_key(&self, code: Code) -> Option<Input> {
+        match code {
             Code::Char(digit @ '1'..='9') => {
                 let digit = digit as u8 - b'0';
                 let mut offers = self.page.offers.iter();
                 let fits = offers.any(|o| matches!(o.input, Input::Digit(most) if digit <= most));
-                return fits.then_some(Input::Digit(digit));
+                fits.then_some(Input::Digit(digit))
             }
-            Code::Char(letter @ 'a'..='z') if self.page.probe(letter).is_some() => {
-                return self.page.probe(letter);
-            }
-            Code::Char(letter) => letter.to_string(),
-            Code::Enter => "enter".to_owned(),
-            Code::Backspace => "backspace".to_owned(),
-            _ => return None,
-        };
-        let found = self.page.offers.iter().find(|offer| offer.key == name);
-        found.map(|offer| offer.input.clone())
+            Code::Char(letter @ 'a'..='z') => self.page.probe(letter),
+            _ => None,
+        }
+    }
+
+    /// Returns the lesson input that `command` triggers on the current page, if any.
+    pub(crate) fn input_for(&self, command: Command) -> Option<Input> {
+        let mut inputs = self.page.offers.iter().map(|offer| &offer.input);
+        inputs.find(|input| command_for(input) == Some(command)).cloned()
+    }
+
+    /// Returns whether `command` does something on the current page.
+    pub(crate) fn offers(&self, command: Command) -> bool {
+        match command {
+            Command::Glossary => self.leads(),
+            Command::Practise => self.exercise().is_some(),
+            Command::OpenIncident => self.incident().is_some(),
+            _ => self.input_for(command).is_some(),
+        }
+    }
+
+    /// Returns the practice that the current page offers, if any.
+    pub(crate) fn exercise(&self) -> Option<Exercise> {
+        crate::lessons::exercise_after(&self.name).filter(|_| self.is_over())
+    }
+
+    /// Returns the name of the incident that the current page offers, if any.
+    pub(crate) fn incident(&self) -> Option<&str> {
+        let LessonStep::End(end) = self.tutor.current_step() else { return None };
+        end.incident.as_deref().filter(|_| self.leads())
     }
 
     /// Returns whether the lesson controls the run, as opposed to free play.

@@ -5,9 +5,6 @@ use crate::lessons::{self, EXAM, Exercise, Input, Page, Tutor};
 use crate::oncall::Class;
 use crate::oncall::course::exam_case;
 
-/// The key that opens the practice for a lesson.
-pub(crate) const PRACTICE_KEY: char = 'p';
-
 /// Adds the offers to the last page of the lesson `name`. `next` announces the next lesson.
 pub(super) fn complete(page: &mut Page, name: &str, tutor: &Tutor, next: &str) {
     let mut texts = Vec::new();
@@ -30,7 +27,7 @@ pub(super) fn complete(page: &mut Page, name: &str, tutor: &Tutor, next: &str) {
                 format!("a design challenge: {title}")
             }
         };
-        format!("**Your turn:** press `{PRACTICE_KEY}` for {what}.")
+        format!("**Your turn:** press `p` for {what}.")
     }));
     let score = tutor.score();
     if score.right < score.asked && lessons::LESSONS.iter().any(|(known, _)| *known == name) {

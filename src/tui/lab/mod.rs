@@ -39,7 +39,6 @@ use crate::oracles::{Finding, Signal};
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
 use crate::tui::lab::incident_player::Player;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::practice::Practice;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 256;
@@ -124,10 +123,6 @@ pub struct Lab {
     pub(super) label: String,
     /// The state of the incident view, if the run models a real-world incident.
     pub(super) incident: Option<Box<Player>>,
-    /// The practice screen that is shown in place of this run, or that this run belongs to.
-    pub(super) practice: Option<Practice>,
-    /// Whether this run is open in front of the practice screen.
-    pub(super) hides_practice: bool,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
     /// Index of the selected event in the panel that explains a failure, if one is selected.
@@ -143,17 +138,6 @@ pub struct Lab {
     pub(super) is_inspecting: bool,
     /// The selected item in the menu of fault variants.
     pub(super) variant_index: usize,
-    /// What an open `Prompt::Branch` lists. `Prompt` is released, and cannot get more variants.
-    pub(super) menu: Menu,
-}
-
-/// What a list of plain items offers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Menu {
-    Branches,
-    Protocols,
-    /// Whether to keep the faults in a run of the protocol with this index.
-    KeepFaults(usize),
 }
 
 impl Lab {
@@ -193,13 +177,10 @@ impl Lab {
             variants: Vec::new(),
             label: String::new(),
             incident: None,
-            practice: None,
-            hides_practice: false,
             earlier_classes: BTreeSet::new(),
             jump: None,
             is_inspecting: false,
             variant_index: 0,
-            menu: Menu::Branches,
         };
         if let Some(incident) = incidents::of(lab.session.scenario()) {
             lab.show_as_incident(incident);
@@ -245,7 +226,6 @@ impl Lab {
             || self.seeks_help()
             || self.waits_for_other()
             || self.has_incident_work()
-            || !self.hides_practice && self.practice.as_ref().is_some_and(Practice::is_busy)
     }
 
     /// Returns whether the comparison run is still catching up.

@@ -13,8 +13,6 @@ use crate::tui::widgets::paragraphs::{Prose, scroll_hint, split_top};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The key that opens the glossary in a lesson.
-pub(in crate::tui) const KEY: char = 'g';
 const QUERY_MAX: usize = 40;
 const SIZE_MAX: (u16, u16) = (100, 40);
 
@@ -75,8 +73,9 @@ impl GlossaryOverlay {
 
     pub(in crate::tui) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let terms = self.terms();
-        let title = " Glossary: type to search, ↑↓ to scroll, Esc to close ";
-        let inner = draw_centred_box(theme, area, SIZE_MAX.0, SIZE_MAX.1, title, buf)
+        let title =
+            format!(" Glossary: type to search, {} to scroll, Esc to close ", theme.up_down());
+        let inner = draw_centred_box(theme, area, SIZE_MAX.0, SIZE_MAX.1, &title, buf)
             .inner(Margin::new(1, 0));
         let (top, rest) = split_top(inner, 1);
         let (list, last) = split_top(rest, rest.height.saturating_sub(1));

@@ -5,8 +5,10 @@ use ratatui::layout::{Margin, Rect};
 
 use super::{PageBuilder, body, draw_header};
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::screen_context::{Context, with_run_view};
@@ -212,9 +214,8 @@ pub(in crate::tui) fn step_key_hints(
     };
     let mut needed = Keys::new();
     if lesson.locked().is_none() {
-        let arrows = [Arrow::Left, Arrow::Right].map(|way| context.keymap.key(Action::Move(way)));
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
-        needed.push((arrows.concat(), format!("select a node{target}")));
+        needed.push((context.keymap.hint(&LEFT_RIGHT), format!("select a node{target}")));
         needed.extend(
             [(Action::Heal, "heal"), (Action::Switches, "mechanisms")]
                 .map(named)
@@ -225,12 +226,15 @@ pub(in crate::tui) fn step_key_hints(
     if lab.other.is_some() || lab.watcher.is_some() {
         needed.extend(named((Action::Back, "close")));
     }
+    let offers = lesson.page.offers.iter().map(|offer| match command_for(&offer.input) {
+        Some(command) => (context.keymap.name(command), offer.does),
+        None => (offer.key.clone(), offer.does),
+    });
+    let others = [(Command::Practise, "practise"), (Command::Glossary, "glossary")].into_iter();
+    let others = others.filter(|(command, _)| lesson.offers(*command));
+    let keys = offers.chain(others.map(|(command, does)| (context.keymap.name(command), does)));
     needed
-        .extend(lesson.page.offers.iter().map(|offer| (offer.key.clone(), offer.does.to_owned())));
-    if lesson.is_over() && crate::lessons::exercise_after(&lesson.name).is_some() {
-        needed.push((crate::tui::lab::lesson_ending::PRACTICE_KEY.into(), "practise".to_owned()));
-    }
-    needed.push((super::glossary::KEY.to_string(), "glossary".to_owned()));
+        .extend(keys.filter(|(key, _)| !key.is_empty()).map(|(key, does)| (key, does.to_owned())));
     let tools: &[(Action, &str)] = match lesson.picture() {
         picture if !picture.shows_run() => &[(Action::Taxonomy, "taxonomy")],
         _ if incident::is_shown(lab) => &[(Action::Why, "why")],

@@ -6,7 +6,8 @@ use crate::oncall::observe::probe::PROBE_TIME;
 use crate::oncall::observe::telemetry::{NodeTick, TICK, Telemetry, Traffic, WINDOW, tick_of};
 use crate::oncall::system::USUAL_RATE;
 use crate::sim::Instant;
-use crate::tui::widgets::frame::{Frame, LEVELS};
+use crate::tui::screen_context::frame::Frame;
+use crate::tui::widgets::drawing::LEVELS;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 

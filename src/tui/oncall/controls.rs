@@ -1,5 +1,7 @@
 //! The bottom of the dashboard: the keys, and what the learner should do next.
 
+use std::slice;
+
 use unicode_width::UnicodeWidthStr;
 
 use super::text;
@@ -7,33 +9,55 @@ use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::probe::PROBE_TIME;
 use crate::oncall::{Class, Node, System};
 use crate::oracles::finding::format_exact;
-use crate::tui::widgets::frame::Frame;
+use crate::sim::collections::Sort;
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{Command, UP_DOWN};
+use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
-/// A key with its long and its short label.
-type Key = (&'static str, &'static str, &'static str);
+/// A command with its long and its short label.
+type Key = (Command, &'static str, &'static str);
 
 const PROBES: [Key; 4] = [
-    ("p", "ping", "ping"),
-    ("e", "ping from its peers", "ping from peers"),
-    ("r", "real requests", "real requests"),
-    ("v", "compare the replicas' data", "compare replicas"),
+    (Command::Ping, "ping", "ping"),
+    (Command::PingFromPeers, "ping from its peers", "ping from peers"),
+    (Command::SendRequests, "real requests", "real requests"),
+    (Command::CompareReplicas, "compare the replicas' data", "compare replicas"),
 ];
 pub(super) const ACTIONS: [Key; 5] = [
-    ("R", "restart", "restart"),
-    ("x", "take out of service", "take out of service"),
-    ("s", "shed load", "shed load"),
-    ("b", "roll back the deploy", "roll back"),
-    ("Space", "wait", "wait"),
+    (Command::RestartNode, "restart", "restart"),
+    (Command::RemoveNode, "take out of service", "take out of service"),
+    (Command::ShedLoad, "shed load", "shed load"),
+    (Command::RollBack, "roll back the deploy", "roll back"),
+    (Command::Wait, "wait", "wait"),
 ];
-pub(super) const OTHERS: [(&str, &str); 5] =
-    [("i", "hint"), ("?", "help"), ("d", "node's charts"), ("l", "all logs"), ("g", "glossary")];
+/// The command that shows the selected node's charts.
+pub(super) const CHARTS: Command = Command::Action(Action::Details);
+const OTHERS: [(&[Command], &str); 8] = [
+    (&[Command::Hint], "hint"),
+    (&[Command::HELP], "help"),
+    (&[CHARTS], "node's charts"),
+    (&[Command::Logs], "all logs"),
+    (&[Command::Glossary], "glossary"),
+    (&[Command::Action(Action::Taxonomy)], "taxonomy"),
+    (&[Command::BACK], "home"),
+    (&[Command::QUIT], "quit"),
+];
 /// The width from which the long labels fit.
 const WIDE: usize = 110;
 
 pub(super) fn probes(system: System) -> &'static [Key] {
     if system == System::Store { &PROBES } else { &PROBES[..3] }
+}
+
+/// Returns the command that names `class` as the diagnosis.
+pub(super) fn naming(class: Class) -> Command {
+    if class == Class::FalseAlarm {
+        Command::FalseAlarm
+    } else {
+        Action::Class(class.digit()).into()
+    }
 }
 
 pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) -> Vec<Row<'a>> {
@@ -43,9 +67,10 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
         row.add(StyleRole::Muted, format!(" {}", format_exact(PROBE_TIME)));
         row.add(StyleRole::Muted, if is_wide { " each" } else { "" });
         row.tab(if is_wide { 17 } else { 10 });
-        let keys =
-            keys.iter().map(|(key, long, short)| (*key, if is_wide { *long } else { *short }));
-        frame.keys(row, keys)
+        let keys = keys
+            .iter()
+            .map(|(it, long, short)| (slice::from_ref(it), if is_wide { *long } else { *short }));
+        frame.keys(row, &keys.collect::<Vec<_>>())
     };
     let mut rows = [labelled("PROBE", probes(system)), labelled("ACT", &ACTIONS)].concat();
     let gap = || (frame.area.height >= 34).then(|| frame.row());
@@ -55,15 +80,11 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
         None => rows.push(prompt(frame, seen, selected)),
     }
     rows.extend(gap());
-    let digits = Class::ALL.map(|class| class.digit().to_string());
-    let classes = digits.iter().zip(Class::ALL).map(|(key, class)| (key.as_str(), class.title()));
-    let others = if is_wide {
-        [&OTHERS[..], &[("T", "taxonomy"), ("Esc", "home"), ("q", "quit")]].concat()
-    } else {
-        vec![("i", "hint"), ("?", "more keys")]
-    };
-    let others = others.into_iter().filter(|(key, _)| !seen.is_exam || *key != "i");
-    rows.extend(frame.keys(frame.row(), classes.chain(others)));
+    let commands = Class::ALL.map(naming);
+    let classes = commands.iter().map(slice::from_ref).zip(Class::ALL.map(Class::title));
+    let others = if is_wide { &OTHERS[..] } else { &[OTHERS[0], (&[Command::HELP], "more keys")] };
+    let others = others.iter().copied().filter(|(it, _)| !seen.is_exam || *it != [Command::Hint]);
+    rows.extend(frame.keys(frame.row(), &classes.chain(others).collect::<Vec<_>>()));
     rows
 }
 
@@ -71,42 +92,51 @@ fn prompt<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) -> Row<'a
     let system = seen.telemetry.system;
     let named: Vec<String> = seen.diagnoses.iter().map(|it| text::diagnosis(system, *it)).collect();
     let (named, node) = (named.join(", "), system.name(selected));
-    let (key, statement, advice): (_, _, &[&str]) = match (seen.is_diagnosed(), &seen.actions[..]) {
+    let (arrows, enter) = (frame.keymap.hint(&UP_DOWN), frame.keymap.name(Command::OPEN));
+    let mut classes = Class::ALL;
+    classes.order_by_key(|class| class.digit());
+    let digits = frame.keymap.hint(&classes.map(naming));
+    let (key, statement, mut advice) = match (seen.is_diagnosed(), &seen.actions[..]) {
         (false, _) if named.is_empty() => (
-            "0-9",
+            &digits,
             format!("What is wrong with {node}?"),
-            &[
-                "Choose the faulty node with ↑↓, and name the class when you are sure.",
-                "↑↓ chooses a node; a digit names the class.",
-                "",
+            vec![
+                format!(
+                    "Choose the faulty node with {arrows}, and name the class when you are sure."
+                ),
+                format!("{arrows} chooses a node; a digit names the class."),
+                format!("{arrows} chooses a node."),
             ],
         ),
         (false, _) => (
-            "0-9",
+            &digits,
             format!("So far: {named}. And {node}?"),
-            &[
-                "Choose the node of the second fault, and name its class.",
-                "↑↓ finds the second fault.",
-                "",
+            vec![
+                "Choose the node of the second fault, and name its class.".to_owned(),
+                format!("{arrows} finds the second fault."),
             ],
         ),
-        (true, _) if seen.is_exam => {
-            ("Enter", format!("You say: {named}."), &["Press Enter to hand it in.", "Done?", ""])
-        }
-        (true, []) => (
-            "Enter",
+        (true, _) if seen.is_exam => (
+            &enter,
             format!("You say: {named}."),
-            &[
-                "Now act, or press Enter to leave things as they are.",
-                "Act, or Enter to do nothing.",
-                "Act first?",
-                "",
+            vec![format!("Press {enter} to hand it in."), "Done?".to_owned()],
+        ),
+        (true, []) => (
+            &enter,
+            format!("You say: {named}."),
+            vec![
+                format!("Now act, or press {enter} to leave things as they are."),
+                format!("Act, or {enter} to do nothing."),
+                "Act first?".to_owned(),
             ],
         ),
-        (true, _) => {
-            ("Enter", format!("You say: {named}."), &["Press Enter for the debrief.", "Done?", ""])
-        }
+        (true, _) => (
+            &enter,
+            format!("You say: {named}."),
+            vec![format!("Press {enter} for the debrief."), "Done?".to_owned()],
+        ),
     };
+    advice.push(String::new());
     let room = frame.width().saturating_sub(key.width() + statement.width() + 4);
     let row = frame.row().say(StyleRole::Selection, format!(" {key} "));
     let row = row.say(StyleRole::Title, format!(" {statement} "));

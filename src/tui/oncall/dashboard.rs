@@ -8,8 +8,9 @@ use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::alerts::ALERT_WINDOW;
 use crate::oncall::observe::probe::PROBE_TIME;
 use crate::oncall::observe::telemetry::{LogLine, before};
+use crate::tui::input::command::{Command, UP_DOWN};
+use crate::tui::screen_context::frame::Frame;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
@@ -92,9 +93,12 @@ fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>
         let is_new = lines.iter().all(|it| (it.source, it.event) != (line.source, line.event));
         lines.extend((is_new && lines.len() + 1 < room).then_some(line));
     }
-    let notes = ["seconds since the page; l shows all", "l shows all"];
+    let key = frame.keymap.name(Command::Logs);
+    let (more, both) =
+        (format!("{key} shows all"), format!("seconds since the page; {key} shows all"));
+    let notes: &[&str] = if key.is_empty() { &["seconds since the page"] } else { &[&both, &more] };
     let rows = lines.iter().rev().map(|line| frame.log_row(&seen.telemetry, line));
-    [frame.heading("LOGS", &notes, frame.width())].into_iter().chain(rows).collect()
+    [frame.heading("LOGS", notes, frame.width())].into_iter().chain(rows).collect()
 }
 
 /// Returns the newest probes and actions that fit, oldest first, under a heading.
@@ -116,10 +120,12 @@ fn steps<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a
         shown += 1;
     }
     if all.is_empty() {
-        rows = frame.paragraph(StyleRole::Muted, text::HOW_TO_PLAY);
+        rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.keymap.hint(&UP_DOWN)));
     }
     let is_cut = shown < all.len() || frame.width() + 2 >= usize::from(frame.buf.area.width);
-    let notes: &[&str] = if is_cut { &["l shows all, and the logs"] } else { &[] };
+    let key = frame.keymap.name(Command::Logs);
+    let note = format!("{key} shows all, and the logs");
+    let notes: &[&str] = if is_cut && !key.is_empty() { &[&note] } else { &[] };
     rows.insert(0, frame.heading("YOUR STEPS", notes, frame.width()));
     rows.truncate(room);
     rows

@@ -6,7 +6,9 @@ use super::text::{self, Report, Verdict};
 use crate::lessons;
 use crate::oncall::Class;
 use crate::oncall::history::History;
-use crate::tui::widgets::frame::Frame;
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{Command, LEVELS};
+use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
@@ -40,15 +42,16 @@ pub(super) fn draw(
     let (right, played) = history.recent(RECENT);
     let score = frame.row().say(StyleRole::Muted, format!("{right} of your last {played} right"));
     let header = frame.header(&[format!("case {}: debrief", report.number)], score);
-    let next = frame.row().say(StyleRole::Selection, " Enter ");
-    let next = next.say(StyleRole::Title, format!(" Next case, level {}  ", history.level() as u8));
+    let next = frame.main_key(&format!("Next case, level {}", history.level() as u8));
     let lesson = lessons::label(report.lesson);
-    let keys = if frame.width() >= 76 + lesson.width() {
-        [("1-3", "other level"), ("l", "this run in the lab"), ("s", "share"), ("L", &lesson)]
-    } else {
-        [("1-3", "other level"), ("l", "lab"), ("s", "share"), ("L", "lesson")]
-    };
-    frame.draw_scrolled((header, &body, frame.keys(next, keys.into_iter())), scroll)
+    let is_wide = frame.width() >= 76 + lesson.width();
+    let keys: [(&[Command], &str); 4] = [
+        (&LEVELS, "other level"),
+        (&[Command::OpenInLab], if is_wide { "this run in the lab" } else { "lab" }),
+        (&[Action::Share.into()], "share"),
+        (&[Command::CaseLesson], if is_wide { &lesson } else { "lesson" }),
+    ];
+    frame.draw_scrolled((header, &body, frame.keys(next, &keys)), scroll)
 }
 
 fn evidence<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
@@ -121,6 +124,6 @@ fn record<'a>(frame: &Frame<'a, '_>, history: &History) -> Vec<Row<'a>> {
         vec![frame.heading("YOUR RESULTS", &[note, "right answers by class"], frame.width())];
     let results: Vec<(String, &str)> =
         Class::ALL.iter().filter_map(|it| Some((text::score(history, *it)?, it.title()))).collect();
-    rows.extend(frame.keys(frame.row(), results.iter().map(|(score, it)| (score.as_str(), *it))));
+    rows.extend(frame.pairs(frame.row(), results.iter().map(|(score, it)| (score.as_str(), *it))));
     rows
 }

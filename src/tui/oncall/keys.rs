@@ -1,159 +1,202 @@
-//! What each key does on the on-call screen.
+//! What each command does on the on-call screen.
 
 use super::pages::Page;
-use super::{OnCall, Phase, controls, text};
+use super::{OnCall, Phase, controls, saved_history, text};
+use crate::lessons::progress::Answer;
 use crate::oncall::case::number::Level;
-use crate::oncall::investigation::Diagnosis;
-use crate::oncall::mitigation::Action;
+use crate::oncall::debrief::{Debrief, Mark};
+use crate::oncall::history::PROGRESS_NAME;
+use crate::oncall::investigation::{Dashboard, Diagnosis};
+use crate::oncall::mitigation::Action as Mitigation;
 use crate::oncall::observe::probe::Probe;
 use crate::oncall::{Class, Node};
-use crate::tui::input::Code;
-
-/// Number of rows that Page Up and Page Down scroll.
-const PAGE_ROWS: isize = 10;
-
-/// What the screen asks the application to do in response to a key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Request {
-    Nothing,
-    Say(String),
-    /// End the investigation, and save the result.
-    Finish,
-    /// Deal another case, at this level or else at the learner's own.
-    NextCase(Option<Level>),
-    OpenLab,
-    OpenLesson(&'static str),
-    Glossary,
-    Taxonomy,
-    Home,
-    Quit,
-}
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, Scope, UP_DOWN};
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::screen::{Commands, Offer, PAGE_ROWS, Request, Screen, say};
+use crate::tui::screen_context::startup_options::Start;
 
 impl OnCall {
-    /// Handles a key. `hidden_rows` is how far the screen can be scrolled.
-    pub fn handle_key(&mut self, code: Code, hidden_rows: usize) -> Request {
-        let rows = match code {
-            Code::Up | Code::Char('k') => -1,
-            Code::Down | Code::Char('j') => 1,
-            Code::PageUp => -PAGE_ROWS,
-            Code::PageDown => PAGE_ROWS,
-            _ => 0,
-        };
-        match (code, &self.phase) {
-            _ if rows != 0 => self.scroll_by(rows, hidden_rows),
-            (Code::Char('q'), _) => return Request::Quit,
-            (Code::Char('g'), _) => return Request::Glossary,
-            (Code::Char('T'), _) => return Request::Taxonomy,
-            (Code::Left, _) if self.page == Some(Page::Node) => self.move_cursor(-1),
-            (Code::Right, _) if self.page == Some(Page::Node) => self.move_cursor(1),
-            (Code::Esc | Code::Enter | Code::Char('d' | 'l' | '?'), _) if self.page.is_some() => {
+    pub(super) fn perform(
+        &mut self,
+        command: Command,
+        context: &Context<'_>,
+    ) -> Option<Vec<Request>> {
+        match (command, &self.phase) {
+            (Command::UP, _) => self.scroll_by(-1, context),
+            (Command::DOWN, _) => self.scroll_by(1, context),
+            (Command::PAGE_UP, _) => self.scroll_by(-PAGE_ROWS, context),
+            (Command::PAGE_DOWN, _) => self.scroll_by(PAGE_ROWS, context),
+            (Command::Glossary, _) => return Some(vec![Request::Glossary("")]),
+            (Command::LEFT, _) if self.page == Some(Page::Node) => self.move_cursor(-1),
+            (Command::RIGHT, _) if self.page == Some(Page::Node) => self.move_cursor(1),
+            (Command::BACK | Command::OPEN | controls::CHARTS | Command::Logs, _)
+                if self.page.is_some() =>
+            {
                 self.page = None;
             }
-            (Code::Esc, _) => return Request::Home,
-            (_, Phase::Investigating(_)) => return self.investigate(code),
-            (_, Phase::Debriefing(debrief, report)) => {
-                return match code {
-                    Code::Enter => Request::NextCase(None),
-                    Code::Char(digit @ '1'..='3') => {
-                        Request::NextCase(digit.to_digit(10).and_then(Level::from_number))
-                    }
-                    Code::Char('l') => Request::OpenLab,
-                    Code::Char('L') => Request::OpenLesson(report.lesson),
-                    Code::Char('s') => Request::Say(text::sharing(debrief.case.number)),
-                    _ => Request::Say("That key does nothing here.".to_owned()),
-                };
-            }
+            (Command::BACK, _) => return Some(vec![Request::Home]),
+            _ if command.is_global() => return None,
+            (_, Phase::Investigating(_)) => return self.investigate(command, context),
+            (_, Phase::Debriefing(..)) => return self.follow_up(command, context),
             (_, Phase::Dealing(_) | Phase::Rerunning(_)) => {}
         }
-        Request::Nothing
+        Some(Vec::new())
     }
 
-    /// Scrolls the open page or the debrief. On the dashboard, moves the cursor instead.
-    pub fn scroll_by(&mut self, rows: isize, hidden_rows: usize) {
-        if self.page.is_none() {
-            self.move_cursor(rows.signum());
-        }
-        self.scroll = self.scroll.min(hidden_rows).saturating_add_signed(rows).min(hidden_rows);
-    }
-
-    pub const fn select(&mut self, row: usize) {
-        self.selected = Node(row);
-    }
-
-    fn move_cursor(&mut self, by: isize) {
+    pub(super) fn move_cursor(&mut self, by: isize) {
         let last = self.number.system().nodes().count() - 1;
         self.selected = Node(self.selected.0.saturating_add_signed(by).min(last));
     }
 
-    fn investigate(&mut self, code: Code) -> Request {
-        let Phase::Investigating(investigation) = &mut self.phase else { return Request::Nothing };
+    fn investigate(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        let Phase::Investigating(investigation) = &mut self.phase else { return None };
         let (node, system) = (self.selected, self.number.system());
         (self.page, self.scroll) = (None, 0);
         let mut open = |page| {
             self.page = Some(page);
             Ok(())
         };
-        let done = match code {
-            Code::Char('p') => investigation.probe(Probe::Ping(node)),
-            Code::Char('e') => investigation.probe(Probe::Peers(node)),
-            Code::Char('r') => investigation.probe(Probe::Requests(node)),
-            Code::Char('v') => investigation.probe(Probe::Compare),
-            Code::Char('R') => investigation.act(Action::Restart(node)),
-            Code::Char('x') => investigation.act(Action::Remove(node)),
-            Code::Char('s') => investigation.act(Action::Shed),
-            Code::Char('b') => investigation.act(Action::RollBack),
-            Code::Char(' ') => investigation.wait(),
-            Code::Enter if investigation.dashboard.is_diagnosed() => return Request::Finish,
-            Code::Enter | Code::Char('d') => open(Page::Node),
-            Code::Char('l') => open(Page::Log),
-            Code::Char('?') => open(Page::Help),
-            Code::Backspace => {
+        let done = match command {
+            Command::Ping => investigation.probe(Probe::Ping(node)),
+            Command::PingFromPeers => investigation.probe(Probe::Peers(node)),
+            Command::SendRequests => investigation.probe(Probe::Requests(node)),
+            Command::CompareReplicas => investigation.probe(Probe::Compare),
+            Command::RestartNode => investigation.act(Mitigation::Restart(node)),
+            Command::RemoveNode => investigation.act(Mitigation::Remove(node)),
+            Command::ShedLoad => investigation.act(Mitigation::Shed),
+            Command::RollBack => investigation.act(Mitigation::RollBack),
+            Command::Wait => investigation.wait(),
+            Command::OPEN if investigation.dashboard.is_diagnosed() => return self.finish(context),
+            Command::OPEN | controls::CHARTS => open(Page::Node),
+            Command::Logs => open(Page::Log),
+            Command::Undo => {
                 investigation.dashboard.diagnoses.pop();
                 Ok(())
             }
-            Code::Char('i') if self.is_exam => {
-                return Request::Say("The exam has no hints.".to_owned());
-            }
-            Code::Char('i') => {
+            Command::Hint if self.is_exam => return Some(say("The exam has no hints.")),
+            Command::Hint => {
                 let leads = investigation.hints();
                 let index = self.hints_shown % leads.len();
                 self.hints_shown += 1;
                 let hint = text::hint(system, leads[index]);
-                return Request::Say(format!("Hint {}: {hint}", index + 1));
+                return Some(say(format!("Hint {}: {hint}", index + 1)));
             }
-            Code::Char(digit) if let Some(class) = Class::from_digit(digit) => {
+            _ => {
+                let class = Class::ALL.into_iter().find(|it| controls::naming(*it) == command)?;
                 investigation.diagnose(Diagnosis { class, node });
                 Ok(())
             }
-            _ => return Request::Say("That key does nothing. Press ? for help.".to_owned()),
         };
-        done.map_or_else(|why| Request::Say(text::refusal(system, why)), |()| Request::Nothing)
+        Some(done.map_or_else(|why| say(text::refusal(system, why)), |()| Vec::new()))
     }
 
-    /// Lists the keys that work now, in keymap notation and with their labels.
-    pub fn buttons(&self) -> Vec<(String, String)> {
-        let system = self.number.system();
-        let mut keys: Vec<(&str, &str)> = vec![("up", "up"), ("down", "down")];
-        let mut classes: &[Class] = &[];
-        match &self.phase {
-            Phase::Investigating(it) if self.page.is_none() => {
-                keys.extend(controls::probes(system).iter().map(|(key, _, short)| (*key, *short)));
-                keys.extend(controls::ACTIONS.iter().map(|(key, _, short)| (*key, *short)));
-                keys.extend(controls::OTHERS);
-                keys.extend(it.dashboard.is_diagnosed().then_some(("enter", "done")));
-                classes = &Class::ALL;
-            }
-            Phase::Debriefing(..) => keys.extend([
-                ("enter", "next case"),
-                ("l", "open in the lab"),
-                ("L", "lesson"),
-                ("s", "share"),
-            ]),
-            _ => {}
+    /// Hands the diagnosis to the exam, or else marks it and saves the result before the reruns.
+    fn finish(&mut self, context: &Context<'_>) -> Option<Vec<Request>> {
+        let Phase::Investigating(investigation) = &self.phase else { return None };
+        if self.is_exam {
+            let (given, mark) = *investigation.marks().first()?;
+            let (choice, right) = (Some(given.class as usize), mark == Mark::Right);
+            let answer = Answer { choice, right, ..Answer::default() };
+            return Some(vec![Request::Close, Request::Answer(answer)]);
         }
-        keys.push(("esc", "back"));
-        let keys = keys.into_iter().map(|(key, does)| (key.replace("Space", "space"), does));
-        let classes = classes.iter().map(|class| (class.digit().to_string(), class.title()));
-        keys.chain(classes).map(|(key, does)| (key, does.to_owned())).collect()
+        let debrief = Debrief::begin(investigation);
+        let (saved, damage) = saved_history(context.options);
+        self.history.merge(saved);
+        let notice = match self.history.record(&debrief) {
+            Some(result) => (context.options.keep)(PROGRESS_NAME, &result).err(),
+            None => Some(text::PLAYED_BEFORE.to_owned()),
+        };
+        self.phase = Phase::Rerunning(Box::new(debrief));
+        Some(damage.into_iter().chain(notice).map(Request::Say).collect())
+    }
+
+    fn follow_up(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        let Phase::Debriefing(debrief, report) = &self.phase else { return None };
+        Some(match command {
+            Command::OPEN => self.deal_next(None, context),
+            Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
+            Command::OpenInLab => {
+                let (session, name) = (Box::new(debrief.session.clone()), self.name.clone());
+                let back = context.keymap.name(Action::Back);
+                let notice = format!(
+                    "The run at your decision, without your actions. {back} returns to the debrief."
+                );
+                vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)]
+            }
+            Command::CaseLesson => vec![Request::Open(Start::Lesson(report.lesson.to_owned()))],
+            Command::Action(Action::Share) => say(text::sharing(debrief.case.number)),
+            _ => return None,
+        })
+    }
+
+    fn deal_next(&mut self, level: Option<Level>, context: &Context<'_>) -> Vec<Request> {
+        let (case, damage) = OnCall::deal(None, level, Some(self), context.options);
+        *self = case;
+        damage.into_iter().map(Request::Say).collect()
+    }
+
+    fn dashboard_offers(&self, seen: &Dashboard) -> Vec<Offer> {
+        let system = self.number.system();
+        let chooses = "Chooses the node that probes, actions and your diagnosis apply to.";
+        let mut offers = vec![match self.page {
+            None => Offer::new(&UP_DOWN, "choose", chooses),
+            Some(_) => Offer::new(&UP_DOWN, "scroll", "Scrolls the page."),
+        }];
+        if self.page == Some(Page::Node) {
+            offers.push(Offer::new(&LEFT_RIGHT, "other node", "Shows another node."));
+        }
+        offers.push(Offer::new(&CLASSES, "name the class", text::NAMING));
+        offers.push(Offer::of(Command::FalseAlarm, "false alarm"));
+        if !seen.diagnoses.is_empty() {
+            offers.push(Offer::new(&[Command::Undo], "undo", "Takes back your diagnosis."));
+        }
+        offers.push(Offer::new(&[Command::OPEN], "done", text::ENDING));
+        for (command, _, label) in controls::probes(system).iter().chain(&controls::ACTIONS) {
+            offers.push(match command {
+                Command::ShedLoad => Offer::new(&[*command], label, text::shedding(system)),
+                _ => Offer::of(*command, label),
+            });
+        }
+        offers.extend([
+            Offer::new(&[controls::CHARTS], "node's charts", "Shows the node's charts and log."),
+            Offer::of(Command::Logs, "all logs"),
+        ]);
+        if !self.is_exam {
+            offers.push(Offer::new(&[Command::Hint], "hint", "Shows a hint. It takes no time."));
+        }
+        offers
+    }
+}
+
+impl Commands for OnCall {
+    fn scope(&self) -> Scope {
+        if matches!(self.phase, Phase::Debriefing(..)) { Scope::Debrief } else { Scope::OnCall }
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        let mut offers = match &self.phase {
+            Phase::Investigating(it) => self.dashboard_offers(&it.dashboard),
+            Phase::Debriefing(..) => vec![
+                Offer::new(&UP_DOWN, "scroll", "Scrolls the debrief."),
+                Offer::new(&[Command::OPEN], "next case", "Deals a case of your own level."),
+                Offer::new(&LEVELS, "other level", "Deals a case of that level."),
+                Offer::of(Command::OpenInLab, "open in the lab"),
+                Offer::of(Command::CaseLesson, "lesson"),
+                Offer::new(&[Action::Share.into()], "share", "Says how others get this case."),
+            ],
+            Phase::Dealing(_) | Phase::Rerunning(_) => Vec::new(),
+        };
+        let leaves = match self.page {
+            Some(_) => "Returns to the dashboard.",
+            None => "Goes to the home screen. The case stays open.",
+        };
+        offers.push(Offer::of(Command::Glossary, "glossary"));
+        offers.push(Offer::new(&[Command::BACK], "back", leaves));
+        offers
+    }
+
+    fn terms(&self) -> Vec<(&'static str, String)> {
+        text::terms(self.number.system())
     }
 }

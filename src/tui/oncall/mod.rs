@@ -16,19 +16,19 @@ pub(crate) mod text;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-pub(super) use self::keys::Request;
 use self::pages::Page;
+use super::input::command::Command;
+use super::screen_context::Context;
+use super::screen_context::frame::Frame;
+use super::screen_context::screen::{Request, Screen};
+use super::screen_context::startup_options::Options;
 use super::views::view_inputs::Drawn;
-use super::widgets::frame::Frame;
-use super::widgets::theme::Theme;
-use crate::lab::Session;
-use crate::lessons::LessonProgress;
+use crate::oncall::Node;
 use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::debrief::{Debrief, Mark};
-use crate::oncall::history::History;
+use crate::oncall::case::number::{CaseNumber, Level};
+use crate::oncall::debrief::Debrief;
+use crate::oncall::history::{History, PROGRESS_NAME};
 use crate::oncall::investigation::Investigation;
-use crate::oncall::{Class, Node};
 
 #[derive(Debug)]
 enum Phase {
@@ -42,6 +42,7 @@ enum Phase {
 #[derive(Debug)]
 pub(crate) struct OnCall {
     pub number: CaseNumber,
+    name: String,
     phase: Phase,
     history: History,
     /// The node under the cursor.
@@ -54,10 +55,17 @@ pub(crate) struct OnCall {
     is_exam: bool,
 }
 
+/// Reads the saved results. Also returns a message for the user if they are damaged.
+pub(crate) fn saved_history(options: &Options) -> (History, Option<String>) {
+    let saved = (options.kept)(PROGRESS_NAME);
+    (History::read(&saved.clone().unwrap_or_default()), saved.err())
+}
+
 impl OnCall {
     pub fn new(number: CaseNumber, history: History) -> OnCall {
         OnCall {
             number,
+            name: format!("on-call case {number}"),
             phase: Phase::Dealing(Box::new(Dealer::new(number))),
             history,
             selected: Node(0),
@@ -72,19 +80,51 @@ impl OnCall {
         OnCall { is_exam: true, ..OnCall::new(number, History::default()) }
     }
 
-    /// In an exam, returns the class that the learner named, and whether the diagnosis is right.
-    pub fn exam_answer(&self) -> Option<(Class, bool)> {
-        let Phase::Investigating(it) = &self.phase else { return None };
-        let (given, mark) = *it.marks().first()?;
-        self.is_exam.then_some((given.class, mark == Mark::Right))
+    /// Begins the case `number`, or else a new one at `level` or at the learner's own. The results
+    /// of an `earlier` case guide that choice even if saving them has failed. Also returns a message
+    /// for the user if the saved results are damaged.
+    pub fn deal(
+        number: Option<CaseNumber>,
+        level: Option<Level>,
+        earlier: Option<&OnCall>,
+        options: &Options,
+    ) -> (OnCall, Option<String>) {
+        let (mut history, damage) = saved_history(options);
+        earlier.inspect(|case| history.merge(case.history.clone()));
+        let (level, today) = (level.unwrap_or(history.level()), (options.today)().into());
+        let number = number.unwrap_or_else(|| history.next_case(level, today));
+        (OnCall::new(number, history), damage)
+    }
+}
+
+impl Screen for OnCall {
+    fn name(&self) -> &str {
+        &self.name
     }
 
-    pub const fn is_busy(&self) -> bool {
+    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        self.perform(command, context)
+    }
+
+    fn click(&mut self, row: Option<usize>, _: &Context<'_>) -> Vec<Request> {
+        self.selected = row.map_or(self.selected, Node);
+        Vec::new()
+    }
+
+    /// Scrolls the open page or the debrief. On the dashboard, moves the cursor instead.
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        if self.page.is_none() {
+            self.move_cursor(rows.signum());
+        }
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
+
+    fn is_busy(&self) -> bool {
         matches!(self.phase, Phase::Dealing(_) | Phase::Rerunning(_))
     }
 
-    /// Deals the case or reruns the actions, until that is done or the frame must be drawn.
-    pub fn work(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+    /// Deals the case, or reruns it with each action.
+    fn work(&mut self, _: &Context<'_>, out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
         loop {
             match &mut self.phase {
                 Phase::Dealing(dealer) => {
@@ -99,37 +139,15 @@ impl OnCall {
                     self.phase = Phase::Debriefing(debrief.clone(), report);
                 }
                 Phase::Rerunning(debrief) => debrief.step(),
-                Phase::Investigating(_) | Phase::Debriefing(..) => return,
+                Phase::Investigating(_) | Phase::Debriefing(..) => return Vec::new(),
             }
             if out_of_time() {
-                return;
+                return Vec::new();
             }
         }
     }
 
-    /// Ends the investigation. `history` holds the results that are saved now. Returns the new
-    /// result to save, unless the case has been played before.
-    pub fn finish(&mut self, history: History) -> Option<LessonProgress> {
-        let Phase::Investigating(investigation) = &self.phase else { return None };
-        let debrief = Debrief::begin(investigation);
-        self.history.merge(history);
-        let result = self.history.record(&debrief);
-        (self.phase, self.page, self.scroll) = (Phase::Rerunning(Box::new(debrief)), None, 0);
-        result
-    }
-
-    pub const fn history(&self) -> &History {
-        &self.history
-    }
-
-    /// Returns the case's run, once the debrief has revealed the fault.
-    pub fn revealed_run(&self) -> Option<&Session> {
-        let Phase::Debriefing(debrief, _) = &self.phase else { return None };
-        Some(&debrief.session)
-    }
-
-    /// Returns the screen's main statement, for screen readers.
-    pub fn aloud(&self) -> String {
+    fn aloud(&self) -> String {
         match &self.phase {
             Phase::Dealing(_) | Phase::Rerunning(_) => "Please wait.".to_owned(),
             Phase::Investigating(it) => dashboard::aloud(&it.dashboard, self.selected),
@@ -137,15 +155,14 @@ impl OnCall {
         }
     }
 
-    /// Draws the screen, and returns how many rows of it can be scrolled.
-    pub fn draw(
+    fn draw(
         &self,
-        look: (&Theme, Option<&str>),
+        context: &Context<'_>,
         area: Rect,
         buf: &mut Buffer,
         drawn: &mut Drawn,
     ) -> usize {
-        let mut frame = Frame::new("On call", look, area, buf);
+        let mut frame = Frame::new("On call", context, area, buf);
         match (&self.phase, self.page) {
             (Phase::Dealing(dealer), _) => frame.draw_dealing(self.number, dealer.steps()),
             (Phase::Rerunning(debrief), _) => frame.draw_rerunning(self.number, debrief.progress()),

@@ -7,7 +7,7 @@ use crate::oncall::observe::telemetry::{Telemetry, Vitals, per_second};
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Node, System};
 use crate::sim::Role;
-use crate::tui::widgets::frame::Frame;
+use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -1,26 +1,30 @@
-//! The simple pages of the on-call screen: progress, a node, logs and help.
+//! The simple pages of the on-call screen: progress, a node and the logs.
 
 use super::{charts, text};
 use crate::oncall::Node;
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::telemetry::{LogLine, Source, Telemetry};
-use crate::tui::widgets::frame::Frame;
-use crate::tui::widgets::styled_row::{Row, padded};
+use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
+use crate::tui::screen_context::frame::Frame;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Page {
     Node,
     Log,
-    Help,
 }
 
 impl<'a> Frame<'a, '_> {
     /// Shows that a case is being dealt. The bar slows down, because the total is not known.
     pub(super) fn draw_dealing(&mut self, number: CaseNumber, steps: usize) {
         let text = "Dealing: simulating an incident, and checking that it can be solved.";
-        self.draw_progress(number, [text, text::HOW_TO_PLAY], (steps, steps + 3));
+        self.draw_progress(
+            number,
+            [text, &text::how_to_play(&self.keymap.hint(&UP_DOWN))],
+            (steps, steps + 3),
+        );
     }
 
     pub(super) fn draw_rerunning(&mut self, number: CaseNumber, progress: (usize, usize)) {
@@ -37,7 +41,8 @@ impl<'a> Frame<'a, '_> {
         body.extend(self.paragraph(StyleRole::Text, text));
         body.extend([self.progress(progress), self.row()]);
         body.extend(self.paragraph(StyleRole::Muted, note));
-        let footer = self.keys(self.row(), [("Esc", "home"), ("q", "quit")].into_iter());
+        let footer =
+            self.keys(self.row(), &[(&[Command::BACK], "home"), (&[Command::QUIT], "quit")]);
         self.draw_scrolled((self.header(&text::titles(number), self.row()), &body, footer), 0);
     }
 
@@ -48,26 +53,16 @@ impl<'a> Frame<'a, '_> {
         node: Node,
         scroll: usize,
     ) -> usize {
-        let telemetry = &seen.telemetry;
-        let mut keys = vec![("↑↓", "scroll"), ("Esc", "back to the dashboard")];
+        let mut keys: Vec<(&[Command], _)> =
+            vec![(&UP_DOWN, "scroll"), (&[Command::BACK], "back to the dashboard")];
         let mut body = Vec::new();
         if page == Page::Node {
-            keys.insert(1, ("←→", "other nodes"));
+            keys.insert(1, (&LEFT_RIGHT, "other nodes"));
             body.extend(charts::node(self, seen, node));
         }
-        if page == Page::Help {
-            for (title, entries) in text::help(telemetry.system) {
-                body.push(self.heading(title, &[], self.width()));
-                for (term, meaning) in entries {
-                    let label = self.row().say(StyleRole::Title, padded(term, 12));
-                    body.extend(self.hanging(&label, StyleRole::Text, &meaning));
-                }
-            }
-        } else {
-            body.extend(self.probes_and_log(seen, (page == Page::Node).then_some(node)));
-        }
+        body.extend(self.probes_and_log(seen, (page == Page::Node).then_some(node)));
         let header = self.header(&text::titles(seen.number), super::dashboard::clock(self, seen));
-        self.draw_scrolled((header, &body, self.keys(self.row(), keys.into_iter())), scroll)
+        self.draw_scrolled((header, &body, self.keys(self.row(), &keys)), scroll)
     }
 
     /// Returns the learner's probes and the log, newest first. `node` filters the log.

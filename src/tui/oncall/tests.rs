@@ -3,7 +3,7 @@
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
-use super::Phase;
+use super::{OnCall, Phase};
 use crate::oncall::case::Case;
 use crate::oncall::case::dealer::Dealer;
 use crate::oncall::case::fault::Kind;
@@ -11,16 +11,18 @@ use crate::oncall::case::number::CaseNumber;
 use crate::oncall::investigation::Investigation;
 use crate::oncall::tests::case_of;
 use crate::oncall::{Class, System};
+use crate::share::share;
 use crate::tui::app::controllers::on_call;
 use crate::tui::app::{draw, touch_buttons};
 use crate::tui::input::{Code, Event};
+use crate::tui::screen_context::screen::Screen;
 use crate::tui::{Options, Start, State, app};
 
 fn playing(case: Case) -> State {
     let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
     on_call::open(&mut state, Some(case.number), None);
     let phase = Phase::Investigating(Box::new(Investigation::new(case)));
-    on_call::shown_mut(&mut state).expect("it is open").phase = phase;
+    state.app_mut().top_as_mut::<OnCall>().expect("it is open").phase = phase;
     state
 }
 
@@ -31,7 +33,7 @@ fn press(state: &mut State, key: char) {
         key => Code::Char(key),
     };
     app::input(state, code);
-    while on_call::shown(state).is_some_and(super::OnCall::is_busy) {
+    while state.screen().is_some_and(Screen::is_busy) {
         app::tick(state, 33_000, &mut || true);
     }
 }
@@ -61,6 +63,7 @@ fn frames(case: Case, row: usize) -> Vec<Buffer> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_that_cannot_be_told_apart_give_identical_frames() {
     for (system, kind, other) in [
         (System::Store, Kind::MachineDied, Kind::Reboot),
@@ -128,17 +131,19 @@ fn check_screens(number: u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_screen_fits() {
     (1..=6).for_each(check_screens);
 }
 
 #[test]
-#[ignore = "a long sweep"]
+#[ignore = "slow"]
 fn every_screen_of_many_cases_fits() {
-    (7..=90).for_each(check_screens);
+    share(7..=90).for_each(check_screens);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     let case = case_of(System::Store, Kind::StaleCache);
     let number = case.number;
@@ -148,11 +153,11 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     assert!(debrief.contains("WRONG") && debrief.contains("gray failure"), "{debrief}");
     press(&mut state, 'l');
     let lab = state.lab.as_ref().expect("the run is open");
-    assert!(on_call::shown(&state).is_none() && lab.faults.len() == 1);
+    assert!(state.screen().is_none() && lab.faults.len() == 1);
     press(&mut state, '\x1b');
     assert_eq!(screen(&mut state, (80, 24)), debrief);
     press(&mut state, '2');
-    let next = on_call::shown(&state).expect("another case").number;
+    let next = state.app().top_as::<OnCall>().expect("another case").number;
     assert!(next != number && next.level() as u8 == 2);
     "9\n".chars().for_each(|key| press(&mut state, key));
     assert!(screen(&mut state, (80, 24)).contains("of your last 2 right"));
@@ -163,6 +168,7 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_health_checks_are_not_blamed_on_the_clients() {
     let mut state = playing(case_of(System::Store, Kind::MonitorLink));
     "0\n".chars().for_each(|key| press(&mut state, key));

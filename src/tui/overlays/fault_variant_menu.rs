@@ -11,6 +11,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::faults::{TargetKind, Variant};
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
+use crate::tui::input::command::UP_DOWN;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
@@ -47,10 +48,8 @@ pub(crate) fn draw(
     let target = lab.map(|lab| format!(" · target: {}", lab.target_words(class)));
     let title = theme.tell(format!(" {} faults{} ", class.title(), target.unwrap_or_default()));
     let key = context.keymap.key(Action::Class(digit));
-    let hints = [
-        format!(" ↑↓ and Enter, or a letter · {key} again for the first · Esc cancels "),
-        " ↑↓ and Enter, or a letter ".to_owned(),
-    ];
+    let how = format!(" {} and Enter, or a letter ", context.keymap.hint(&UP_DOWN));
+    let hints = [format!("{how}· {key} again for the first · Esc cancels "), how];
     let hint = match context.toast {
         Some(toast) => clip(&format!(" {toast} "), width).into_owned(),
         None => first_fit(hints, width),

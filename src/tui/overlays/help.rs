@@ -1,11 +1,13 @@
-//! The help overlay. It lists every key, from the same action table as the palette and the footer.
+//! The help overlay. It lists every key, from the same definitions as the palette and the keymap.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::tui::input::action::{ACTIONS, Action, Arrow, Entry, Group, TALK_ACTIONS};
+use crate::tui::input::action::{Action, Group};
+use crate::tui::input::command::{self, ARROWS, CLASSES, Command, Definition, Scope};
 use crate::tui::screen_context::Context;
+use crate::tui::screen_context::screen::{Commands, Offer};
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -48,9 +50,12 @@ fn rebinding_help(context: &Context<'_>) -> Option<String> {
 
 /// Returns the help text as styled lines of at most `width` columns.
 pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
+    if let Some(front) = context.front {
+        return screen_text(context, front, width);
+    }
     let mut lines: Vec<(StyleRole, String)> = Vec::new();
     if context.presenter.is_some() {
-        lines.extend(section(context, "Talk", TALK_ACTIONS.iter(), width));
+        lines.extend(section(context, "Talk", in_scope(Scope::Talk), width));
     }
     lines.extend(key_map(context, width));
     for line in INTRODUCTION {
@@ -58,8 +63,11 @@ pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, Strin
     }
     lines.push((StyleRole::Text, String::new()));
     for group in Group::ALL {
-        let entries = ACTIONS.iter().filter(|entry| entry.group == group);
+        let entries = in_scope(Scope::Lab).filter(|entry| entry.group == group);
         lines.extend(section(context, group.title(), entries, width));
+    }
+    if context.lab.is_some_and(|lab| lab.guide.is_some()) {
+        lines.extend(section(context, "Lesson", in_scope(Scope::Lesson), width));
     }
     lines.push((StyleRole::Title, "Keyboard".to_owned()));
     for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(rebinding_help(context)) {
@@ -68,31 +76,86 @@ pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, Strin
     lines
 }
 
+fn in_scope(scope: Scope) -> impl Iterator<Item = &'static Definition> {
+    command::definitions().filter(move |it| it.scopes.contains(&scope))
+}
+
+/// Returns the help of a screen that has its own commands.
+fn screen_text(
+    context: &Context<'_>,
+    front: &dyn Commands,
+    width: usize,
+) -> Vec<(StyleRole, String)> {
+    let mut offers = front.offers(context);
+    for Definition { command, .. } in in_scope(front.scope()).filter(|it| it.command.is_global()) {
+        if offers.iter().all(|offer| !offer.commands.contains(command)) {
+            offers.push(Offer::of(*command, ""));
+        }
+    }
+    let mut lines = vec![(StyleRole::Title, "Keys on this screen".to_owned())];
+    for Offer { commands, says, .. } in offers {
+        let keys = match commands[..] {
+            [command] => context.keymap.names(command).collect::<Vec<_>>().join(" "),
+            _ => context.keymap.hint(&commands),
+        };
+        lines.extend(match commands[0].definition().filter(|_| keys.is_empty()) {
+            Some(it) => {
+                labelled("(search)", &format!("{}: {says}", it.name), StyleRole::Text, width)
+            }
+            None => labelled(&keys, says, StyleRole::Text, width),
+        });
+    }
+    for (index, (term, meaning)) in front.terms().into_iter().enumerate() {
+        if index == 0 {
+            lines
+                .extend([(StyleRole::Text, String::new()), (StyleRole::Title, "Terms".to_owned())]);
+        }
+        lines.extend(labelled(term, &meaning, StyleRole::Text, width));
+    }
+    lines
+}
+
+/// Wraps `text` beside `label`.
+fn labelled(label: &str, text: &str, style: StyleRole, width: usize) -> Vec<(StyleRole, String)> {
+    let room = KEYS_WIDTH.max(label.width() + 3);
+    let rows = wrapped(text, width.saturating_sub(room).max(1)).into_iter();
+    let labels = std::iter::once(label).chain(std::iter::repeat(""));
+    labels
+        .zip(rows)
+        .map(|(label, row)| (style, format!("  {}{row}", padded(label, room - 2))))
+        .collect()
+}
+
 /// Lists the keys that work on the current screen, in as many columns as fit.
 fn key_map(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
-    let keys_of = |entry: &Entry| {
-        let key = |action| context.keymap.key(action);
-        let arrows = [Arrow::Left, Arrow::Down, Arrow::Up, Arrow::Right].map(Action::Move);
-        match entry.action {
-            Action::Class('1') => Some((
-                format!("{}-{}", key(entry.action), key(Action::Class('9'))),
-                "inject a fault",
-            )),
-            Action::Move(Arrow::Left) => Some((arrows.map(key).concat(), "select")),
-            Action::Class('2'..='9') | Action::Move(_) | Action::Help | Action::Suspend => None,
-            Action::Page(Arrow::Up | Arrow::Down) | Action::PreviousPane => None,
-            action => Some((key(action), entry.name)),
+    let keys_of = |entry: &Definition| match entry.command {
+        Command::Action(Action::Class('1')) => {
+            Some((context.keymap.hint(&CLASSES), "inject a fault"))
         }
+        Command::LEFT if context.keymap.spells_arrows => Some(("arrows".to_owned(), "select")),
+        Command::LEFT => Some((context.keymap.hint(&ARROWS), "select")),
+        Command::Action(
+            Action::Class(_) | Action::Move(_) | Action::Page(_) | Action::PreviousPane,
+        ) => None,
+        Command::Action(Action::Help | Action::Suspend) => None,
+        command => Some((context.keymap.name(command), entry.name)),
     };
     let grouped =
-        Group::ALL.iter().flat_map(|group| ACTIONS.iter().filter(|it| it.group == *group));
-    let available = grouped.filter(|entry| entry.action.unavailable_reason(context).is_none());
-    let items: Vec<_> = available.filter_map(keys_of).filter(|(key, _)| !key.is_empty()).collect();
+        Group::ALL.iter().flat_map(|group| in_scope(Scope::Lab).filter(|it| it.group == *group));
+    let available = in_scope(Scope::Lesson).chain(grouped);
+    let available = available.filter(|entry| entry.command.unavailable_reason(context).is_none());
+    let mut items: Vec<(String, &str)> = Vec::new();
+    for (key, name) in available.filter_map(keys_of) {
+        // A lesson's keys come first, and hide those of the lab.
+        if !key.is_empty() && items.iter().all(|(known, _)| *known != key) {
+            items.push((key, name));
+        }
+    }
     let rows = items.len().div_ceil((width / KEY_MAP_COLUMN).max(1));
     let row = |row: usize| {
         let cells = items.iter().skip(row).step_by(rows);
         let cell =
-            |(key, name): &(String, &str)| padded(&format!("  {key:<7}{name}"), KEY_MAP_COLUMN);
+            |(key, name): &(String, &str)| padded(&format!("  {key:<6} {name}"), KEY_MAP_COLUMN);
         (StyleRole::Text, cells.map(cell).collect::<String>().trim_end().to_owned())
     };
     let title = (StyleRole::Title, "Keys on this screen".to_owned());
@@ -107,23 +170,17 @@ fn key_map(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
 fn section(
     context: &Context<'_>,
     title: &str,
-    entries: impl Iterator<Item = &'static Entry>,
+    entries: impl Iterator<Item = &'static Definition>,
     width: usize,
 ) -> Vec<(StyleRole, String)> {
     let mut lines = vec![(StyleRole::Title, title.to_owned())];
     for entry in entries {
-        let keys = context.keymap.keys(entry.action).join(" ");
-        let unbound = if entry.action.is_for_talks() { "(no key)" } else { "(search)" };
-        let keys = if keys.is_empty() { unbound.to_owned() } else { format!("{keys} ") };
-        let is_available = entry.action.unavailable_reason(context).is_none();
+        let keys = context.keymap.names(entry.command).collect::<Vec<_>>().join(" ");
+        let unbound = if entry.scopes == [Scope::Talk] { "(no key)" } else { "(search)" };
+        let keys = if keys.is_empty() { unbound } else { &keys };
+        let is_available = entry.command.unavailable_reason(context).is_none();
         let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
-        let says = format!("{}: {}", entry.name, entry.says);
-        let room = KEYS_WIDTH.max(keys.width() + 2);
-        let rows = wrapped(&says, width.saturating_sub(room).max(1));
-        for (row, text) in rows.into_iter().enumerate() {
-            let keys = if row == 0 { keys.as_str() } else { "" };
-            lines.push((style, format!("  {keys:<room$}{text}", room = room - 2)));
-        }
+        lines.extend(labelled(keys, &format!("{}: {}", entry.name, entry.says), style, width));
     }
     lines.push((StyleRole::Text, String::new()));
     lines
@@ -165,6 +222,7 @@ mod tests {
     use super::*;
     use crate::tui::app::controllers::help_text::lines;
     use crate::tui::app::state::State;
+    use crate::tui::input::action::ACTIONS;
     use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]

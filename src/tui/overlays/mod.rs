@@ -5,4 +5,5 @@ pub(crate) mod fault_variant_menu;
 pub mod help;
 pub mod modal_prompts;
 pub mod palette;
+pub(crate) mod protocol_menu;
 pub mod share_token;

@@ -11,7 +11,8 @@ use crate::lab::scenario::builtin;
 use crate::lessons::glossary;
 use crate::lessons::glossary::{Term, contains_words};
 use crate::sim::collections::Sort;
-use crate::tui::input::action::{ACTIONS, Action};
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{self, Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
@@ -114,6 +115,13 @@ pub(crate) enum Request {
 }
 
 impl Item {
+    /// Returns the command that the item stands for. `Item` is released, so a command that has no
+    /// `Action` is listed as `Action::Palette`, under the name that it has in a keymap file.
+    pub(crate) fn command(&self) -> Command {
+        let named = (self.action == Action::Palette).then(|| command::find(&self.name));
+        named.flatten().map_or(self.action.into(), |definition| definition.command)
+    }
+
     /// Returns the item's entry if it is a built-in scenario, which is shown by its title.
     fn scenario<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
         let Action::Listed(place) = self.action else { return None };
@@ -129,14 +137,20 @@ impl Item {
 
 /// Returns every item that the palette offers.
 pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
-    let actions = ACTIONS.iter().map(|entry| Item {
-        action: entry.action,
-        name: entry.name.to_owned(),
-        key: context.keymap.key(entry.action),
-        reason: entry.action.unavailable_reason(context),
+    let actions = command::definitions().filter_map(|definition| {
+        let (command, reason) = (definition.command, context.refusal(definition.command));
+        // The lab also lists those of its own commands that do not work now, with the reason.
+        let is_in_lab = context.front.is_none() && command.applies_in(Scope::Lab);
+        let is_listed = is_in_lab || reason.is_none() && !command.applies_in(Scope::Talk);
+        is_listed.then(|| Item {
+            action: command.as_released().unwrap_or(Action::Palette),
+            name: definition.name.to_owned(),
+            key: context.keymap.name(command),
+            reason,
+        })
     });
     let scenario = context.lab.map(|lab| lab.session().scenario());
-    let variants = ('1'..='9').flat_map(|digit| {
+    let variants = ('1'..='9').filter(|_| context.front.is_none()).flat_map(|digit| {
         action::menu_variants(digit, scenario).map(|(class, variant)| {
             let action = Action::Inject(class.digit, variant.letter);
             let digit = context.keymap.key(Action::Class(class.digit));
@@ -320,7 +334,12 @@ fn summary<'a>(context: &Context<'a>, item: &Item) -> &'a str {
             action::offered_variant(digit, letter, scenario).map_or("", |variant| variant.summary)
         }
         Action::Themed(_) => "Switches to this colour theme.",
-        action => action.entry().map_or("", |entry| entry.says),
+        _ => {
+            let command = item.command();
+            let offers = context.front.map(|front| front.offers(context)).unwrap_or_default();
+            let own = offers.iter().find(|offer| offer.commands.contains(&command));
+            own.map(|offer| offer.says).or(command.definition().map(|it| it.says)).unwrap_or("")
+        }
     }
 }
 

@@ -2,20 +2,37 @@
 
 use super::{Context, OpenScreen};
 use crate::tui::input::action::{Action, classes};
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::views::view_inputs::{Pane, Selection};
+
+const NOT_HERE: &str = "This does not work on this screen.";
+
+impl Command {
+    /// Returns why the command is unavailable on the home screen or with the open run, if it is.
+    pub(crate) fn unavailable_reason(self, context: &Context<'_>) -> Option<&'static str> {
+        match self {
+            Command::Action(action) => action.unavailable_reason(context),
+            Command::SingleStep => Action::Next.unavailable_reason(context),
+            Command::SingleBack => Action::Previous.unavailable_reason(context),
+            Command::ChangeProtocol if context.presenter.is_some() => {
+                Some("This does not work in a talk.")
+            }
+            Command::ChangeProtocol => Action::Again.unavailable_reason(context),
+            _ => {
+                let lab = context.lab.filter(|_| context.open_screen == OpenScreen::Lab);
+                let lesson = lab.and_then(|lab| lab.guide.as_ref());
+                lesson.is_none_or(|lesson| !lesson.offers(self)).then_some(NOT_HERE)
+            }
+        }
+    }
+}
 
 impl Action {
     /// Returns why the action is unavailable, or `None` if it is available.
     pub(crate) fn unavailable_reason(self, context: &Context<'_>) -> Option<&'static str> {
         match self {
-            Action::SINGLE_STEP => Action::Next.unavailable_reason(context),
-            Action::SINGLE_BACK => Action::Previous.unavailable_reason(context),
-            Action::PROTOCOL if context.presenter.is_some() => {
-                Some("This does not work in a talk.")
-            }
-            Action::PROTOCOL => Action::Again.unavailable_reason(context),
             Action::Open => {
                 let lab = context.lab.filter(|_| context.open_screen == OpenScreen::Lab);
                 let held = lab.and_then(|lab| self.held_by_lesson(lab));
@@ -143,6 +160,14 @@ impl Action {
 }
 
 impl Context<'_> {
+    /// Returns why a command does not work on the screen in front, or `None` if it does.
+    pub(crate) fn refusal(&self, command: Command) -> Option<&'static str> {
+        let Some(front) = self.front else { return command.unavailable_reason(self) };
+        let is_offered = || front.offers(self).iter().any(|it| it.commands.contains(&command));
+        let works = command.applies_in(front.scope()) && (command.is_global() || is_offered());
+        (!works).then_some(NOT_HERE)
+    }
+
     /// Returns why Enter has nothing to open, or `None` if it has something.
     fn nothing_to_open(&self) -> Option<&'static str> {
         let lab = self.lab.filter(|_| self.open_screen == OpenScreen::Lab)?;

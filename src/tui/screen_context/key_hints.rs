@@ -3,6 +3,7 @@
 use crate::faults::Target;
 use crate::sim::Span;
 use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{KEYS, key_hint, target_key_hint};
 use crate::tui::lab::lesson_controller::LessonController;
@@ -10,14 +11,15 @@ use crate::tui::overview::{Controls, Picture};
 use crate::tui::screen_context::Context;
 
 /// The key hints that are listed first while two runs are shown side by side.
-const COMPARISON_KEYS: [(&[Action], &str); 3] = [
-    (&[Action::Open], "go to divergence"),
-    (&[Action::Compare], "change"),
-    (&[Action::Back], "close"),
+const COMPARISON_KEYS: [(&[Command], &str); 3] = [
+    (&[Command::OPEN], "go to divergence"),
+    (&[Command::Action(Action::Compare)], "change"),
+    (&[Command::BACK], "close"),
 ];
 
 /// The key hints that apply only to service graph scenarios.
-const SERVICE_GRAPH_KEYS: [(&[Action], &str); 1] = [(&[Action::ServiceLevels], "service levels")];
+const SERVICE_GRAPH_KEYS: [(&[Command], &str); 1] =
+    [(&[Command::Action(Action::ServiceLevels)], "service levels")];
 
 fn playback_status(lab: &Lab) -> String {
     match &lab.incident {
@@ -44,16 +46,16 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     if Action::Class('1').unavailable_reason(context).is_none() {
         keys.push(target_key_hint(context.keymap, &selected));
     }
-    let beside: &[(&[Action], &str)] = if lab.other.is_some() { &COMPARISON_KEYS } else { &[] };
-    let is_listed = |actions: &[Action]| beside.iter().any(|(known, _)| *known == actions);
-    let usual = KEYS.iter().filter(|(actions, _)| !is_listed(actions));
-    for (actions, label) in beside.iter().chain(&SERVICE_GRAPH_KEYS).chain(usual).copied() {
-        let works = |action: &&Action| action.unavailable_reason(context).is_none();
-        let names = actions.iter().filter(works).map(|action| context.keymap.key(*action));
-        let label = match actions[0] {
-            Action::Run if lab.running => "pause",
-            Action::Picture if matches!(lab.picture, Picture::SpaceTime(_)) => "cluster",
-            Action::ServiceLevels if lab.picture == Picture::ServiceLevels => "graph",
+    let beside: &[(&[Command], &str)] = if lab.other.is_some() { &COMPARISON_KEYS } else { &[] };
+    let is_listed = |commands: &[Command]| beside.iter().any(|(known, _)| *known == commands);
+    let usual = KEYS.iter().filter(|(commands, _)| !is_listed(commands));
+    for (commands, label) in beside.iter().chain(&SERVICE_GRAPH_KEYS).chain(usual).copied() {
+        let works = |command: &&Command| command.unavailable_reason(context).is_none();
+        let names = commands.iter().filter(works).map(|command| context.keymap.name(*command));
+        let label = match (commands[0], lab.picture) {
+            (Command::Action(Action::Run), _) if lab.running => "pause",
+            (Command::Action(Action::Picture), Picture::SpaceTime(_)) => "cluster",
+            (Command::Action(Action::ServiceLevels), Picture::ServiceLevels) => "graph",
             _ => label,
         };
         keys.extend(key_hint(names, label));
@@ -86,9 +88,9 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     }
     let notice = context.toast.map(str::to_owned);
     if lab.guide.is_some() && lesson.is_none() {
-        keys.insert(0, ("F".to_owned(), "back to the lesson".to_owned()));
+        keys.insert(0, (context.keymap.name(Command::FreePlay), "back to the lesson".to_owned()));
     }
-    if lab.practice.is_some() && lab.guide.is_none() {
+    if context.stacked.is_some() && lab.guide.is_none() {
         keys.insert(0, (context.keymap.key(Action::Back), "back".to_owned()));
     }
     Controls {

@@ -3,9 +3,12 @@
 
 mod action_availability;
 pub mod builtin_content;
+pub(crate) mod frame;
 pub(crate) mod key_hints;
+pub(crate) mod screen;
 pub mod startup_options;
 
+use screen::Commands;
 use startup_options::{HomeEntry, Options};
 
 use crate::causes::Chain;
@@ -68,6 +71,10 @@ pub(crate) struct Context<'a> {
     pub open_screen: OpenScreen,
     /// The open run. It stays open while the home screen is shown.
     pub lab: Option<&'a Lab>,
+    /// The full-screen page or the screen of the stack that gets the keys, if any.
+    pub front: Option<&'a dyn Commands>,
+    /// The name of the screen behind the open run. Without a run, the home screen resumes that.
+    pub stacked: Option<&'a str>,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.

@@ -303,7 +303,7 @@ const fn supersedes(next: &Event, this: &Event) -> bool {
 /// opens the search palette, and may end with Enter.
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
-    let is_one_line = !line.contains('\n');
+    let is_one_line = !line.contains('\n') && !app::is_too_small(state);
     if is_one_line && controllers::navigate_talk::paste(state, line) {
         return !has_enter || app::input(state, Code::Enter);
     }

@@ -5,7 +5,7 @@ pub mod big_text;
 pub(crate) mod canvas;
 pub(crate) mod drawing;
 pub mod event_glyphs;
-pub(crate) mod frame;
+pub(crate) mod menu;
 pub(crate) mod paragraphs;
 pub(crate) mod split_long_words;
 pub mod styled_row;

@@ -241,6 +241,11 @@ impl Theme {
         self.names.tell(&self.names.name_requests(&text)).into()
     }
 
+    /// Names the up and down arrow keys. Their ASCII fallback, `^d`, would read as Ctrl-d.
+    pub(crate) const fn up_down(&self) -> &'static str {
+        if self.ascii { "Up/Down" } else { "↑↓" }
+    }
+
     /// Returns the style for a role.
     pub fn ink(&self, style: StyleRole) -> Style {
         self.styles[style as usize]

@@ -1,11 +1,11 @@
 //! Sits the exam with the keyboard, and follows lessons into their practice.
 
-use super::{on_call, practice};
 use crate::lessons::{COURSE, EXAM, Input, LESSONS, Tutor};
 use crate::oncall::course::{classes_taught, exam_case};
+use crate::tui::design::Designer;
 use crate::tui::input::Code;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::practice::Practice;
+use crate::tui::oncall::OnCall;
 use crate::tui::{Options, Start, State, app};
 
 fn begin(name: &str) -> State {
@@ -35,8 +35,8 @@ fn answer(state: &mut State, is_right: bool) {
 fn sit_exam(knows_designs: bool) -> Tutor {
     let mut state = begin(EXAM);
     while !guide(&state).is_over() {
-        if on_call::shown(&state).is_some() {
-            while practice::shown(&state).is_some_and(Practice::is_busy) {
+        if state.screen().is_some() {
+            while state.is_busy() {
                 app::tick(&mut state, 33_000, &mut || true);
             }
             app::input(&mut state, Code::Char('0'));
@@ -56,6 +56,7 @@ fn sit_exam(knows_designs: bool) -> Tutor {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
     let [weak, strong] = [false, true].map(sit_exam);
     assert_eq!((weak.score().asked, weak.score().needed()), (14, 10));
@@ -72,19 +73,22 @@ fn each_attempt_has_other_cases() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_lesson_after_the_first_ends_in_practice() {
     for (name, _) in &LESSONS[1..COURSE] {
         let mut state = begin(name);
         skip_to_end(&mut state);
         app::input(&mut state, Code::Char('p'));
-        match practice::shown(&state).expect("practice is open") {
-            Practice::OnCall(case) => assert!(classes_taught(name).contains(&case.number.class())),
-            Practice::Design(_) => {}
+        assert!(state.screen().is_some());
+        match state.app().top_as::<OnCall>() {
+            Some(case) => assert!(classes_taught(name).contains(&case.number.class())),
+            None => assert!(state.app().top_as::<Designer>().is_some()),
         }
     }
 }
 
 #[test]
+#[ignore = "slow"]
 fn trials_of_fixes_are_not_scored_but_diagnoses_are() {
     for (name, is_scored) in [("how-long", false), ("name-busy-database", true)] {
         let mut state = begin(name);

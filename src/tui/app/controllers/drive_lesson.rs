@@ -3,22 +3,19 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::format::{End, LessonStep};
 use crate::lessons::{Exercise, Input, LessonProgress, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::{Code, Key};
+use crate::tui::input::Key;
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lab::lesson_ending::PRACTICE_KEY;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::screen::PAGE_ROWS;
 use crate::tui::{home, lesson};
 use crate::{design, lessons};
-
-/// Number of rows that Page Up and Page Down scroll.
-const SCROLL_PAGE: isize = 10;
 
 /// Opens a lesson at its saved position, or shows why it cannot be opened.
 pub fn open(state: &mut State, name: &str) {
@@ -51,34 +48,41 @@ pub fn open(state: &mut State, name: &str) {
 /// key was consumed.
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
-    let code = key.into().code;
-    if let LessonStep::End(End { incident: Some(name), .. }) = lesson.tutor().current_step()
-        && code == Code::Char('i')
-        && lesson.leads()
-    {
-        let start = builtin_content::open_incident(name);
-        state.open_or_report(start);
+    let key: Key = key.into();
+    if let Some(input) = lesson.choice_for_key(key.code).filter(|_| !key.held.control) {
+        step(state, input);
         return true;
     }
-    let exercise = lessons::exercise_after(&lesson.name).filter(|_| lesson.is_over());
-    if let Some(exercise) = exercise.filter(|_| code == Code::Char(PRACTICE_KEY)) {
-        let name = lesson.name.clone();
-        match exercise {
-            Exercise::OnCall => controllers::on_call::open_after(state, &name),
-            Exercise::Brief(brief) => controllers::design::open(state, design::find(brief).ok()),
+    let shared = state.keymap.dialog_command(Scope::Lab, key);
+    let commands: Vec<Command> = state.keymap.commands(Scope::Lesson, key).chain(shared).collect();
+    commands.into_iter().any(|command| perform(state, command))
+}
+
+/// Carries out a command, if the open lesson's current page has a use for it. Returns whether it
+/// had.
+pub(crate) fn perform(state: &mut State, command: Command) -> bool {
+    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    match command {
+        _ if let Some(input) = lesson.input_for(command) => step(state, input),
+        _ if !lesson.leads() => return false,
+        Command::OpenIncident if let Some(name) = lesson.incident() => {
+            let start = builtin_content::open_incident(name);
+            state.open_or_report(start);
         }
-        return true;
-    }
-    match (lesson.input_for_key(code), code) {
-        (Some(input), _) => step(state, input),
-        (None, _) if !lesson.leads() => return false,
-        (None, Code::Char(lesson::glossary::KEY)) => {
+        Command::Practise if let Some(exercise) = lesson.exercise() => {
+            let name = lesson.name.clone();
+            match exercise {
+                Exercise::OnCall => controllers::on_call::open_after(state, &name),
+                Exercise::Brief(it) => controllers::design::open(state, design::find(it).ok()),
+            }
+        }
+        Command::Glossary => {
             state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
         }
-        (None, Code::Up) => return scroll(state, -1),
-        (None, Code::Down) => return scroll(state, 1),
-        (None, Code::PageUp) => return scroll(state, -SCROLL_PAGE),
-        (None, Code::PageDown) => return scroll(state, SCROLL_PAGE),
+        Command::UP => return scroll(state, -1),
+        Command::DOWN => return scroll(state, 1),
+        Command::PAGE_UP => return scroll(state, -PAGE_ROWS),
+        Command::PAGE_DOWN => return scroll(state, PAGE_ROWS),
         _ => return false,
     }
     true

@@ -3,7 +3,6 @@
 //! A screen reads a `Context` and changes only its own state. The functions here pass input to it
 //! and carry out what it asks for, such as opening a run or showing a message.
 
-pub(crate) mod change_protocol;
 #[cfg(test)]
 mod course_tests;
 pub mod design;
@@ -18,7 +17,6 @@ pub(crate) mod open_explanation;
 pub(crate) mod open_full_screen_pages;
 pub mod open_home_selection;
 pub mod palette_keys;
-pub(crate) mod practice;
 pub(crate) mod prompt_keys;
 pub(crate) mod run_spaced_review;
 mod talk_keys;

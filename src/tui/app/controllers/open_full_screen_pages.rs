@@ -7,10 +7,12 @@ use crate::sim::Instant;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::{Board, BoardRequest, Remedies, Taxonomy};
+use crate::tui::input::action;
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::input::{Key, action};
+use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, new_branch_message};
 use crate::tui::overlays::palette::Palette;
+use crate::tui::screen_context::screen::Commands;
 use crate::tui::screen_context::startup_options;
 use crate::tui::screen_context::startup_options::Start;
 
@@ -122,23 +124,31 @@ fn start_with_fault(state: &mut State, digit: char) {
     app::update(state, Action::Inject(digit, variant.letter));
 }
 
-/// Passes a key press to the open full-screen page, and carries out the request that it returns.
-pub(crate) fn handle_key(state: &mut State, key: Key) {
+/// Passes a command to the open full-screen page, and carries out the request that it returns.
+/// Returns `false` if the command is left to the application.
+pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let switches = switch_count(state);
-    let Some(Overlay::Board(board)) = &mut state.over else { return };
-    match board.handle_key(key, switches) {
-        BoardRequest::Nothing => {}
-        BoardRequest::Notify(message) => state.say(message),
-        BoardRequest::Close => go_back(state),
-        BoardRequest::ShowBoard(action) => show(state, action),
-        BoardRequest::OpenRun(run) => start_run(state, run),
-        BoardRequest::ToggleMechanism(index) => toggle_mechanism(state, index),
-        BoardRequest::Inject(digit) => start_with_fault(state, digit),
-        BoardRequest::SearchGlossary => {
-            leave(state);
-            state.over = Some(Overlay::Palette(Palette::of_terms(&state.context())));
+    let Some(Overlay::Board(board)) = &mut state.over else { return false };
+    let is_own = command.applies_in(board.scope()) && !command.is_global();
+    match board.handle(command, switches) {
+        None if is_own => app::keys::refuse(state),
+        None => {
+            if let Command::Action(Action::Home | Action::Listed(_) | Action::Term(_)) = command {
+                leave(state);
+            }
+            return false;
+        }
+        Some(BoardRequest::Nothing) => {}
+        Some(BoardRequest::Notify(message)) => state.say(message),
+        Some(BoardRequest::Close) => go_back(state),
+        Some(BoardRequest::OpenRun(run)) => start_run(state, run),
+        Some(BoardRequest::ToggleMechanism(index)) => toggle_mechanism(state, index),
+        Some(BoardRequest::Inject(digit)) => start_with_fault(state, digit),
+        Some(BoardRequest::SearchGlossary) => {
+            state.cover(Overlay::Palette(Palette::of_terms(&state.context())));
         }
     }
+    true
 }
 
 /// Moves the selection on the open full-screen page.

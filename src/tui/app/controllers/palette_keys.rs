@@ -12,9 +12,11 @@ pub(crate) fn choose(state: &mut State, place: usize) {
     let Some(item) = palette.found.get(place) else {
         return state.say(NO_MATCH);
     };
-    let action = item.action;
-    state.over = None;
-    app::update(state, action);
+    let command = item.command();
+    state.close_overlay();
+    // A full-screen page takes the command. A prompt is abandoned for it.
+    state.over.take_if(|overlay| !matches!(overlay, Overlay::Board(_)));
+    app::perform(state, command);
 }
 
 impl Palette {
@@ -40,7 +42,7 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
     let Some(Overlay::Palette(palette)) = &mut state.over else { return };
     match palette.handle_key(key) {
         Request::Nothing => {}
-        Request::Close => state.over = None,
+        Request::Close => state.close_overlay(),
         Request::Choose(index) => choose(state, index),
         Request::Search(query) => {
             let found = find(state, &query);

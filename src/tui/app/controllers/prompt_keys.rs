@@ -3,12 +3,13 @@
 use crate::lessons::progress::REASON_CHARS_MAX;
 use crate::sim::{Instant, Span};
 use crate::tui::app;
-use crate::tui::app::controllers::{self, change_protocol};
+use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
+use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_run::ComparisonView;
-use crate::tui::lab::{Lab, Menu};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::startup_options::Start;
 
@@ -16,23 +17,25 @@ use crate::tui::screen_context::startup_options::Start;
 /// of an answer.
 const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
 
-/// Handles a key press in a list prompt.
-fn handle_list_key(state: &mut State, code: Code) {
+/// Handles a command in a list prompt.
+fn handle_list_command(state: &mut State, command: Option<Command>) {
     let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
     let (count, selected) = match prompt {
         Prompt::Branch { items, selected } => (items.len(), selected),
         Prompt::Other { items, selected } => (items.len(), selected),
         _ => return,
     };
-    match code {
-        Code::Esc => state.over = None,
-        Code::Up | Code::Char('k') => *selected = selected.saturating_sub(1),
-        Code::Down | Code::Char('j') => *selected = (*selected + 1).min(count.max(1) - 1),
-        Code::Enter => {
+    match command {
+        Some(Command::BACK) => state.over = None,
+        Some(Command::UP) => *selected = selected.saturating_sub(1),
+        Some(Command::DOWN) => *selected = (*selected + 1).min(count.max(1) - 1),
+        Some(Command::OPEN) => {
             let place = *selected;
             choose(state, place);
         }
-        Code::Char('q') => app::update(state, Action::Quit),
+        Some(command @ (Command::QUIT | Command::HELP | Command::PALETTE)) => {
+            app::perform(state, command);
+        }
         _ => {}
     }
 }
@@ -40,15 +43,7 @@ fn handle_list_key(state: &mut State, code: Code) {
 /// Chooses the item at index `place` in the open prompt's list of branches or comparison runs.
 pub(crate) fn choose(state: &mut State, place: usize) {
     match state.over.take() {
-        Some(Overlay::Prompt(Prompt::Branch { .. })) => {
-            match state.lab.as_ref().map(|it| it.menu) {
-                Some(Menu::Protocols) => change_protocol::choose(state, place),
-                Some(Menu::KeepFaults(protocol)) => {
-                    change_protocol::start(state, protocol, place == 0);
-                }
-                Some(Menu::Branches) | None => choose_branch(state, place),
-            }
-        }
+        Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
         Some(Overlay::Prompt(Prompt::Other { items, .. })) => {
             let Some(lab) = state.shown_lab() else { return };
             let other =
@@ -69,11 +64,12 @@ pub(crate) fn choose(state: &mut State, place: usize) {
 
 /// Handles a key press in the open prompt.
 pub(crate) fn handle_key(state: &mut State, key: Key) {
+    let command = state.keymap.dialog_command(Scope::Lab, key);
     let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
     match prompt {
         Prompt::Variant(digit) => {
             let digit = *digit;
-            handle_variant_key(state, digit, key.code);
+            handle_variant_key(state, digit, key.code, command);
         }
         Prompt::Text { ask, input, wrong } => match key.code {
             Code::Esc if *ask == Ask::Reason => submit(state, Ask::Reason, ""),
@@ -90,11 +86,17 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
                 *wrong = None;
             }
         },
-        Prompt::Branch { .. } | Prompt::Other { .. } => handle_list_key(state, key.code),
+        Prompt::Branch { .. } | Prompt::Other { .. } => handle_list_command(state, command),
+        Prompt::Leave(_) if let Some(it @ (Command::HELP | Command::PALETTE)) = command => {
+            app::perform(state, it);
+        }
         Prompt::Leave(action) => {
             let (wanted, asked) = (*action, state.keymap.action(key));
             state.over = None;
-            if asked == Some(wanted) || matches!(key.code, Code::Enter | Code::Char('y')) {
+            if asked == Some(wanted)
+                || command == Some(Command::OPEN)
+                || key.code == Code::Char('y')
+            {
                 if let Some(lab) = &mut state.lab {
                     lab.kept = lab.session().commands().len();
                 }
@@ -109,29 +111,29 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
     }
 }
 
-fn handle_variant_key(state: &mut State, digit: char, code: Code) {
+/// The letters of the variants come first, because the menu shows them.
+fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Option<Command>) {
     let count = action::menu_variants(digit, state.scenario()).count();
-    let Some(selected) = state.lab.as_mut().map(|lab| &mut lab.variant_index) else { return };
-    match code {
-        Code::Up | Code::Left => return *selected = (*selected + count - 1) % count,
-        Code::Down | Code::Right => return *selected = (*selected + 1) % count,
-        Code::Enter => {
-            let place = *selected;
-            return choose(state, place);
-        }
-        _ => state.over = None,
-    }
+    let is_same_class = code == Code::Char(digit) || command == Some(Action::Class(digit).into());
     let wanted = match code {
-        Code::Esc => return,
-        Code::Char(same) if same == digit => action::variants(digit).next(),
         Code::Char(letter) => action::offered_variant(digit, letter, state.scenario()),
         _ => None,
     };
-    if let Some(variant) = wanted {
-        app::update(state, Action::Inject(digit, variant.letter));
-    } else {
-        state.say("No variant has that letter. Esc cancels.");
-        state.over = Some(Overlay::Prompt(Prompt::Variant(digit)));
+    if let Some(variant) = wanted.or(action::variants(digit).next().filter(|_| is_same_class)) {
+        state.over = None;
+        return app::update(state, Action::Inject(digit, variant.letter));
+    }
+    let Some(selected) = state.lab.as_mut().map(|lab| &mut lab.variant_index) else { return };
+    match command {
+        Some(Command::UP | Command::LEFT) => *selected = (*selected + count - 1) % count,
+        Some(Command::DOWN | Command::RIGHT) => *selected = (*selected + 1) % count,
+        Some(Command::OPEN) => {
+            let place = *selected;
+            choose(state, place);
+        }
+        Some(Command::BACK) => state.over = None,
+        Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
+        _ => state.say("No variant has that letter. Esc cancels."),
     }
 }
 

@@ -16,10 +16,14 @@ use crate::experiments::tolerance::{Cell, Strength};
 use crate::faults::describe;
 use crate::lab::Origin;
 use crate::sim::collections::Sort;
-use crate::tui::input::Code;
-use crate::tui::input::action::Arrow;
+use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::screen::Offer;
+
+/// The command that moves the focus between the classes and the table.
+const SWITCH: Command = Command::Action(Action::NextPane);
 
 /// The protocols listed first in the table of protocols and failure classes: one from each protocol
 /// family.
@@ -88,37 +92,40 @@ impl Taxonomy {
         if self.selected_row.is_some() { "open the run" } else { "inject" }
     }
 
-    /// Lists the keys specific to the taxonomy screen with their footer labels, the most useful
-    /// first.
-    pub(super) fn key_hints(&self) -> Vec<(&'static str, &'static str)> {
-        let mut keys = vec![
-            ("Tab", if self.selected_row.is_some() { "classes" } else { "who tolerates it" }),
-            ("/", "glossary"),
-            ("l", "lesson"),
+    /// Lists the commands that only the taxonomy screen has.
+    pub(super) fn offers(&self) -> Vec<Offer> {
+        let other = if self.selected_row.is_some() { "classes" } else { "who tolerates it" };
+        let mut offers = vec![
+            Offer::new(&[SWITCH], other, "Switches between the classes and the table."),
+            Offer::of(Command::PALETTE, "glossary"),
+            Offer::of(Command::ClassLesson, "lesson"),
         ];
-        keys.extend(self.profile().incident.map(|_| ("i", "incident")));
-        keys
+        offers
+            .extend(self.profile().incident.map(|_| Offer::of(Command::OpenIncident, "incident")));
+        offers
     }
 
-    /// Handles a key, or returns `None` if the key has no special meaning on the taxonomy screen.
-    pub(super) fn handle_key(&mut self, code: Code) -> Option<BoardRequest> {
+    /// Handles a command, or returns `None` if it has no special meaning on the taxonomy screen.
+    pub(super) fn handle(&mut self, command: Command) -> Option<BoardRequest> {
         let profile = self.profile();
-        match code {
-            Code::Char(digit @ '1'..='9') => self.selected = class_index(digit).unwrap_or(0),
-            Code::Tab | Code::Esc if self.selected_row.is_some() => self.selected_row = None,
-            Code::Tab => self.selected_row = Some(0),
-            Code::Char('l') => {
+        match command {
+            Command::Action(Action::Class(digit)) => {
+                self.selected = class_index(digit).unwrap_or(0);
+            }
+            SWITCH | Command::BACK if self.selected_row.is_some() => self.selected_row = None,
+            SWITCH => self.selected_row = Some(0),
+            Command::ClassLesson => {
                 return Some(BoardRequest::OpenRun(builtin_content::open_example(
                     &profile.term().see,
                 )));
             }
-            Code::Char('i') => {
+            Command::OpenIncident => {
                 return Some(match profile.incident {
                     Some(name) => BoardRequest::OpenRun(builtin_content::open_incident(name)),
                     None => BoardRequest::Notify("No built-in incident shows this class."),
                 });
             }
-            Code::Char('/' | ':') => return Some(BoardRequest::SearchGlossary),
+            Command::PALETTE => return Some(BoardRequest::SearchGlossary),
             _ => return None,
         }
         Some(BoardRequest::Nothing)

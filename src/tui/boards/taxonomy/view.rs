@@ -15,6 +15,7 @@ use crate::tui::boards;
 use crate::tui::boards::scrolling_table::Grid;
 use crate::tui::boards::tolerance_cells;
 use crate::tui::input::action;
+use crate::tui::input::command::Command;
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
@@ -256,15 +257,20 @@ fn describe<'a>(
         }
     }
     prose.add_blank_row(4);
-    let mut offer = |key, text: &str| {
-        prose.add_hanging(0, (StyleRole::Accent, key), 6, (StyleRole::Text, text));
+    let mut offer = |command: Command, text: &str| {
+        prose.add_hanging(
+            0,
+            (StyleRole::Accent, &context.keymap.name(command)),
+            6,
+            (StyleRole::Text, text),
+        );
     };
-    offer("Enter", "inject it into a live cluster");
+    offer(Command::OPEN, "inject it into a live cluster");
     if let See::Lesson(name) = &term.see {
-        offer("l", &crate::lessons::label(name));
+        offer(Command::ClassLesson, &crate::lessons::label(name));
     }
     if let Some(name) = profile.incident {
-        offer("i", &format!("replay {}", builtin_content::incident_title(name)));
+        offer(Command::OpenIncident, &format!("replay {}", builtin_content::incident_title(name)));
     }
     let key = context.keymap.key(action::Action::Class(profile.digit));
     let keyed = |variant: &Variant| format!("{key} {}  {}", variant.letter, variant.title());

@@ -110,6 +110,28 @@ pub(super) fn display_name(Key { code, held }: Key) -> String {
     held.map(|(_, word)| *word).chain([name.as_str()]).collect()
 }
 
+const ARROWS: [(&str, &str); 4] = [("←", "Left"), ("→", "Right"), ("↑", "Up"), ("↓", "Down")];
+
+/// Writes the arrow in a key's display name as a word. In ASCII, `↑↓` would read as `^d`.
+pub(super) fn spell_arrow(name: String) -> String {
+    ARROWS.iter().fold(name, |name, (arrow, word)| name.replace(arrow, word))
+}
+
+/// Joins the display names of related keys: `↑↓`, `1-9` or `k/j`.
+pub(super) fn join(names: &[String]) -> String {
+    let is_arrow = |name: &String| ARROWS.iter().any(|(arrow, _)| name == arrow);
+    let number = |name: &str| name.trim_start_matches('F').parse::<u8>().ok();
+    let counts_up = |pair: &[String]| {
+        let is_alike = pair[0].starts_with('F') == pair[1].starts_with('F');
+        is_alike && number(&pair[0]).is_some_and(|it| number(&pair[1]) == Some(it + 1))
+    };
+    match names {
+        _ if names.iter().all(is_arrow) => names.concat(),
+        [first, _, .., last] if names.windows(2).all(counts_up) => format!("{first}-{last}"),
+        _ => names.join("/"),
+    }
+}
+
 /// Maps a character to the digit on the same key, for layouts whose digit row does not produce
 /// ASCII digits.
 ///

@@ -1,20 +1,23 @@
-//! The keymap, which binds keys to actions.
+//! The keymap, which binds keys to commands.
 //!
-//! Ordinary actions and those that control a talk are bound separately, so a key can have one of
-//! each.
+//! A key has one meaning in each `Scope`, so `p` can pause a run and also ping a node on call.
 //!
 //! `key_names` parses and formats keys, and `parse_file` parses keymap text. Performing actions and
 //! reading the file from disk happen elsewhere.
 
+mod attachment;
 mod key_names;
 mod parse_file;
 
 use std::fmt;
+use std::sync::LazyLock;
 
+use attachment::Attachment;
 pub use key_names::parse;
 use key_names::{display_name, normalize};
 use parse_file::{BindingOverride, File};
 
+use super::command::{Command, Scope};
 use super::{Code, Key, Modifiers};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 
@@ -23,9 +26,13 @@ const DEFAULT_KEYMAP: &str = include_str!("../../../../assets/keys.ron");
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
-/// Actions whose default keys were added after the first release. An older user keymap may bind
-/// those keys to something else.
-const NEWER_BINDINGS: [Action; 14] = [
+static DEFAULTS: LazyLock<Vec<Binding>> = LazyLock::new(|| {
+    let file = File { name: "assets/keys.ron", text: DEFAULT_KEYMAP };
+    file.changes(&mut Vec::new()).iter().flat_map(BindingOverride::bindings).collect()
+});
+
+/// Actions whose default keys were added after the first release.
+const NEWER_BINDINGS: [Action; 11] = [
     Action::ServiceLevels,
     Action::Details,
     Action::Follow,
@@ -37,20 +44,29 @@ const NEWER_BINDINGS: [Action; 14] = [
     Action::Picture,
     Action::Remedies,
     Action::Taxonomy,
-    Action::SINGLE_STEP,
-    Action::SINGLE_BACK,
-    Action::PROTOCOL,
 ];
+
+/// Returns whether a command got its default key after the first release, so that a user's keymap
+/// may bind that key to something else.
+fn is_newer(command: Command) -> bool {
+    let Command::Action(action) = command else { return true };
+    matches!(action, Action::Talk(_)) || NEWER_BINDINGS.contains(&action)
+}
 
 /// A set of key bindings.
 #[derive(Clone, Debug)]
 pub struct Keymap {
-    bindings: Vec<(Key, Action)>,
+    bindings: Vec<Binding>,
     /// Index in `DIGIT_ROWS` of the keyboard layout that last matched a key press. This layout is
     /// tried first, because layouts disagree: `é` is on the 2 key in French and on the 0 key in
     /// Czech.
     digit_layout: usize,
+    /// Whether arrow keys are named in words, for a screen that shows only ASCII.
+    pub(crate) spells_arrows: bool,
+    pub(crate) attachment: Attachment,
 }
+
+type Binding = (Key, Command);
 
 /// An error in a keymap file, with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,9 +94,12 @@ impl std::error::Error for KeysError {}
 
 impl Default for Keymap {
     fn default() -> Keymap {
-        let mut keymap = Keymap { bindings: Vec::new(), digit_layout: 0 };
-        keymap.change("assets/keys.ron", DEFAULT_KEYMAP).expect("a test reads the standard keymap");
-        keymap
+        Keymap {
+            bindings: DEFAULTS.clone(),
+            digit_layout: 0,
+            spells_arrows: false,
+            attachment: Attachment::default(),
+        }
     }
 }
 
@@ -101,24 +120,23 @@ impl Keymap {
         let mut changes = file.changes(&mut errors);
         // Some default bindings were added after users wrote their keymaps. If the user's file
         // binds the same key as one of these, drop the default instead of reporting a conflict.
-        self.bindings.retain(|&(key, action)| {
-            let is_newer = action.is_for_talks() || NEWER_BINDINGS.contains(&action);
+        self.bindings.retain(|&default| {
             let mut own = changes.iter().flat_map(BindingOverride::bindings);
-            !(is_newer && own.any(|own| conflict(own, (key, action))))
+            !(is_newer(default.1) && own.any(|own| conflict(own, default)))
         });
         // Report and remove conflicting keys one at a time. If an action loses all its new keys, it
         // keeps its old ones. Those may conflict too, so search again after each removal.
         while let Some((place, key, other)) = self.find_conflict(&changes) {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
-            let (twice, name) = (display_name(twice), change.entry.id);
+            let (twice, name) = (display_name(twice), change.definition.id);
             let message = format!("the key `{twice}` is bound to `{other}` and to `{name}`");
             errors.push(file.error_at(at, message, "one action per key"));
             if change.keys.is_empty() {
                 changes.remove(place);
             }
         }
-        self.bindings.retain(|(_, action)| is_unchanged(*action, &changes));
+        self.bindings.retain(|(_, command)| is_unchanged(*command, &changes));
         self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));
         errors
     }
@@ -126,9 +144,9 @@ impl Keymap {
     /// Finds a key that would be bound to two actions if `changes` were applied. Returns (index in
     /// `changes`, index of the key in that change, name of the action that already has the key).
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
-        let kept = self.bindings.iter().filter(|(_, action)| is_unchanged(*action, changes));
-        let id = |action: Action| action.entry().map_or("", |entry| entry.id);
-        let mut taken: Vec<(Key, Action)> = kept.copied().collect();
+        let kept = self.bindings.iter().filter(|(_, command)| is_unchanged(*command, changes));
+        let id = |command: Command| command.definition().map_or("", |it| it.id);
+        let mut taken: Vec<Binding> = kept.copied().collect();
         for (place, change) in changes.iter().enumerate() {
             for (number, binding) in change.bindings().enumerate() {
                 if let Some((_, other)) = taken.iter().find(|other| conflict(**other, binding)) {
@@ -140,9 +158,29 @@ impl Keymap {
         None
     }
 
-    /// Returns the action bound to a key outside talks.
+    /// Returns the action that a key has in the lab.
     pub fn action(&self, key: impl Into<Key>) -> Option<Action> {
-        self.actions(key.into()).find(|action| !action.is_for_talks())
+        self.command(Scope::Lab, key.into())?.as_released()
+    }
+
+    /// Returns the command of a key. A screen's own command hides one that all screens share.
+    pub(crate) fn command(&self, scope: Scope, key: Key) -> Option<Command> {
+        self.commands(scope, key).min_by_key(|command| command.scopes().len())
+    }
+
+    /// Like `command`, but Enter and Esc keep their usual meaning if they have no other. The text
+    /// of dialogs and lessons names them.
+    pub(crate) fn dialog_command(&self, scope: Scope, key: Key) -> Option<Command> {
+        self.command(scope, key).or(match key.code {
+            Code::Enter => Some(Action::Open.into()),
+            Code::Esc => Some(Action::Back.into()),
+            _ => None,
+        })
+    }
+
+    /// Lists the commands that a key has in `scope`.
+    pub(crate) fn commands(&self, scope: Scope, key: Key) -> impl Iterator<Item = Command> {
+        self.bound_to(key).filter(move |command| command.applies_in(scope))
     }
 
     /// Returns the talk action bound to a key. Shift is ignored on keys other than characters
@@ -150,20 +188,30 @@ impl Keymap {
     pub(crate) fn talk_action(&self, key: impl Into<Key>) -> Option<TalkAction> {
         let key = normalize(key.into());
         let unshifted = Key { held: key.held.without_shift(), ..key };
-        self.actions(key).chain(self.actions(unshifted)).find_map(|action| match action {
-            Action::Talk(action) => Some(action),
+        self.bound_to(key).chain(self.bound_to(unshifted)).find_map(|command| match command {
+            Command::Action(Action::Talk(action)) => Some(action),
             _ => None,
         })
     }
 
-    /// Returns whether a key is bound to any action, including those that control a talk.
+    /// Returns whether a key is bound to a command on any screen.
     pub(crate) fn is_bound(&self, key: impl Into<Key>) -> bool {
-        self.actions(key.into()).next().is_some()
+        self.bound_to(key.into()).next().is_some()
     }
 
-    fn actions(&self, key: Key) -> impl Iterator<Item = Action> {
+    fn bound_to(&self, key: Key) -> impl Iterator<Item = Command> {
         let key = normalize(key);
-        self.bindings.iter().filter(move |(bound, _)| *bound == key).map(|(_, action)| *action)
+        self.bindings.iter().filter(move |(bound, _)| *bound == key).map(|(_, command)| *command)
+    }
+
+    /// Removes Ctrl and Alt from a character that has both, unless that combination is bound.
+    /// Windows reports the `AltGr` key so, which many layouts need for characters such as `[`.
+    pub(crate) fn without_alt_graph(&self, key: Key) -> Key {
+        let is_character = matches!(key.code, Code::Char(_));
+        if is_character && key.held.control && key.held.alt && !self.is_bound(key) {
+            return key.code.into();
+        }
+        key
     }
 
     /// Returns the digit on the same physical key as the character `written`, such as `2` for `é`
@@ -174,22 +222,50 @@ impl Keymap {
 
     /// Returns the display names of an action's keys.
     pub fn keys(&self, action: Action) -> Vec<String> {
-        let keys = self.bindings.iter().filter(|(_, bound)| *bound == action);
-        keys.map(|(key, _)| display_name(*key)).collect()
+        self.names(action.into()).collect()
     }
 
     /// Returns the display name of an action's first key, or an empty string if it is unbound.
     pub fn key(&self, action: Action) -> String {
-        self.keys(action).into_iter().next().unwrap_or_default()
+        self.name(action)
+    }
+
+    /// Lists the display names of a command's keys.
+    pub(crate) fn names(&self, command: Command) -> impl Iterator<Item = String> {
+        let bindings = self.bindings.iter().filter(move |(_, bound)| *bound == command);
+        bindings.map(|(key, _)| self.display(*key))
+    }
+
+    /// Returns the display name of a command's first key, or an empty string if it is unbound.
+    pub(crate) fn name(&self, command: impl Into<Command>) -> String {
+        self.names(command.into()).next().unwrap_or_default()
+    }
+
+    /// Names the first keys of related commands in one word: `↑↓`, `1-9` or `PageUp/PageDown`.
+    pub(crate) fn hint(&self, commands: &[Command]) -> String {
+        let names = commands.iter().map(|command| self.name(*command));
+        key_names::join(&names.filter(|name| !name.is_empty()).collect::<Vec<_>>())
+    }
+
+    /// Names a command's first key as a keymap file does, such as `enter` or `down`.
+    pub(crate) fn notation(&self, command: Command) -> String {
+        let name = key_names::spell_arrow(self.name(command));
+        let is_word = name.len() > 1 && name.chars().all(|c| c.is_ascii_alphabetic());
+        if is_word { name.to_lowercase() } else { name }
+    }
+
+    fn display(&self, key: Key) -> String {
+        let name = display_name(key);
+        if self.spells_arrows { key_names::spell_arrow(name) } else { name }
     }
 
     /// Returns the first key of a talk action for a key hint, or an empty string if it is unbound.
     pub(crate) fn talk_key(&self, action: TalkAction) -> String {
-        let first = self.bindings.iter().find(|(_, bound)| *bound == Action::Talk(action));
+        let first = self.bindings.iter().find(|(_, bound)| *bound == Action::Talk(action).into());
         first.map_or_else(String::new, |(key, _)| match (key.code, key.held) {
             (Code::PageDown, Modifiers::NONE) => "PgDn".to_owned(),
             (Code::PageUp, Modifiers::NONE) => "PgUp".to_owned(),
-            _ => display_name(*key),
+            _ => self.display(*key),
         })
     }
 
@@ -201,20 +277,22 @@ impl Keymap {
 }
 
 impl BindingOverride {
-    fn bindings(&self) -> impl Iterator<Item = (Key, Action)> {
-        self.keys.iter().map(|(key, _)| (*key, self.entry.action))
+    fn bindings(&self) -> impl Iterator<Item = Binding> {
+        self.keys.iter().map(|(key, _)| (*key, self.definition.command))
     }
 }
 
-/// Returns whether two bindings conflict: they use the same key, and either both or neither are for
-/// talks.
-fn conflict(one: (Key, Action), other: (Key, Action)) -> bool {
-    one.0 == other.0 && one.1.is_for_talks() == other.1.is_for_talks()
+/// Returns whether two bindings use the same key in the same scope. The defaults may do so on
+/// purpose, as `l` does for the logs and for moving right, and a user may copy them.
+fn conflict(one: Binding, other: Binding) -> bool {
+    let is_intended = || one != other && DEFAULTS.contains(&one) && DEFAULTS.contains(&other);
+    let shares_scope = || one.1.scopes().iter().any(|scope| other.1.applies_in(*scope));
+    one.0 == other.0 && shares_scope() && !is_intended()
 }
 
-/// Returns whether an action's bindings are unaffected by `changes`.
-fn is_unchanged(action: Action, changes: &[BindingOverride]) -> bool {
-    changes.iter().all(|change| change.entry.action != action)
+/// Returns whether a command's bindings are unaffected by `changes`.
+fn is_unchanged(command: Command, changes: &[BindingOverride]) -> bool {
+    changes.iter().all(|change| change.definition.command != command)
 }
 
 #[cfg(test)]
@@ -226,6 +304,35 @@ mod tests {
     fn a_stored_keymap_may_use_keys_that_later_got_a_default() {
         let text = r#"{ "faster": [">"], "slower": ["<"], "run": ["P"] }"#;
         assert!(Keymap::default().change("my.ron", text).is_ok());
+    }
+
+    #[test]
+    fn the_defaults_share_only_the_intended_keys_and_can_be_copied() {
+        let mut copied = Keymap::default();
+        assert_eq!(copied.take("keys.ron", DEFAULT_KEYMAP), []);
+        assert_eq!(copied.bindings, *DEFAULTS);
+        let id = |command: Command| command.definition().expect("it is bindable").id;
+        let mut shared = Vec::new();
+        for (index, (key, command)) in DEFAULTS.iter().enumerate() {
+            let same_key = DEFAULTS[..index].iter().filter(|(other, _)| other == key);
+            let rivals =
+                same_key.filter(|(_, it)| it.scopes().iter().any(|s| command.applies_in(*s)));
+            shared.extend(rivals.map(|(_, rival)| (id(*rival), id(*command))));
+        }
+        // A lesson offers the incident only on its last page, which has no hint.
+        let right = ["class-lesson", "logs", "open-in-lab"].map(|own| ("right", own));
+        assert_eq!(shared, [&[("hint", "open-incident")], &right[..]].concat());
+    }
+
+    #[test]
+    fn a_users_key_displaces_a_default_only_on_the_screens_where_both_apply() {
+        let mut keymap = Keymap::default();
+        keymap.change("my.ron", r#"{ "quit": ["x"], "why": ["e"] }"#).expect("sound");
+        let on_call = |c| keymap.command(Scope::OnCall, Code::Char(c).into());
+        assert_eq!(on_call('x'), Some(Action::Quit.into()));
+        assert_eq!(on_call('e'), Some(Command::PingFromPeers));
+        let error = Keymap::default().change("my.ron", r#"{ "ping": ["q"] }"#).expect_err("taken");
+        assert!(error.message.contains("`quit`"), "{error}");
     }
 
     #[test]

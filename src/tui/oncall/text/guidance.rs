@@ -8,8 +8,20 @@ use crate::oncall::investigation::Refusal;
 /// The bad requests that one incident may cost. It only gives the harm a scale.
 pub(crate) const ERROR_BUDGET: u32 = 500;
 
-pub(crate) const HOW_TO_PLAY: &str = "Choose a suspect with ↑↓, and probe it. Name the failure \
-    class with a digit, and act if that would help. Time passes only when you probe, act or wait.";
+pub(crate) const NAMING: &str = "Names the class. If several nodes share one fault, choose any of \
+    them. For overload, the node does not matter.";
+pub(crate) const ENDING: &str = "Ends the case, once you have named every fault. You can still do \
+    that, and act, when the time has run out.";
+pub(crate) const PLAYED_BEFORE: &str =
+    "You have played this case before, and only the first result counts.";
+
+/// `arrows` names the keys that move the cursor.
+pub(crate) fn how_to_play(arrows: &str) -> String {
+    format!(
+        "Choose a suspect with {arrows}, and probe it. Name the failure class with a digit, and act \
+         if that would help. Time passes only when you probe, act or wait."
+    )
+}
 
 pub(crate) fn hint(system: System, lead: Lead) -> String {
     let name = |node| system.name(node);
@@ -52,46 +64,17 @@ pub(crate) fn sharing(number: CaseNumber) -> String {
     )
 }
 
-type Section = (&'static str, Vec<(&'static str, String)>);
-
-/// Returns the sections of the help page, each with its terms and their meanings.
-pub(crate) fn help(system: System) -> Vec<Section> {
-    let is_store = system == System::Store;
-    let shed = if is_store {
+pub(crate) fn shedding(system: System) -> &'static str {
+    if system == System::Store {
         "Limits the clients' retries, and drops requests that have expired or do not fit the queue."
     } else {
         "Makes web reject half of all requests. Those count as failed."
-    };
+    }
+}
+
+/// Returns the dashboard's terms with their meanings.
+pub(crate) fn terms(system: System) -> Vec<(&'static str, String)> {
     let budget = format!("The bad requests so far, as a share of {ERROR_BUDGET}.");
-    let mut keys = vec![
-        ("↑↓", "Chooses the node that probes, actions and your diagnosis apply to."),
-        (
-            "1-9, 0",
-            "Names the class, or a false alarm. If several nodes share one fault, choose any of them. For overload or a false alarm, the node does not matter. Backspace takes it back.",
-        ),
-        (
-            "Enter",
-            "Ends the case, once you have named every fault. You can still do that, and act, when the time has run out.",
-        ),
-        ("p", "Pings the node 20 times from a client's machine, not from the monitor."),
-        ("e", "Pings the node 20 times from each other node."),
-        ("r", "Sends 20 real requests straight to the node. They include any calls that it makes."),
-        ("v", "Compares the log entries that the replicas have committed."),
-        (
-            "R",
-            "Restarts the process. That cures what lives in it, but not a fault of the machine, the network or the release.",
-        ),
-        ("x", "Stops the node for the rest of the case. The system then has less redundancy."),
-        ("s", shed),
-        ("b", "Rolls back the latest deploy."),
-        (
-            "Space",
-            "Waits. Like each probe and action, this takes 2 s, while clients may be harmed.",
-        ),
-        ("d, l", "Shows the node's charts and log, or all logs with your probe results."),
-        ("i, g, T", "Shows a hint, the glossary or the taxonomy. They take no time."),
-        ("Esc, q", "Goes to the home screen, or quits."),
-    ];
     let mut terms = vec![
         ("bad", "A request is bad if it takes over 250 ms, fails or returns wrong data."),
         (
@@ -111,12 +94,8 @@ pub(crate) fn help(system: System) -> Vec<Section> {
         ("behind", "Log entries that another replica has committed, and this one has not."),
         ("fsync", "The median time of a disk write."),
     ];
-    if !is_store {
-        keys.retain(|(key, _)| *key != "v");
+    if system != System::Store {
         terms.truncate(terms.len() - 2);
     }
-    let owned = |entries: Vec<(&'static str, &str)>| {
-        entries.into_iter().map(|(term, meaning)| (term, meaning.to_owned())).collect()
-    };
-    vec![("KEYS", owned(keys)), ("THE DASHBOARD", owned(terms))]
+    terms.into_iter().map(|(term, meaning)| (term, meaning.to_owned())).collect()
 }

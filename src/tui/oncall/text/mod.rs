@@ -6,7 +6,10 @@ mod report;
 mod symptoms;
 mod truth;
 
-pub(super) use self::guidance::{ERROR_BUDGET, HOW_TO_PLAY, help, hint, refusal, sharing};
+pub(super) use self::guidance::{
+    ENDING, ERROR_BUDGET, NAMING, PLAYED_BEFORE, hint, how_to_play, refusal, sharing, shedding,
+    terms,
+};
 pub(crate) use self::report::Report;
 pub(super) use self::report::Verdict;
 pub(crate) use self::symptoms::titles;

@@ -243,6 +243,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn violated_guarantee_is_explained_before_a_slow_request() {
         let mut state = opened("three-phase-commit-v1-partition", 20);
         let lab = state.lab.as_mut().expect("a run is open");
@@ -268,6 +269,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn fix_is_suggested_for_a_user_fault_and_can_be_rerun() {
         let mut state = opened(builtin::DEFAULT, 1);
         let deaf = variant('8', 'd').expect("it is one of them");

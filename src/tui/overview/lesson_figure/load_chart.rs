@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use crate::sim::{ClientReport, EventKind, Instant, Outcome, Span};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::frame::LEVELS;
+use crate::tui::widgets::drawing::LEVELS;
 use crate::tui::widgets::theme::StyleRole;
 
 const SERIES: [(&str, StyleRole); 3] =

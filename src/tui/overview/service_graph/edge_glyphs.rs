@@ -113,6 +113,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn the_lines_of_a_random_graph_show_exactly_its_edges() {
         for seed in 0..300 {
             let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);

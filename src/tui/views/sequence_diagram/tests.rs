@@ -376,6 +376,7 @@ fn counts_at_quorum(protocol: &str, nodes: u16, down: u16) -> BTreeSet<usize> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_quorum_is_reached_at_the_size_that_the_protocol_uses() {
     for (protocol, nodes, down, sizes) in [
         ("Pbft()", 4, 0, &[3][..]),

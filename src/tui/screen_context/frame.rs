@@ -1,26 +1,28 @@
-//! The frame of a practice screen: a header, a body of rows that can scroll, and a footer of keys.
+//! The frame of a screen: a header, a body of rows that can scroll, and a footer of keys.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
-use super::big_text::{self, Size};
-use super::paragraphs::{scroll_hint, wrapped};
-use super::styled_row::{self, Row, first_fit, padded};
-use super::theme::{StyleRole, Theme};
+use super::Context;
+use crate::tui::input::command::Command;
+use crate::tui::input::keymap::Keymap;
+use crate::tui::widgets::big_text::{self, Size};
+use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
+use crate::tui::widgets::styled_row::{self, Row, first_fit, padded};
+use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The width from which the screen has a margin on each side.
 const MARGIN_FROM: u16 = 90;
 /// The height from which a banner is drawn in block letters.
 const BANNER_HEIGHT_MIN: u16 = 30;
 const PROGRESS_WIDTH: usize = 30;
-/// The cells of a bar chart, by the eighths that are filled.
-pub(crate) const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 pub(crate) struct Frame<'a, 'b> {
     /// The name of the screen, which begins the header.
     name: &'static str,
     pub theme: &'a Theme,
+    pub keymap: &'a Keymap,
     pub toast: Option<&'a str>,
     pub area: Rect,
     pub buf: &'b mut Buffer,
@@ -29,12 +31,12 @@ pub(crate) struct Frame<'a, 'b> {
 impl<'a, 'b> Frame<'a, 'b> {
     pub fn new(
         name: &'static str,
-        (theme, toast): (&'a Theme, Option<&'a str>),
+        &Context { theme, keymap, toast, .. }: &Context<'a>,
         area: Rect,
         buf: &'b mut Buffer,
     ) -> Frame<'a, 'b> {
         let area = area.inner(Margin::new(u16::from(area.width >= MARGIN_FROM), 0));
-        Frame { name, theme, toast, area, buf }
+        Frame { name, theme, keymap, toast, area, buf }
     }
 
     /// Lays out rows for a column that is only `width` wide.
@@ -74,8 +76,21 @@ impl<'a, 'b> Frame<'a, 'b> {
         row.say(StyleRole::Border, rule)
     }
 
-    /// Appends key hints to `first`, and continues on further rows if they do not fit.
-    pub fn keys<'k>(
+    /// Returns the key that goes on, highlighted, with its label.
+    pub fn main_key(&self, label: &str) -> Row<'a> {
+        let key = format!(" {} ", self.keymap.name(Command::OPEN));
+        self.row().say(StyleRole::Selection, key).say(StyleRole::Title, format!(" {label}  "))
+    }
+
+    /// Appends the keys of commands to `first`, with their labels. Unbound commands are left out.
+    pub fn keys(&self, first: Row<'a>, hints: &[(&[Command], &str)]) -> Vec<Row<'a>> {
+        let keys: Vec<String> = hints.iter().map(|(it, _)| self.keymap.hint(it)).collect();
+        let hints = keys.iter().zip(hints).map(|(key, (_, label))| (key.as_str(), *label));
+        self.pairs(first, hints.filter(|(key, _)| !key.is_empty()))
+    }
+
+    /// Appends bold words with their labels to `first`, on further rows if they do not fit.
+    pub fn pairs<'k>(
         &self,
         first: Row<'a>,
         keys: impl Iterator<Item = (&'k str, &'k str)>,

@@ -1,0 +1,151 @@
+//! The `App`: the stack of screens that the released `State` has no place for.
+//!
+//! From back to front, the user sees the top screen of the stack, the open run if there is one, a
+//! dialog over that run, and the overlay. A screen keeps the run that it covers until it closes, so
+//! nothing can act on a hidden run. The home screen hides all but the overlay.
+
+use std::any::Any;
+
+use super::controllers::drive_lesson;
+use super::state::{OpenScreen, Overlay, State};
+use crate::lessons::Input;
+use crate::tui::lab::Lab;
+use crate::tui::lesson::GlossaryOverlay;
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::screen::{Request, Screen};
+
+#[derive(Debug, Default)]
+pub(crate) struct App {
+    screens: Vec<Layer>,
+    /// The overlays beneath the open help or palette, lowest first.
+    overlays: Vec<Overlay>,
+}
+
+#[derive(Debug)]
+struct Layer {
+    screen: Box<dyn Screen>,
+    covered: Option<Box<Lab>>,
+}
+
+impl App {
+    pub fn top(&self) -> Option<&dyn Screen> {
+        self.screens.last().map(|layer| &*layer.screen)
+    }
+
+    /// Returns the top screen if it is an `S`.
+    pub fn top_as<S: Screen>(&self) -> Option<&S> {
+        (self.top()? as &dyn Any).downcast_ref()
+    }
+
+    #[cfg(test)]
+    pub fn top_as_mut<S: Screen>(&mut self) -> Option<&mut S> {
+        (&mut *self.screens.last_mut()?.screen as &mut dyn Any).downcast_mut()
+    }
+}
+
+impl State {
+    pub(crate) fn app(&self) -> &App {
+        static EMPTY: App = App { screens: Vec::new(), overlays: Vec::new() };
+        self.keymap.attachment.get().unwrap_or(&EMPTY)
+    }
+
+    pub(crate) fn app_mut(&mut self) -> &mut App {
+        self.keymap.attachment.get_or_default()
+    }
+
+    /// Returns the top screen of the stack, unless a run or the home screen hides it.
+    pub(crate) fn screen(&self) -> Option<&dyn Screen> {
+        let top = self.app().top().filter(|_| self.place == OpenScreen::Lab);
+        top.filter(|screen| screen.is_dialog() || self.lab.is_none())
+    }
+
+    /// Shows `screen` in place of every open screen and run.
+    pub(crate) fn open_screen(&mut self, screen: impl Screen) {
+        super::controllers::navigate_talk::leave(self);
+        (self.lab, *self.app_mut()) = (None, App::default());
+        self.push_screen(screen);
+    }
+
+    /// Shows `screen` until it closes.
+    pub(crate) fn push_screen(&mut self, screen: impl Screen) {
+        let covered = self.lab.take_if(|_| !screen.is_dialog());
+        self.app_mut().screens.push(Layer { screen: Box::new(screen), covered });
+        (self.place, self.over) = (OpenScreen::Lab, None);
+        self.after_run_changed();
+    }
+
+    /// Closes the open run, and shows the screen behind it.
+    pub(crate) fn reveal_screen(&mut self) {
+        (self.lab, self.place) = (None, OpenScreen::Lab);
+        self.after_run_changed();
+    }
+
+    /// Closes the screens that a new run replaces: all of them if it starts from the home screen.
+    pub(super) fn make_way_for_run(&mut self) {
+        let is_home = self.place == OpenScreen::Home;
+        self.app_mut().screens.retain(|layer| !is_home && !layer.screen.is_dialog());
+    }
+
+    /// Lets the screen that is shown change itself. Returns `None` if there is none.
+    pub(super) fn with_screen<T>(
+        &mut self,
+        change: impl FnOnce(&mut dyn Screen, &Context<'_>) -> T,
+    ) -> Option<T> {
+        self.screen()?;
+        // The context borrows the stack, so the screen leaves it meanwhile.
+        let mut layer = self.app_mut().screens.pop()?;
+        let result = change(&mut *layer.screen, &self.context());
+        self.app_mut().screens.push(layer);
+        Some(result)
+    }
+
+    /// Carries out what the screen that is shown has asked for.
+    pub(super) fn serve(&mut self, requests: Vec<Request>) {
+        for request in requests {
+            match request {
+                Request::Say(text) => self.say(text),
+                Request::Open(start) => self.open(start),
+                Request::Run(lab) => self.open_run(*lab),
+                Request::Glossary(text) => {
+                    self.over = Some(Overlay::Glossary(GlossaryOverlay::of_text(text)));
+                }
+                Request::Home => (self.place, self.home.selected) = (OpenScreen::Home, 0),
+                Request::Close => {
+                    let covered = self.app_mut().screens.pop().and_then(|layer| layer.covered);
+                    self.lab = self.lab.take().or(covered);
+                    if self.lab.is_none() && self.app().top().is_none() {
+                        self.place = OpenScreen::Home;
+                    }
+                    self.after_run_changed();
+                }
+                Request::Answer(answer) => {
+                    let lesson = self.lab.as_mut().and_then(|lab| lab.guide.as_mut());
+                    lesson.into_iter().for_each(|lesson| lesson.record_answer(answer.clone()));
+                    drive_lesson::step(self, Input::Next);
+                }
+            }
+        }
+    }
+
+    /// Opens the help or the palette. An open overlay returns when that closes.
+    pub(super) fn cover(&mut self, overlay: Overlay) {
+        if !self.is_covering() {
+            self.app_mut().overlays.clear();
+        }
+        let covered = self.over.replace(overlay);
+        self.app_mut().overlays.extend(covered);
+    }
+
+    pub(super) fn close_overlay(&mut self) {
+        self.over = if self.is_covering() { self.app_mut().overlays.pop() } else { None };
+    }
+
+    /// Returns the open overlay, looking past the help and the palette.
+    pub(crate) fn base_overlay(&self) -> Option<&Overlay> {
+        if self.is_covering() { self.app().overlays.first() } else { self.over.as_ref() }
+    }
+
+    const fn is_covering(&self) -> bool {
+        matches!(self.over, Some(Overlay::Help(_) | Overlay::Palette(_)))
+    }
+}

@@ -1,0 +1,118 @@
+//! What the application needs from a screen on its stack, and what a screen can ask of it.
+
+use std::any::Any;
+use std::fmt::Debug;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::Context;
+use super::startup_options::Start;
+use crate::lessons::progress::Answer;
+use crate::tui::input::command::{Command, Scope};
+use crate::tui::lab::Lab;
+use crate::tui::views::view_inputs::Drawn;
+
+/// Number of rows that Page Up and Page Down scroll.
+pub(crate) const PAGE_ROWS: isize = 10;
+
+/// Related commands that work now, such as the two that move a cursor.
+#[derive(Clone, Debug)]
+pub(crate) struct Offer {
+    pub commands: Vec<Command>,
+    /// The label in a footer or on a button.
+    pub label: &'static str,
+    /// The description in the help and the palette.
+    pub says: &'static str,
+}
+
+impl Offer {
+    pub fn new(commands: &[Command], label: &'static str, says: &'static str) -> Offer {
+        Offer { commands: commands.to_vec(), label, says }
+    }
+
+    /// Offers a command that does what its definition says.
+    pub fn of(command: impl Into<Command>, label: &'static str) -> Offer {
+        let command = command.into();
+        Offer::new(&[command], label, command.definition().map_or("", |it| it.says))
+    }
+}
+
+/// The commands of a screen. Its help, its palette and its touch buttons are made from them.
+pub(crate) trait Commands {
+    fn scope(&self) -> Scope;
+
+    /// Lists the screen's own commands that work now, the most useful first.
+    fn offers(&self, context: &Context<'_>) -> Vec<Offer>;
+
+    /// Lists the terms on the screen that the help explains, with their meanings.
+    fn terms(&self) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
+}
+
+/// A screen reads the `Context` and changes only its own state.
+pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
+    /// Returns the name under which the home screen offers to resume it.
+    fn name(&self) -> &str;
+
+    /// Returns whether the screen is a box over the open run, which it leaves running.
+    fn is_dialog(&self) -> bool {
+        false
+    }
+
+    /// Carries out a command. Returns `None` if it means nothing here.
+    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>>;
+
+    /// Handles a click on one of the `rows` that `draw` has recorded, or beside them.
+    fn click(&mut self, _row: Option<usize>, _context: &Context<'_>) -> Vec<Request> {
+        Vec::new()
+    }
+
+    /// Handles the mouse wheel.
+    fn scroll_by(&mut self, _rows: isize, _context: &Context<'_>) {}
+
+    fn is_busy(&self) -> bool {
+        false
+    }
+
+    /// Computes until `out_of_time` says that the frame is due. The web build has no threads.
+    fn work(&mut self, _: &Context<'_>, _out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
+        Vec::new()
+    }
+
+    /// Draws the screen, and returns how many of its rows do not fit.
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn)
+    -> usize;
+
+    /// Returns the screen's main statement, for screen readers.
+    fn aloud(&self) -> String;
+
+    /// Returns the first visible row after scrolling by `rows` from the row `first`.
+    fn scrolled(&self, first: usize, rows: isize, context: &Context<'_>) -> usize {
+        let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
+        let context = Context { toast: None, ..*context };
+        let hidden = self.draw(&context, buf.area, &mut buf, &mut Drawn::default());
+        first.min(hidden).saturating_add_signed(rows).min(hidden)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) enum Request {
+    Say(String),
+    /// Open a run or a lesson, from which Esc returns to this screen.
+    Open(Start),
+    /// Replace the open run.
+    Run(Box<Lab>),
+    /// Open the glossary at the terms that this text uses.
+    Glossary(&'static str),
+    /// Go to the home screen, which offers to resume this one.
+    Home,
+    Close,
+    /// Answer the current step of the open lesson, and go on to its next.
+    Answer(Answer),
+}
+
+pub(crate) fn say(text: impl Into<String>) -> Vec<Request> {
+    vec![Request::Say(text.into())]
+}
