@@ -3,6 +3,8 @@
 # smoke-tests its contents, and writes its checksum. On Windows, run it in Git Bash with 7-Zip.
 #
 # Usage: scripts/archive.sh [FOLDER]    (default: target/archive)
+#
+# On Linux, fails if the program needs a newer glibc than GLIBC_MAX, if that is set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 folder=${1:-target/archive}
@@ -21,6 +23,15 @@ folder=$(cd "$folder" && pwd)
 cp -r "$built" README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE docs "$work/$name"
 # On Windows, the symbols are in a separate file.
 [[ $host == *windows* ]] || strip "$work/$name/$program"
+if [[ $host == *linux-gnu ]]; then
+    glibc=$(objdump -T "$built" | grep -o 'GLIBC_[0-9.]*' | cut -d _ -f 2 | sort -V | tail -n 1)
+    echo "This program needs glibc $glibc or newer." | tee "$work/$name/REQUIREMENTS.txt"
+    limit=${GLIBC_MAX:-$glibc}
+    if ! printf '%s\n' "$glibc" "$limit" | sort -V -C; then
+        echo "expected at most glibc $limit; build on an older system" >&2
+        exit 1
+    fi
+fi
 "$built" man >"$work/$name/faultlab.1"
 for shell in bash zsh fish; do
     "$built" completions "$shell" >"$work/$name/completions/faultlab.$shell"

@@ -16,8 +16,13 @@ if ! [ -d target/node_modules/playwright-core ]; then
     npm install --prefix target --no-save --no-audit --no-fund playwright-core@1.64.1
 fi
 
-# Ten seconds of each scenario, as a replay token that includes the run's digest.
-"$faultlab" scenarios | cut -d' ' -f1 |
+# Ten seconds of each scenario, as a replay token that includes the run's digest. FAULTLAB_SHARE
+# selects a part of them, such as 2/4.
+share=${FAULTLAB_SHARE:-1/1}
+"$faultlab" scenarios | awk -v part="${share%/*}" -v parts="${share#*/}" \
+    'NR % parts + 1 == part { print $1 }' |
     xargs "$faultlab" link --page x --at "${AT:-10s}" | cut -d'#' -f2 >target/words
-NODE_PATH=target/node_modules CHROMIUM=$(command -v chromium || command -v google-chrome) \
+# Chrome comes first, because Ubuntu's AppArmor rules allow its sandbox and not that of a Chromium
+# that was only unpacked.
+NODE_PATH=target/node_modules CHROMIUM=$(command -v google-chrome || command -v chromium) \
     node test.cjs "$dist" target/words

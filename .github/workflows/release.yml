@@ -15,7 +15,7 @@ jobs:
   version:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Check that the tag is the package's version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
 
@@ -23,48 +23,63 @@ jobs:
     needs: version
     uses: ./.github/workflows/ci.yml
 
+  all:
+    name: Every check, and the web build
+    needs: version
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # The API is compared with that of a released commit.
+          fetch-depth: 0
+      - uses: dtolnay/rust-toolchain@1.95.0
+        with:
+          components: clippy, rustfmt
+          targets: x86_64-pc-windows-msvc, aarch64-apple-darwin, wasm32-unknown-unknown
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: .ci/run all
+      # The last stage has tested these very files in a browser.
+      - uses: actions/upload-pages-artifact@v5
+        with:
+          path: web/dist
+
   archive:
     name: Archive on ${{ matrix.os }}
     needs: version
     runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
     strategy:
       matrix:
-        # An older Ubuntu, because the binary needs at least the glibc that it was built with.
-        os: [ubuntu-22.04, macos-latest, macos-15-intel, windows-latest]
+        os: [ubuntu-latest, macos-latest, macos-26-intel, windows-latest]
+        include:
+          # Debian 12, because a build on a newer system can need a newer glibc.
+          - os: ubuntu-latest
+            container: rust:1.95.0-bookworm
     env:
+      # The requirement that docs/install.md states.
+      GLIBC_MAX: "2.34"
       # Otherwise the binary needs the Visual C++ runtime to be installed.
       CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -C target-feature=+crt-static
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: dtolnay/rust-toolchain@1.95.0
       - run: scripts/archive.sh
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: archive-${{ matrix.os }}
           path: target/archive/*
           if-no-files-found: error
 
-  web:
-    needs: version
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v5
-      - uses: dtolnay/rust-toolchain@1.95.0
-        with:
-          targets: wasm32-unknown-unknown
-      - run: web/build.sh
-      - uses: actions/upload-pages-artifact@v4
-        with:
-          path: web/dist
-
   publish:
-    needs: [checks, archive]
+    needs: [checks, all, archive]
     runs-on: ubuntu-latest
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: archive-*
           merge-multiple: true
@@ -81,7 +96,7 @@ jobs:
           gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes-file notes.md
 
   pages:
-    needs: [publish, web]
+    needs: publish
     runs-on: ubuntu-latest
     permissions:
       pages: write
@@ -91,4 +106,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
