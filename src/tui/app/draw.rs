@@ -248,7 +248,8 @@ pub(crate) fn footer_hints(state: &State) -> Vec<(String, &'static str)> {
     let context = state.context();
     if let Some(front) = context.front {
         let offers = front.offers(&context).into_iter().chain([Offer::of(Action::Help, "help")]);
-        let hints = offers.map(|offer| (state.keymap.hint(&offer.commands), offer.label));
+        let hints =
+            offers.map(|offer| (state.context().hints().hint(&offer.commands), offer.label));
         return hints.filter(|(keys, _)| !keys.is_empty()).collect();
     }
     if state.place == OpenScreen::Home {

@@ -6,7 +6,7 @@ use super::state::{Overlay, State};
 use super::{controllers, perform};
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, Modifiers};
-use crate::tui::screen_context::screen::{Commands, Screen};
+use crate::tui::screen_context::screen::Screen;
 use crate::tui::views::pane_layout::too_small;
 
 /// Returns whether the "too small" notice hides the screen, so that input would act unseen.
@@ -42,7 +42,7 @@ fn route(state: &mut State, key: Key) {
     if state.over.is_none() && controllers::drive_lesson::key(state, key) {
         return;
     }
-    let scope = state.context().front.map_or(Scope::Lab, Commands::scope);
+    let scope = state.context().scope();
     let command = match &state.over {
         Some(Overlay::Palette(_)) => return controllers::palette_keys::handle_key(state, key),
         Some(Overlay::Prompt(_)) => return controllers::prompt_keys::handle_key(state, key),
@@ -57,14 +57,20 @@ fn route(state: &mut State, key: Key) {
         }
         Some(Overlay::Board(_)) | None => state.keymap.command(scope, key),
     };
+    let is_on_page = matches!(state.base_overlay(), Some(Overlay::Board(_)));
     match command {
+        // The quit key only closes a full-screen page, or the help over it.
+        Some(Command::QUIT) if is_on_page && matches!(state.over, Some(Overlay::Help(_))) => {
+            state.close_overlay();
+        }
+        Some(Command::QUIT) if is_on_page => controllers::open_full_screen_pages::go_back(state),
         Some(command) => perform(state, command),
         None => refuse(state),
     }
 }
 
 pub(super) fn refuse(state: &mut State) {
-    let help = state.keymap.name(Command::HELP);
+    let help = state.context().hints().name(Command::HELP);
     state.say(format!("That key does nothing. Press {help} for help."));
 }
 

@@ -266,12 +266,15 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         Command::PAGE_DOWN => scroll.saturating_add_signed(PAGE_ROWS),
         Command::Action(Action::Beginning) => 0,
         Command::Action(Action::Frontier) => most,
-        Command::Action(action @ (Action::Suspend | Action::Quit)) => {
-            return dispatch(state, action);
-        }
-        Command::PALETTE => {
+        Command::Action(Action::Suspend) => return dispatch(state, Action::Suspend),
+        Command::QUIT | Command::PALETTE => {
             state.close_overlay();
-            return dispatch(state, Action::Palette);
+            let is_open =
+                matches!((command, &state.over), (Command::PALETTE, Some(Overlay::Palette(_))));
+            if !is_open {
+                perform(state, command);
+            }
+            return;
         }
         _ => return state.close_overlay(),
     };

@@ -80,10 +80,13 @@ impl State {
         self.after_run_changed();
     }
 
-    /// Closes the screens that a new run replaces: all of them if it starts from the home screen.
+    /// Closes the screens that a new run replaces: all of them if it starts from the home screen,
+    /// and otherwise those that belong to the run before it.
     pub(super) fn make_way_for_run(&mut self) {
         let is_home = self.place == OpenScreen::Home;
-        self.app_mut().screens.retain(|layer| !is_home && !layer.screen.is_dialog());
+        self.app_mut()
+            .screens
+            .retain(|it| !is_home && !it.screen.is_dialog() && it.covered.is_none());
     }
 
     /// Lets the screen that is shown change itself. Returns `None` if there is none.

@@ -87,7 +87,7 @@ fn offered_buttons(state: &State, offers: Vec<screen::Offer>) -> Vec<Button> {
                 _ => None,
             };
             let label = class.map_or(offer.label, |class| class.title());
-            buttons.push(Button::new(state.keymap.notation(command), label));
+            buttons.push(Button::new(state.context().hints().notation(command), label));
         }
     }
     buttons
@@ -134,7 +134,8 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             .collect(),
     };
     let is_led = lesson.is_some_and(|lesson| lesson.leads());
-    let glossary = is_led.then(|| Button::new(state.keymap.name(Command::Glossary), "glossary"));
+    let glossary =
+        is_led.then(|| Button::new(state.context().hints().name(Command::Glossary), "glossary"));
     let scrolls = is_led && controllers::drive_lesson::hidden_rows(state) > 0;
     let scroll = ["pageup", "pagedown"].map(|key| scrolls.then(|| Button::new(key, "scroll")));
     offers.chain(glossary).chain(scroll.into_iter().flatten()).chain(named).collect()
@@ -161,7 +162,7 @@ fn buttons_for_offer(keymap: &Keymap, offer: &Offer) -> Vec<Button> {
     let keys: Vec<String> = match offer.input {
         Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),
         Input::Probe(last) => ('a'..='z').take(last + 1).map(String::from).collect(),
-        _ => command_for(&offer.input).map(|it| keymap.notation(it)).into_iter().collect(),
+        _ => command_for(&offer.input).map(|it| keymap.in_lab().notation(it)).into_iter().collect(),
     };
     keys.into_iter().map(|key| Button::new(key, offer.does)).collect()
 }

@@ -83,7 +83,7 @@ impl Board {
         match (&mut *self, command) {
             (Board::Table(table), Command::SwitchStrength) => table.switch_strength(),
             (_, Command::Action(Action::Move(way))) => self.move_selection(way, switches),
-            (_, Command::BACK | Command::QUIT) => return Some(BoardRequest::Close),
+            (_, Command::BACK) => return Some(BoardRequest::Close),
             (_, Command::OPEN | Command::Action(Action::Run)) => return Some(self.open()),
             _ => return None,
         }

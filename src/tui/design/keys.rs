@@ -59,7 +59,7 @@ impl Designer {
         let Some((session, name)) = self.defeating_run() else {
             return say("There is a run to open only after an attack has defeated a design.");
         };
-        let (session, back) = (Box::new(session.clone()), context.keymap.name(Command::BACK));
+        let (session, back) = (Box::new(session.clone()), context.hints().name(Command::BACK));
         let notice = format!("The run at the moment of the defeat. {back} returns to your design.");
         vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)]
     }
@@ -116,7 +116,7 @@ impl Challenge {
         match (self.page, command) {
             (Page::Question, Command::Action(Action::Class(digit))) => self.toggle(digit),
             (Page::Question, Command::OPEN) if self.classes.is_empty() => {
-                let keys = context.keymap.hint(&CLASSES);
+                let keys = context.hints().hint(&CLASSES);
                 return Some(say(format!(
                     "First choose at least one class, with the keys {keys}."
                 )));

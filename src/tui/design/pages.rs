@@ -55,7 +55,7 @@ pub(super) fn question<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Parts<'a> {
         let is_chosen = it.classes.contains(&class);
         let (mark, style) =
             if is_chosen { ('x', StyleRole::Title) } else { (' ', StyleRole::Text) };
-        let key = frame.keymap.name(Action::Class(class.digit()));
+        let key = frame.hints.name(Action::Class(class.digit()));
         let label = format!("{key} [{mark}] {}", padded(class.title(), 16));
         let label = frame.row().say(style, label);
         match text::feedback(it.brief, class, is_chosen).filter(|_| it.page == Page::Answer) {

@@ -26,7 +26,7 @@ pub(in crate::tui) const KEYS: [(&[Command], &str); 13] = [
 
 /// Returns the key hint for choosing the target of the next fault, as (keys, label).
 pub(crate) fn target_key_hint(keymap: &Keymap, target: &Target) -> (String, String) {
-    (keymap.hint(&LEFT_RIGHT), next_step_hint::breaks(target))
+    (keymap.in_lab().hint(&LEFT_RIGHT), next_step_hint::breaks(target))
 }
 
 /// Joins key names into one key hint labelled `label`, skipping empty names (unbound actions).
@@ -43,7 +43,7 @@ pub(in crate::tui) fn key_hint(
 pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
     let target = Target::Leader;
     let named = KEYS.iter().filter_map(|(commands, label)| {
-        key_hint(commands.iter().map(|command| keymap.name(*command)), label)
+        key_hint(commands.iter().map(|command| keymap.in_lab().name(*command)), label)
     });
     let keys = named.collect();
     let picture = Picture::Cluster;

@@ -215,7 +215,7 @@ pub(in crate::tui) fn step_key_hints(
     let mut needed = Keys::new();
     if lesson.locked().is_none() {
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
-        needed.push((context.keymap.hint(&LEFT_RIGHT), format!("select a node{target}")));
+        needed.push((context.hints().hint(&LEFT_RIGHT), format!("select a node{target}")));
         needed.extend(
             [(Action::Heal, "heal"), (Action::Switches, "mechanisms")]
                 .map(named)
@@ -227,12 +227,12 @@ pub(in crate::tui) fn step_key_hints(
         needed.extend(named((Action::Back, "close")));
     }
     let offers = lesson.page.offers.iter().map(|offer| match command_for(&offer.input) {
-        Some(command) => (context.keymap.name(command), offer.does),
+        Some(command) => (context.hints().name(command), offer.does),
         None => (offer.key.clone(), offer.does),
     });
     let others = [(Command::Practise, "practise"), (Command::Glossary, "glossary")].into_iter();
     let others = others.filter(|(command, _)| lesson.offers(*command));
-    let keys = offers.chain(others.map(|(command, does)| (context.keymap.name(command), does)));
+    let keys = offers.chain(others.map(|(command, does)| (context.hints().name(command), does)));
     needed
         .extend(keys.filter(|(key, _)| !key.is_empty()).map(|(key, does)| (key, does.to_owned())));
     let tools: &[(Action, &str)] = match lesson.picture() {

@@ -92,10 +92,10 @@ fn prompt<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) -> Row<'a
     let system = seen.telemetry.system;
     let named: Vec<String> = seen.diagnoses.iter().map(|it| text::diagnosis(system, *it)).collect();
     let (named, node) = (named.join(", "), system.name(selected));
-    let (arrows, enter) = (frame.keymap.hint(&UP_DOWN), frame.keymap.name(Command::OPEN));
+    let (arrows, enter) = (frame.hints.hint(&UP_DOWN), frame.hints.name(Command::OPEN));
     let mut classes = Class::ALL;
     classes.order_by_key(|class| class.digit());
-    let digits = frame.keymap.hint(&classes.map(naming));
+    let digits = frame.hints.hint(&classes.map(naming));
     let (key, statement, mut advice) = match (seen.is_diagnosed(), &seen.actions[..]) {
         (false, _) if named.is_empty() => (
             &digits,

@@ -93,7 +93,7 @@ fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>
         let is_new = lines.iter().all(|it| (it.source, it.event) != (line.source, line.event));
         lines.extend((is_new && lines.len() + 1 < room).then_some(line));
     }
-    let key = frame.keymap.name(Command::Logs);
+    let key = frame.hints.name(Command::Logs);
     let (more, both) =
         (format!("{key} shows all"), format!("seconds since the page; {key} shows all"));
     let notes: &[&str] = if key.is_empty() { &["seconds since the page"] } else { &[&both, &more] };
@@ -120,10 +120,10 @@ fn steps<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a
         shown += 1;
     }
     if all.is_empty() {
-        rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.keymap.hint(&UP_DOWN)));
+        rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.hints.hint(&UP_DOWN)));
     }
     let is_cut = shown < all.len() || frame.width() + 2 >= usize::from(frame.buf.area.width);
-    let key = frame.keymap.name(Command::Logs);
+    let key = frame.hints.name(Command::Logs);
     let note = format!("{key} shows all, and the logs");
     let notes: &[&str] = if is_cut && !key.is_empty() { &[&note] } else { &[] };
     rows.insert(0, frame.heading("YOUR STEPS", notes, frame.width()));

@@ -118,7 +118,7 @@ impl OnCall {
             Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
             Command::OpenInLab => {
                 let (session, name) = (Box::new(debrief.session.clone()), self.name.clone());
-                let back = context.keymap.name(Action::Back);
+                let back = context.hints().name(Action::Back);
                 let notice = format!(
                     "The run at your decision, without your actions. {back} returns to the debrief."
                 );

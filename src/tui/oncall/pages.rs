@@ -22,7 +22,7 @@ impl<'a> Frame<'a, '_> {
         let text = "Dealing: simulating an incident, and checking that it can be solved.";
         self.draw_progress(
             number,
-            [text, &text::how_to_play(&self.keymap.hint(&UP_DOWN))],
+            [text, &text::how_to_play(&self.hints.hint(&UP_DOWN))],
             (steps, steps + 3),
         );
     }

@@ -48,7 +48,7 @@ pub(crate) fn draw(
     let target = lab.map(|lab| format!(" · target: {}", lab.target_words(class)));
     let title = theme.tell(format!(" {} faults{} ", class.title(), target.unwrap_or_default()));
     let key = context.keymap.key(Action::Class(digit));
-    let how = format!(" {} and Enter, or a letter ", context.keymap.hint(&UP_DOWN));
+    let how = format!(" {} and Enter, or a letter ", context.hints().hint(&UP_DOWN));
     let hints = [format!("{how}· {key} again for the first · Esc cancels "), how];
     let hint = match context.toast {
         Some(toast) => clip(&format!(" {toast} "), width).into_owned(),

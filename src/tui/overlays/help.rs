@@ -95,8 +95,8 @@ fn screen_text(
     let mut lines = vec![(StyleRole::Title, "Keys on this screen".to_owned())];
     for Offer { commands, says, .. } in offers {
         let keys = match commands[..] {
-            [command] => context.keymap.names(command).collect::<Vec<_>>().join(" "),
-            _ => context.keymap.hint(&commands),
+            [command] => context.hints().names(command).collect::<Vec<_>>().join(" "),
+            _ => context.hints().hint(&commands),
         };
         lines.extend(match commands[0].definition().filter(|_| keys.is_empty()) {
             Some(it) => {
@@ -130,15 +130,15 @@ fn labelled(label: &str, text: &str, style: StyleRole, width: usize) -> Vec<(Sty
 fn key_map(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
     let keys_of = |entry: &Definition| match entry.command {
         Command::Action(Action::Class('1')) => {
-            Some((context.keymap.hint(&CLASSES), "inject a fault"))
+            Some((context.hints().hint(&CLASSES), "inject a fault"))
         }
         Command::LEFT if context.keymap.spells_arrows => Some(("arrows".to_owned(), "select")),
-        Command::LEFT => Some((context.keymap.hint(&ARROWS), "select")),
+        Command::LEFT => Some((context.hints().hint(&ARROWS), "select")),
         Command::Action(
             Action::Class(_) | Action::Move(_) | Action::Page(_) | Action::PreviousPane,
         ) => None,
         Command::Action(Action::Help | Action::Suspend) => None,
-        command => Some((context.keymap.name(command), entry.name)),
+        command => Some((context.hints().name(command), entry.name)),
     };
     let grouped =
         Group::ALL.iter().flat_map(|group| in_scope(Scope::Lab).filter(|it| it.group == *group));
@@ -175,7 +175,7 @@ fn section(
 ) -> Vec<(StyleRole, String)> {
     let mut lines = vec![(StyleRole::Title, title.to_owned())];
     for entry in entries {
-        let keys = context.keymap.names(entry.command).collect::<Vec<_>>().join(" ");
+        let keys = context.hints().names(entry.command).collect::<Vec<_>>().join(" ");
         let unbound = if entry.scopes == [Scope::Talk] { "(no key)" } else { "(search)" };
         let keys = if keys.is_empty() { unbound } else { &keys };
         let is_available = entry.command.unavailable_reason(context).is_none();

@@ -145,7 +145,7 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         is_listed.then(|| Item {
             action: command.as_released().unwrap_or(Action::Palette),
             name: definition.name.to_owned(),
-            key: context.keymap.name(command),
+            key: context.hints().name(command),
             reason,
         })
     });
@@ -337,7 +337,8 @@ fn summary<'a>(context: &Context<'a>, item: &Item) -> &'a str {
         _ => {
             let command = item.command();
             let offers = context.front.map(|front| front.offers(context)).unwrap_or_default();
-            let own = offers.iter().find(|offer| offer.commands.contains(&command));
+            let own =
+                offers.iter().find(|it| it.commands.contains(&command) && !command.is_global());
             own.map(|offer| offer.says).or(command.definition().map(|it| it.says)).unwrap_or("")
         }
     }

@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::Context;
 use crate::tui::input::command::Command;
-use crate::tui::input::keymap::Keymap;
+use crate::tui::input::keymap::Hints;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
 use crate::tui::widgets::styled_row::{self, Row, first_fit, padded};
@@ -22,7 +22,7 @@ pub(crate) struct Frame<'a, 'b> {
     /// The name of the screen, which begins the header.
     name: &'static str,
     pub theme: &'a Theme,
-    pub keymap: &'a Keymap,
+    pub hints: Hints<'a>,
     pub toast: Option<&'a str>,
     pub area: Rect,
     pub buf: &'b mut Buffer,
@@ -31,12 +31,19 @@ pub(crate) struct Frame<'a, 'b> {
 impl<'a, 'b> Frame<'a, 'b> {
     pub fn new(
         name: &'static str,
-        &Context { theme, keymap, toast, .. }: &Context<'a>,
+        context: &Context<'a>,
         area: Rect,
         buf: &'b mut Buffer,
     ) -> Frame<'a, 'b> {
         let area = area.inner(Margin::new(u16::from(area.width >= MARGIN_FROM), 0));
-        Frame { name, theme, keymap, toast, area, buf }
+        Frame {
+            name,
+            theme: context.theme,
+            hints: context.hints(),
+            toast: context.toast,
+            area,
+            buf,
+        }
     }
 
     /// Lays out rows for a column that is only `width` wide.
@@ -78,13 +85,13 @@ impl<'a, 'b> Frame<'a, 'b> {
 
     /// Returns the key that goes on, highlighted, with its label.
     pub fn main_key(&self, label: &str) -> Row<'a> {
-        let key = format!(" {} ", self.keymap.name(Command::OPEN));
+        let key = format!(" {} ", self.hints.name(Command::OPEN));
         self.row().say(StyleRole::Selection, key).say(StyleRole::Title, format!(" {label}  "))
     }
 
     /// Appends the keys of commands to `first`, with their labels. Unbound commands are left out.
     pub fn keys(&self, first: Row<'a>, hints: &[(&[Command], &str)]) -> Vec<Row<'a>> {
-        let keys: Vec<String> = hints.iter().map(|(it, _)| self.keymap.hint(it)).collect();
+        let keys: Vec<String> = hints.iter().map(|(it, _)| self.hints.hint(it)).collect();
         let hints = keys.iter().zip(hints).map(|(key, (_, label))| (key.as_str(), *label));
         self.pairs(first, hints.filter(|(key, _)| !key.is_empty()))
     }

@@ -51,7 +51,7 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     let usual = KEYS.iter().filter(|(commands, _)| !is_listed(commands));
     for (commands, label) in beside.iter().chain(&SERVICE_GRAPH_KEYS).chain(usual).copied() {
         let works = |command: &&Command| command.unavailable_reason(context).is_none();
-        let names = commands.iter().filter(works).map(|command| context.keymap.name(*command));
+        let names = commands.iter().filter(works).map(|command| context.hints().name(*command));
         let label = match (commands[0], lab.picture) {
             (Command::Action(Action::Run), _) if lab.running => "pause",
             (Command::Action(Action::Picture), Picture::SpaceTime(_)) => "cluster",
@@ -88,7 +88,7 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     }
     let notice = context.toast.map(str::to_owned);
     if lab.guide.is_some() && lesson.is_none() {
-        keys.insert(0, (context.keymap.name(Command::FreePlay), "back to the lesson".to_owned()));
+        keys.insert(0, (context.hints().name(Command::FreePlay), "back to the lesson".to_owned()));
     }
     if context.stacked.is_some() && lab.guide.is_none() {
         keys.insert(0, (context.keymap.key(Action::Back), "back".to_owned()));

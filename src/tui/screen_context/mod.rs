@@ -14,7 +14,8 @@ use startup_options::{HomeEntry, Options};
 use crate::causes::Chain;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_screen::*;
-use crate::tui::input::keymap::Keymap;
+use crate::tui::input::command::Scope;
+use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::lab::Lab;
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::views::view_inputs::{PlaybackState, RunView, ViewOptions};
@@ -86,4 +87,15 @@ pub(crate) struct Context<'a> {
     pub theme: &'a Theme,
     /// The terminal size in columns and rows.
     pub size: (u16, u16),
+}
+
+impl<'a> Context<'a> {
+    /// Returns the scope of the screen in front.
+    pub fn scope(&self) -> Scope {
+        self.front.map_or(Scope::Lab, Commands::scope)
+    }
+
+    pub fn hints(&self) -> Hints<'a> {
+        self.keymap.hints(self.scope())
+    }
 }

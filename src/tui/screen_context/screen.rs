@@ -89,9 +89,12 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
     fn aloud(&self) -> String;
 
     /// Returns the first visible row after scrolling by `rows` from the row `first`.
-    fn scrolled(&self, first: usize, rows: isize, context: &Context<'_>) -> usize {
+    fn scrolled(&self, first: usize, rows: isize, context: &Context<'_>) -> usize
+    where
+        Self: Sized,
+    {
         let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
-        let context = Context { toast: None, ..*context };
+        let context = Context { toast: None, front: Some(self), ..*context };
         let hidden = self.draw(&context, buf.area, &mut buf, &mut Drawn::default());
         first.min(hidden).saturating_add_signed(rows).min(hidden)
     }

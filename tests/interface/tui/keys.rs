@@ -188,6 +188,22 @@ fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
 }
 
 #[test]
+fn help_and_search_return_to_a_table_and_only_the_quit_key_stops_at_it() {
+    let mut state = open("leader-crash", Options::default());
+    let table = press(&mut state, "t");
+    assert_eq!(press(&mut state, "? q"), table);
+    assert_eq!(press(&mut state, ": f1 : l i g h t space t h e m e enter"), table);
+    assert_eq!(state.theme.name, "light");
+    assert_eq!(press(&mut state, "shift-down up"), table);
+    press(&mut state, "q");
+    assert!(state.over.is_none() && !state.quit);
+    press(&mut state, "t : q u i t enter");
+    assert!(state.quit);
+    state.quit = false;
+    assert!(!press(&mut state, "esc P ? q").contains("Replace this run") && state.quit);
+}
+
+#[test]
 fn a_character_typed_with_alt_graph_is_the_plain_key() {
     let held = Modifiers { alt: true, ..Modifiers::CONTROL };
     for (link, typed) in [("leader-crash", ']'), ("design", '?'), ("lesson", 'g'), ("home", 'T')] {

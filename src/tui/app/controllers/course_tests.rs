@@ -65,6 +65,16 @@ fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
 }
 
 #[test]
+fn an_exam_that_is_opened_again_leaves_no_old_case_behind() {
+    let mut state = begin(EXAM);
+    while state.screen().is_none() {
+        app::input(&mut state, Code::Enter);
+    }
+    state.open(Start::Lesson(EXAM.into()));
+    assert!(state.app().top().is_none());
+}
+
+#[test]
 fn each_attempt_has_other_cases() {
     let cases = (1..=5).flat_map(|it| (1..=6).map(move |k| exam_case(it, &format!("case-{k}"))));
     let numbers: std::collections::BTreeSet<_> =

@@ -6,8 +6,8 @@ use ratatui::layout::Rect;
 use crate::lessons::{Exercise, Input, LessonProgress, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::Key;
-use crate::tui::input::command::{Command, Scope};
+use crate::tui::input::command::{Command, Scope, UP_DOWN};
+use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::GlossaryOverlay;
@@ -53,7 +53,9 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         step(state, input);
         return true;
     }
-    let shared = state.keymap.dialog_command(Scope::Lab, key);
+    // Letters such as `j` always select a node, because the arrows may be needed to scroll.
+    let selects = |it: &Command| UP_DOWN.contains(it) && matches!(key.code, Code::Char(_));
+    let shared = state.keymap.dialog_command(Scope::Lab, key).filter(|it| !selects(it));
     let commands: Vec<Command> = state.keymap.commands(Scope::Lesson, key).chain(shared).collect();
     commands.into_iter().any(|command| perform(state, command))
 }

@@ -53,7 +53,7 @@ pub(crate) fn show(state: &mut State, action: Action) {
 }
 
 /// Closes the open full-screen page, and returns to the page that opened it, if any.
-fn go_back(state: &mut State) {
+pub(crate) fn go_back(state: &mut State) {
     let opener = match state.over.take() {
         Some(Overlay::Board(board)) => put_away(state, board),
         _ => None,

@@ -260,7 +260,7 @@ fn describe<'a>(
     let mut offer = |command: Command, text: &str| {
         prose.add_hanging(
             0,
-            (StyleRole::Accent, &context.keymap.name(command)),
+            (StyleRole::Accent, &context.hints().name(command)),
             6,
             (StyleRole::Text, text),
         );

@@ -6,6 +6,7 @@
 //! reading the file from disk happen elsewhere.
 
 mod attachment;
+mod hints;
 mod key_names;
 mod parse_file;
 
@@ -13,11 +14,12 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use attachment::Attachment;
+pub(crate) use hints::Hints;
 pub use key_names::parse;
 use key_names::{display_name, normalize};
 use parse_file::{BindingOverride, File};
 
-use super::command::{Command, Scope};
+use super::command::{Command, Definition, Scope};
 use super::{Code, Key, Modifiers};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 
@@ -66,7 +68,12 @@ pub struct Keymap {
     pub(crate) attachment: Attachment,
 }
 
-type Binding = (Key, Command);
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Binding {
+    key: Key,
+    command: Command,
+    scope: Scope,
+}
 
 /// An error in a keymap file, with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,10 +126,10 @@ impl Keymap {
         let mut errors = Vec::new();
         let mut changes = file.changes(&mut errors);
         // Some default bindings were added after users wrote their keymaps. If the user's file
-        // binds the same key as one of these, drop the default instead of reporting a conflict.
+        // binds the same key as one of these, drop the default on the screens where both apply.
         self.bindings.retain(|&default| {
             let mut own = changes.iter().flat_map(BindingOverride::bindings);
-            !(is_newer(default.1) && own.any(|own| conflict(own, default)))
+            !(is_newer(default.command) && own.any(|own| conflict(own, default)))
         });
         // Report and remove conflicting keys one at a time. If an action loses all its new keys, it
         // keeps its old ones. Those may conflict too, so search again after each removal.
@@ -136,7 +143,7 @@ impl Keymap {
                 changes.remove(place);
             }
         }
-        self.bindings.retain(|(_, command)| is_unchanged(*command, &changes));
+        self.bindings.retain(|binding| is_unchanged(binding.command, &changes));
         self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));
         errors
     }
@@ -144,13 +151,14 @@ impl Keymap {
     /// Finds a key that would be bound to two actions if `changes` were applied. Returns (index in
     /// `changes`, index of the key in that change, name of the action that already has the key).
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
-        let kept = self.bindings.iter().filter(|(_, command)| is_unchanged(*command, changes));
+        let kept = self.bindings.iter().filter(|binding| is_unchanged(binding.command, changes));
         let id = |command: Command| command.definition().map_or("", |it| it.id);
         let mut taken: Vec<Binding> = kept.copied().collect();
         for (place, change) in changes.iter().enumerate() {
-            for (number, binding) in change.bindings().enumerate() {
-                if let Some((_, other)) = taken.iter().find(|other| conflict(**other, binding)) {
-                    return Some((place, number, id(*other)));
+            for (index, binding) in change.bindings().enumerate() {
+                if let Some(other) = taken.iter().find(|other| conflict(**other, binding)) {
+                    let number = index / change.definition.scopes.len();
+                    return Some((place, number, id(other.command)));
                 }
                 taken.push(binding);
             }
@@ -165,7 +173,10 @@ impl Keymap {
 
     /// Returns the command of a key. A screen's own command hides one that all screens share.
     pub(crate) fn command(&self, scope: Scope, key: Key) -> Option<Command> {
-        self.commands(scope, key).min_by_key(|command| command.scopes().len())
+        let find = |key| self.commands(scope, key).min_by_key(|command| command.scopes().len());
+        // Only the lab tells keys such as Shift-Tab from the plain ones.
+        let is_lenient = scope != Scope::Lab && !matches!(key.code, Code::Char(_));
+        find(key).or_else(|| find(key.code.into()).filter(|_| is_lenient))
     }
 
     /// Like `command`, but Enter and Esc keep their usual meaning if they have no other. The text
@@ -180,7 +191,7 @@ impl Keymap {
 
     /// Lists the commands that a key has in `scope`.
     pub(crate) fn commands(&self, scope: Scope, key: Key) -> impl Iterator<Item = Command> {
-        self.bound_to(key).filter(move |command| command.applies_in(scope))
+        self.bound_to(key).filter(move |it| it.scope == scope).map(|it| it.command)
     }
 
     /// Returns the talk action bound to a key. Shift is ignored on keys other than characters
@@ -188,7 +199,7 @@ impl Keymap {
     pub(crate) fn talk_action(&self, key: impl Into<Key>) -> Option<TalkAction> {
         let key = normalize(key.into());
         let unshifted = Key { held: key.held.without_shift(), ..key };
-        self.bound_to(key).chain(self.bound_to(unshifted)).find_map(|command| match command {
+        self.bound_to(key).chain(self.bound_to(unshifted)).find_map(|it| match it.command {
             Command::Action(Action::Talk(action)) => Some(action),
             _ => None,
         })
@@ -199,9 +210,9 @@ impl Keymap {
         self.bound_to(key.into()).next().is_some()
     }
 
-    fn bound_to(&self, key: Key) -> impl Iterator<Item = Command> {
+    fn bound_to(&self, key: Key) -> impl Iterator<Item = &Binding> {
         let key = normalize(key);
-        self.bindings.iter().filter(move |(bound, _)| *bound == key).map(|(_, command)| *command)
+        self.bindings.iter().filter(move |binding| binding.key == key)
     }
 
     /// Removes Ctrl and Alt from a character that has both, unless that combination is bound.
@@ -222,36 +233,20 @@ impl Keymap {
 
     /// Returns the display names of an action's keys.
     pub fn keys(&self, action: Action) -> Vec<String> {
-        self.names(action.into()).collect()
+        self.in_lab().names(action.into()).collect()
     }
 
     /// Returns the display name of an action's first key, or an empty string if it is unbound.
     pub fn key(&self, action: Action) -> String {
-        self.name(action)
+        self.in_lab().name(action)
     }
 
-    /// Lists the display names of a command's keys.
-    pub(crate) fn names(&self, command: Command) -> impl Iterator<Item = String> {
-        let bindings = self.bindings.iter().filter(move |(_, bound)| *bound == command);
-        bindings.map(|(key, _)| self.display(*key))
+    pub(crate) const fn hints(&self, scope: Scope) -> Hints<'_> {
+        Hints { keymap: self, scope }
     }
 
-    /// Returns the display name of a command's first key, or an empty string if it is unbound.
-    pub(crate) fn name(&self, command: impl Into<Command>) -> String {
-        self.names(command.into()).next().unwrap_or_default()
-    }
-
-    /// Names the first keys of related commands in one word: `↑↓`, `1-9` or `PageUp/PageDown`.
-    pub(crate) fn hint(&self, commands: &[Command]) -> String {
-        let names = commands.iter().map(|command| self.name(*command));
-        key_names::join(&names.filter(|name| !name.is_empty()).collect::<Vec<_>>())
-    }
-
-    /// Names a command's first key as a keymap file does, such as `enter` or `down`.
-    pub(crate) fn notation(&self, command: Command) -> String {
-        let name = key_names::spell_arrow(self.name(command));
-        let is_word = name.len() > 1 && name.chars().all(|c| c.is_ascii_alphabetic());
-        if is_word { name.to_lowercase() } else { name }
+    pub(crate) const fn in_lab(&self) -> Hints<'_> {
+        self.hints(Scope::Lab)
     }
 
     fn display(&self, key: Key) -> String {
@@ -261,8 +256,8 @@ impl Keymap {
 
     /// Returns the first key of a talk action for a key hint, or an empty string if it is unbound.
     pub(crate) fn talk_key(&self, action: TalkAction) -> String {
-        let first = self.bindings.iter().find(|(_, bound)| *bound == Action::Talk(action).into());
-        first.map_or_else(String::new, |(key, _)| match (key.code, key.held) {
+        let first = self.bindings.iter().find(|it| it.command == Action::Talk(action).into());
+        first.map_or_else(String::new, |Binding { key, .. }| match (key.code, key.held) {
             (Code::PageDown, Modifiers::NONE) => "PgDn".to_owned(),
             (Code::PageUp, Modifiers::NONE) => "PgUp".to_owned(),
             _ => self.display(*key),
@@ -278,7 +273,9 @@ impl Keymap {
 
 impl BindingOverride {
     fn bindings(&self) -> impl Iterator<Item = Binding> {
-        self.keys.iter().map(|(key, _)| (*key, self.definition.command))
+        let &Definition { command, scopes, .. } = self.definition;
+        let in_scopes = move |key| scopes.iter().map(move |&scope| Binding { key, command, scope });
+        self.keys.iter().flat_map(move |(key, _)| in_scopes(*key))
     }
 }
 
@@ -286,8 +283,7 @@ impl BindingOverride {
 /// purpose, as `l` does for the logs and for moving right, and a user may copy them.
 fn conflict(one: Binding, other: Binding) -> bool {
     let is_intended = || one != other && DEFAULTS.contains(&one) && DEFAULTS.contains(&other);
-    let shares_scope = || one.1.scopes().iter().any(|scope| other.1.applies_in(*scope));
-    one.0 == other.0 && shares_scope() && !is_intended()
+    (one.key, one.scope) == (other.key, other.scope) && !is_intended()
 }
 
 /// Returns whether a command's bindings are unaffected by `changes`.
@@ -313,12 +309,12 @@ mod tests {
         assert_eq!(copied.bindings, *DEFAULTS);
         let id = |command: Command| command.definition().expect("it is bindable").id;
         let mut shared = Vec::new();
-        for (index, (key, command)) in DEFAULTS.iter().enumerate() {
-            let same_key = DEFAULTS[..index].iter().filter(|(other, _)| other == key);
+        for (index, one) in DEFAULTS.iter().enumerate() {
             let rivals =
-                same_key.filter(|(_, it)| it.scopes().iter().any(|s| command.applies_in(*s)));
-            shared.extend(rivals.map(|(_, rival)| (id(*rival), id(*command))));
+                DEFAULTS[..index].iter().filter(|it| (it.key, it.scope) == (one.key, one.scope));
+            shared.extend(rivals.map(|rival| (id(rival.command), id(one.command))));
         }
+        shared.dedup();
         // A lesson offers the incident only on its last page, which has no hint.
         let right = ["class-lesson", "logs", "open-in-lab"].map(|own| ("right", own));
         assert_eq!(shared, [&[("hint", "open-incident")], &right[..]].concat());
@@ -327,10 +323,16 @@ mod tests {
     #[test]
     fn a_users_key_displaces_a_default_only_on_the_screens_where_both_apply() {
         let mut keymap = Keymap::default();
-        keymap.change("my.ron", r#"{ "quit": ["x"], "why": ["e"] }"#).expect("sound");
+        keymap
+            .change("my.ron", r#"{ "quit": ["x"], "why": ["e"], "details": ["i"] }"#)
+            .expect("sound");
         let on_call = |c| keymap.command(Scope::OnCall, Code::Char(c).into());
         assert_eq!(on_call('x'), Some(Action::Quit.into()));
         assert_eq!(on_call('e'), Some(Command::PingFromPeers));
+        assert_eq!(on_call('i'), Some(Action::Details.into()));
+        assert_eq!(keymap.command(Scope::Design, Code::Char('i').into()), Some(Command::Hint));
+        let hint = |scope| keymap.hints(scope).name(Command::Hint);
+        assert_eq!([Scope::OnCall, Scope::Design, Scope::Lesson].map(hint), ["", "i", "i"]);
         let error = Keymap::default().change("my.ron", r#"{ "ping": ["q"] }"#).expect_err("taken");
         assert!(error.message.contains("`quit`"), "{error}");
     }

@@ -1,0 +1,39 @@
+//! Names the keys of commands, for the hints on one screen.
+
+use super::Keymap;
+use super::key_names::{join, spell_arrow};
+use crate::tui::input::command::{Command, Scope};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Hints<'a> {
+    pub(super) keymap: &'a Keymap,
+    pub(super) scope: Scope,
+}
+
+impl Hints<'_> {
+    /// Lists the display names of a command's keys: on this screen, or else on its first.
+    pub fn names(self, command: Command) -> impl Iterator<Item = String> {
+        let scope = if command.applies_in(self.scope) { self.scope } else { command.scopes()[0] };
+        let bindings = self.keymap.bindings.iter();
+        let bindings = bindings.filter(move |it| (it.command, it.scope) == (command, scope));
+        bindings.map(move |binding| self.keymap.display(binding.key))
+    }
+
+    /// Returns the display name of a command's first key, or an empty string if it is unbound.
+    pub fn name(self, command: impl Into<Command>) -> String {
+        self.names(command.into()).next().unwrap_or_default()
+    }
+
+    /// Names the first keys of related commands in one word: `↑↓`, `1-9` or `PageUp/PageDown`.
+    pub fn hint(self, commands: &[Command]) -> String {
+        let names = commands.iter().map(|command| self.name(*command));
+        join(&names.filter(|name| !name.is_empty()).collect::<Vec<_>>())
+    }
+
+    /// Names a command's first key as a keymap file does, such as `enter` or `down`.
+    pub fn notation(self, command: Command) -> String {
+        let name = spell_arrow(self.name(command));
+        let is_word = name.len() > 1 && name.chars().all(|c| c.is_ascii_alphabetic());
+        if is_word { name.to_lowercase() } else { name }
+    }
+}
