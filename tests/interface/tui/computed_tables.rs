@@ -139,7 +139,8 @@ fn lattice_is_computed_and_an_arrow_opens_its_run() {
     let shown = text(&mut state, 120, 40);
     assert!(shown.contains("→ omission can simulate crash"), "{shown}");
     assert!(shown.contains("╳ omission cannot simulate amnesia"), "{shown}");
-    assert!(!shown.contains('?') && !shown.contains("byzantine"), "{shown}");
+    let is_undecided = shown.replace("? help", "").contains('?');
+    assert!(!is_undecided && !shown.contains("byzantine"), "{shown}");
     let shown = text(&mut state, 120, 36);
     assert!(shown.contains("╳ omission") && shown.contains("3t+1"), "{shown}");
     let shown = text(&mut state, 80, 24);

@@ -34,7 +34,7 @@ fn answer(state: &mut State, is_right: bool) {
 /// Calls every case a false alarm, and tries to change each answer afterwards.
 fn sit_exam(knows_designs: bool) -> Tutor {
     let mut state = begin(EXAM);
-    while !guide(&state).is_over() {
+    while state.screen().is_some() || !guide(&state).is_over() {
         if state.screen().is_some() {
             while state.is_busy() {
                 app::tick(&mut state, 33_000, &mut || true);
