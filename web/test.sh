@@ -20,7 +20,7 @@ fi
 # selects a part of them, such as 2/4.
 share=${FAULTLAB_SHARE:-1/1}
 "$faultlab" scenarios | awk -v part="${share%/*}" -v parts="${share#*/}" \
-    'NR % parts + 1 == part { print $1 }' |
+    '/^[^ ]/ && ++count % parts + 1 == part { print $1 }' |
     xargs "$faultlab" link --page x --at "${AT:-10s}" | cut -d'#' -f2 >target/words
 # Chrome comes first, because Ubuntu's AppArmor rules allow its sandbox and not that of a Chromium
 # that was only unpacked.
