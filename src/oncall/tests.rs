@@ -20,6 +20,7 @@ use super::{Class, Node, System};
 use crate::lab::scenario::build_simulation::locations_and_versions;
 use crate::lab::{Names, Replay, Session};
 use crate::lessons::{self, LessonProgress};
+use crate::share::share;
 use crate::sim::Instant;
 
 fn number(number: u32) -> CaseNumber {
@@ -293,15 +294,16 @@ impl Totals {
 fn three_hundred_cases_are_fair_and_need_a_real_decision() {
     const CASES: usize = 300;
     let totals = std::sync::Mutex::new(Totals::default());
-    crate::experiments::harness::trials::parallel_map(CASES, 2, |index| {
-        let case = Dealer::deal(number(index as u32 + 1));
+    let numbers: Vec<u32> = share(1..=CASES as u32).collect();
+    crate::experiments::harness::trials::parallel_map(numbers.len(), 2, |index| {
+        let case = Dealer::deal(number(numbers[index]));
         let debrief = Debrief::of(&Investigation::by_reference(case));
         check_in_the_lab(&debrief);
         totals.lock().expect("no other case failed").add(&debrief);
     });
     let Totals { draws, kinds, harming, wins, artefacts } = totals.into_inner().expect("it ended");
     let mut report =
-        format!("on call: {CASES} cases, {harming} still harm users at the decision\n");
+        format!("on call: {} cases, {harming} still harm users at the decision\n", numbers.len());
     for (class, (dealt, rejected)) in &draws {
         let _ = writeln!(report, "  {:15}{dealt} dealt, rejected: {rejected:?}", class.title());
     }
@@ -309,6 +311,10 @@ fn three_hundred_cases_are_fair_and_need_a_real_decision() {
     // Unlike `println!`, this is not captured, so the figures appear in the CI log.
     std::io::stderr().write_all(report.as_bytes()).expect("written");
     assert_eq!(artefacts, Vec::<String>::new());
+    if numbers.len() < CASES {
+        // The limits below are for the whole sample.
+        return;
+    }
     assert_eq!((draws.len(), kinds.len()), (Class::ALL.len(), 21), "{kinds:?}");
     assert!(harming * 2 >= CASES);
     assert!(wins.iter().all(|(_, about_as_good)| about_as_good * 5 <= CASES * 2));

@@ -66,3 +66,20 @@ fn severity(run: &Observations) -> impl Ord + use<> {
     let missed = windows.map(|it| (it.requests - it.in_time) * 1_000 / it.requests.max(1)).max();
     (run.verdict().0, run.was_in_doubt, missed)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::experiments::tolerance::stored;
+    use crate::share::share;
+
+    #[test]
+    #[ignore = "slow"]
+    fn each_stored_cell_is_current() {
+        for cell in share(stored()) {
+            let class = classes().find(|class| class.name == cell.class).expect("a class");
+            let measured = measure_cell(cell.cluster().expect("a protocol"), class, cell.strength);
+            assert_eq!(measured, *cell, "run `cargo run --release -- matrix --store .`");
+        }
+    }
+}

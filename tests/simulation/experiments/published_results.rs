@@ -7,6 +7,8 @@
 
 use faultlab::experiments::{EXPERIMENTS, Outcome, Row, find};
 
+use crate::share::share;
+
 fn run(name: &str, trials: u64, seed: u64, settings: &[&str]) -> Outcome {
     let settings: Vec<String> = settings.iter().map(|text| (*text).to_owned()).collect();
     let experiment = find(name).expect("it is in the catalogue");
@@ -208,7 +210,7 @@ fn random_scheduler_decides_in_large_clusters() {
 #[test]
 #[ignore = "slow"]
 fn an_outcome_is_the_same_on_any_number_of_threads() {
-    for experiment in EXPERIMENTS {
+    for experiment in share(EXPERIMENTS) {
         let json = |seed, threads| {
             let outcome = experiment.run(&[], Some(20), seed, threads).expect("defaults are good");
             serde_json::to_string(&outcome).expect("plain data")
