@@ -12,6 +12,7 @@
 //! so it also runs in the web build.
 
 pub mod analysis;
+pub(crate) mod attribution;
 pub mod chain;
 #[cfg(test)]
 pub(crate) mod checks;

@@ -21,14 +21,14 @@ const PERSISTS_PERCENT: u64 = 70;
 /// requests) remains.
 const GONE_PERCENT: u64 = 25;
 /// Maximum number of faults that are tested one by one.
-pub(super) const SUSPECTS_MAX: usize = 10;
+pub(crate) const SUSPECTS_MAX: usize = 10;
 /// Number of reruns with different random seeds used to check that a fault is really a necessary
 /// cause.
 const RESEEDED_RERUNS: u64 = 3;
 
 /// A rerun that omits some faults, to measure how much of the failure remains without them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Omission {
+pub(crate) enum Omission {
     /// The rerun omits these faults and keeps the original seed.
     Faults(BTreeSet<FaultId>),
     /// The rerun omits this fault, and lets the other faults resolve targets such as "the leader"
@@ -59,6 +59,11 @@ impl HarmScale {
     }
 }
 
+/// Returns whether a rerun with this much harm `left` still has a failure of the size `whole`.
+pub(crate) fn persists(left: u64, whole: u64) -> bool {
+    HarmScale { with_all_faults: whole, without_faults: 0 }.persists(left)
+}
+
 /// Returns the faults that caused a failure, or `None` if an unchanged rerun does not reproduce it.
 ///
 /// `proposed` holds the faults that the trace points to, most likely first. `all` holds every fault
@@ -67,7 +72,7 @@ impl HarmScale {
 ///
 /// # Errors
 /// Returns the rerun that is needed next.
-pub(super) fn find_causes(
+pub(crate) fn find_causes(
     proposed: &[FaultId],
     all: &BTreeSet<FaultId>,
     size: &dyn Fn(&Omission) -> Option<u64>,

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::blame_faults::Omission;
 use super::collect_evidence::OriginalRun;
 use super::same_failure_criteria::FailureWindow;
 use super::{CauseAnalysis, RerunPurpose, Verdict};
@@ -17,6 +18,7 @@ use crate::causes::render::conditions::Narrator;
 use crate::causes::trace::backward_slice::Strength;
 use crate::causes::trace::shorten_causal_path;
 use crate::oracles::client_harm::Harm;
+use crate::oracles::client_harm::HarmLog;
 use crate::oracles::finding_facts::Request;
 use crate::oracles::{Finding, Severity};
 use crate::sim::collections::Sort;
@@ -66,11 +68,13 @@ impl CauseAnalysis {
             .collect()
     }
 
-    /// Returns the failures that also occur without the faults that this analysis found, and so
-    /// need a separate analysis. Call this once the analysis is complete.
+    /// Returns the failures that need a separate analysis, because they also occur without the
+    /// causes that this one found, or only with a later fault. Call this once it is complete.
     pub fn rest(&self) -> Option<Episode> {
-        let (here, there) =
-            (&self.original.as_ref()?.measurements, &self.results.get(&RerunPurpose::Baseline)?.1);
+        let original = self.original.as_ref()?;
+        let harm_in = |rerun| self.results.get(&rerun).map(|(_, measured)| &measured.harm);
+        let without_causes = harm_in(RerunPurpose::Baseline);
+        let without_later = harm_in(RerunPurpose::Blame(Omission::Faults(BTreeSet::new())))?;
         let remains = |failure: &&Finding| {
             let Some(harm) = Harm::of(failure).filter(|harm| harm.is_per_request()) else {
                 return false;
@@ -85,19 +89,25 @@ impl CauseAnalysis {
             // kind depends on those faults.
             let is_later = failure.at > self.failure_window.until
                 && Harm::of(failure) != Harm::of(&self.finding);
-            let is_own = failure.same(&self.finding) || is_later && self.is_aftermath(failure);
-            !is_own
-                && (is_later
-                    || there.harm.amount(harm, around) * 2 >= here.harm.amount(harm, around).max(1))
+            if failure.same(&self.finding) {
+                return false;
+            }
+            if is_later {
+                return without_causes.is_some()
+                    && self.has_new_fault(self.failure_window.last, failure);
+            }
+            let amount = original.measurements.harm.amount(harm, around).max(1);
+            let recurs = |rerun: &HarmLog| rerun.amount(harm, around) * 2 >= amount;
+            without_causes.is_some_and(recurs)
+                || self.has_new_fault(self.failure_window.cutoff, failure) && !recurs(without_later)
         };
         episodes::from_findings(self.failures.iter().filter(remains).collect())
     }
 
-    /// Returns whether `failure` is presumably an after-effect of the failures already explained,
-    /// because no new fault began in between.
-    fn is_aftermath(&self, failure: &Finding) -> bool {
+    /// Returns whether a fault began between `since` and `failure`.
+    fn has_new_fault(&self, since: Instant, failure: &Finding) -> bool {
         let mut onsets = self.original.iter().flat_map(|original| original.onsets.values());
-        !onsets.any(|(at, _)| *at > self.failure_window.cutoff && *at <= failure.at)
+        onsets.any(|(at, _)| *at > since && *at <= failure.at)
     }
 
     /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest

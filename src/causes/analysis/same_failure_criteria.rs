@@ -15,8 +15,10 @@ pub(crate) struct FailureWindow {
     pub harm: Option<Harm>,
     /// Harm within this time window of a rerun counts as a recurrence of the original failure.
     pub window: (Instant, Instant),
-    /// Faults that began after this time cannot be causes of the failure.
+    /// When the failure began. Faults that began later cannot be its causes.
     pub cutoff: Instant,
+    /// When the failure last did harm.
+    pub last: Instant,
     /// The time at which a rerun can stop.
     pub until: Instant,
 }
@@ -40,7 +42,7 @@ impl FailureWindow {
                 let join = |all: (Instant, Instant), one: (Instant, Instant)| {
                     (all.0.min(one.0), all.1.max(one.1))
                 };
-                FailureWindow::around(counted, extents.fold((cutoff, cutoff), join), end)
+                FailureWindow::around(counted, extents.fold((cutoff, cutoff), join), cutoff, end)
             }
             // For a safety violation or a stall, any violation of the same property in a rerun
             // counts as a recurrence, up to the end of the run. The window starts after the
@@ -50,20 +52,26 @@ impl FailureWindow {
                 let raised = session.signals().filter_map(Signal::raised);
                 let earlier = raised.filter(|it| Harm::of(it) == harm && it.at < before(cutoff));
                 let since = earlier.last().map_or(Instant::ZERO, |last| last.at + GRACE);
-                FailureWindow { harm, window: (since, end), cutoff, until: end }
+                FailureWindow { harm, window: (since, end), cutoff, last: cutoff, until: end }
             }
             None => FailureWindow {
                 harm,
                 window: (before(cutoff), cutoff),
                 cutoff,
+                last: cutoff,
                 until: cutoff + GRACE,
             },
         }
     }
 
-    fn around(harm: Harm, (first, last): (Instant, Instant), end: Instant) -> FailureWindow {
+    fn around(
+        harm: Harm,
+        (first, last): (Instant, Instant),
+        cutoff: Instant,
+        end: Instant,
+    ) -> FailureWindow {
         let (since, until) = (Instant(first.0.saturating_sub(GRACE.0)), (last + GRACE).min(end));
-        FailureWindow { harm: Some(harm), window: (since, until), cutoff: last, until }
+        FailureWindow { harm: Some(harm), window: (since, until), cutoff, last, until }
     }
 
     /// Chooses the kind of harm by which to compare reruns, normally that of `finding`. If only one
@@ -94,7 +102,7 @@ impl FailureWindow {
         if let Some((harm, ends)) =
             harm.and_then(|it| Some((it, original.completion_range(it, self.window)?)))
         {
-            *self = FailureWindow::around(harm, ends, end);
+            *self = FailureWindow::around(harm, ends, self.cutoff, end);
         }
     }
 }

@@ -32,10 +32,12 @@ impl IncrementalRun {
         mut watch: impl FnMut(&Record, &[Signal]),
     ) -> (u64, bool) {
         let (before, stop) = (self.trial.world().events(), stop.min(self.until));
+        // A large cluster has thousands of events in a whole slice, which would overrun a small budget.
+        let slice = TIME_SLICE.min(Span(events_max.saturating_mul(10)));
         loop {
-            // Advance by `TIME_SLICE`, or straight to the next event if that is later.
+            // Advance by one slice, or straight to the next event if that is later.
             let next = self.trial.world().next_at().unwrap_or(stop);
-            let target = (self.trial.world().now() + TIME_SLICE).max(next).min(stop);
+            let target = (self.trial.world().now() + slice).max(next).min(stop);
             let reseed = self.reseed.take_if(|(at, _)| *at <= target);
             let target = reseed.map_or(target, |(at, _)| at);
             self.trial.run(target, |record, signals| {

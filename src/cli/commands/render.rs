@@ -7,6 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::run;
+use crate::causes::attribution::Attribution;
 use crate::cli::files;
 use crate::cli::{CliError, Result, explain_run, resolve_run_argument};
 use crate::lab::{Names, Session};
@@ -14,6 +15,7 @@ use crate::tui::export::svg::{ExportPalette, svg};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::build_control_hints;
 use crate::tui::overview;
+use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::{Controls, Picture};
 use crate::tui::views::pane_layout::{HEIGHT_MIN, WIDTH_MIN};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
@@ -98,7 +100,8 @@ fn draw_screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
         let keymap = Keymap::default();
         let picture = if args.space_time { Picture::SpaceTime(None) } else { Picture::Cluster };
         let controls = Controls { picture, ..build_control_hints::of_picture(&keymap) };
-        overview::draw(&run, &options, &controls, area, &mut buffer, &mut hits);
+        let summary = RunSummary::read(&run).with_blames(Attribution::complete(session).blames());
+        overview::draw_summary(&summary, &options, &controls, area, &mut buffer, &mut hits);
     } else {
         crate::tui::overview::details::draw(&run, &options, area, &mut buffer, &mut hits);
     }

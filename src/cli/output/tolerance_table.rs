@@ -15,9 +15,24 @@ use crate::faults::Class;
 /// The comments in the README between which the table is kept.
 const MARKERS: [&str; 2] = ["<!-- tolerance table -->\n", "<!-- end of tolerance table -->"];
 
-/// Lists the stored cells of one protocol, or of all.
-pub(crate) fn cells(protocol: Option<&str>) -> Vec<&'static Cell> {
-    stored().iter().filter(|cell| protocol.is_none_or(|name| cell.protocol == name)).collect()
+/// Returns the stored cells as JSON, for one protocol or for all.
+pub(crate) fn cells(protocol: Option<&str>) -> Vec<serde_json::Value> {
+    let wanted = stored().iter().filter(|cell| protocol.is_none_or(|name| cell.protocol == name));
+    wanted.cloned().map(released_json).collect()
+}
+
+/// Keeps to the released verdicts, in which a read-only run is degraded, and adds a field for it.
+fn released_json(mut cell: Cell) -> serde_json::Value {
+    let is_read_only = cell.verdict == Verdict::ReadOnly;
+    if is_read_only {
+        cell.verdict = Verdict::Degraded;
+    }
+    if let Some(runs) = cell.runs.remove(&Verdict::ReadOnly) {
+        *cell.runs.entry(Verdict::Degraded).or_default() += runs;
+    }
+    let mut json = serde_json::json!(cell);
+    json["read_only"] = is_read_only.into();
+    json
 }
 
 /// Renders both tables and a legend. If `verbose` is set, also describes each cell.

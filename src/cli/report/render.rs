@@ -152,9 +152,10 @@ impl Display for Requests {
         } else {
             String::new()
         };
-        let mut totals =
-            vec![format!("{} ok{partial}", format_thousands((counts.ok + counts.slow).into()))];
+        let correct = counts.served() - counts.declined - counts.wrong();
+        let mut totals = vec![format!("{} ok{partial}", format_thousands(correct.into()))];
         let others = [
+            (counts.wrong().into(), "wrong"),
             (counts.declined.into(), "declined as specified"),
             (counts.rejected.into(), "rejected"),
             (counts.abandoned.into(), "failed"),

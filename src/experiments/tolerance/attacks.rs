@@ -42,7 +42,12 @@ struct Targets {
 
 /// Returns the attacks on one protocol with one failure class.
 pub(super) fn plan(cluster: &Cluster, class: &Class, strength: Strength) -> Plan {
-    let standard = || attacks(cluster, class, &Targets::one(cluster, class));
+    let standard = || {
+        let lieutenant = (cluster.service == Service::Orders && class.name != "overload")
+            .then_some((r#"Node("n2")"#, "a lieutenant"));
+        let targets = [cluster.target].into_iter().chain(lieutenant).map(Targets::one);
+        targets.flat_map(|target| attacks(cluster, class, &target)).collect()
+    };
     let exempt = |verdict, reason: &str, attacks| Plan {
         attacks,
         exemption: Some(verdict),
@@ -87,7 +92,7 @@ fn no_claim(service: Service, class: &Class) -> Option<&'static str> {
             "This attack works through client requests, and a membership protocol serves none. It \
              only checks that members respond to pings.",
         ),
-        (Service::Detector, "gray") => {
+        (Service::Detector, "gray" | "overload") => {
             Some("The detector watches heartbeats, and makes no claim about client requests.")
         }
         (Service::Detector, "byzantine") => {
@@ -98,12 +103,7 @@ fn no_claim(service: Service, class: &Class) -> Option<&'static str> {
 }
 
 impl Targets {
-    fn one(cluster: &Cluster, class: &Class) -> Targets {
-        let (all, name) = if targets_commander(cluster, class) {
-            (r#"Node("n1")"#, "the commander")
-        } else {
-            cluster.target
-        };
+    fn one((all, name): (&str, &str)) -> Targets {
         Targets { each: vec![all.to_owned()], all: all.to_owned(), name: name.to_owned() }
     }
 
@@ -165,6 +165,11 @@ fn attacks(cluster: &Cluster, class: &Class, targets: &Targets) -> Vec<Attack> {
             "[loses|lose] power, and [restarts|restart] 6 s later",
             r#"CrashRecovery(node: EACH, disk: UnsyncedLost, down: "6s")"#,
             6_000,
+        )],
+        // Retransmission masks the milder attacks on any number of nodes, so they exceed no bound.
+        "omission" if targets.each.len() > 1 => vec![permanent(
+            "start to drop all outgoing messages",
+            "SendOmission(node: EACH, rate: 1.0)",
         )],
         "omission" => vec![
             permanent(

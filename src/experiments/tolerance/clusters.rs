@@ -15,6 +15,8 @@ use crate::workloads::WorkloadSpec;
 
 /// The length of every run.
 pub(super) const END: Span = Span::secs(18);
+/// The latency SLO of every run. It allows for one round that times out.
+pub(super) const SLO: Span = Span::secs(1);
 pub(super) const ZONES: [&str; 4] = ["a", "b", "c", "d"];
 /// The request rate before an overload, the same for every protocol.
 const BASE_RATE: u32 = 20;
@@ -139,9 +141,9 @@ pub(super) static CLUSTERS: [Cluster; 14] = [
         entry: &byzantine_generals::ENTRY,
         service: Service::Orders,
         protocol: "Generals()",
-        target: (r#"Node("n2")"#, "a lieutenant"),
+        target: (N1, "the commander"),
         first_target: 2,
-        remark: "The commander is never replaced, so only Byzantine attacks target it.",
+        remark: "The commander is never replaced, and the rounds assume a bound on delays.",
         ..BYZANTINE
     },
     Cluster { entry: &two_phase_commit::ENTRY, protocol: "TwoPhaseCommit()", ..COMMIT },
@@ -195,6 +197,7 @@ impl Cluster {
         );
         let mut scenario =
             read_scenario("tolerance", &text).expect("the experiment's scenarios are valid");
+        scenario.bounds.on_time = SLO;
         if class.name == overload::OVERLOAD.name {
             scenario.service = Some(ServiceSpec { time: Span::millis(10), ..Default::default() });
             scenario.mechanisms.push(Mechanism::RetryBudget);

@@ -33,6 +33,7 @@ use crate::sim::Span;
 pub(crate) enum Verdict {
     Tolerated,
     Degraded,
+    ReadOnly,
     Blocks,
     Unsafe,
     NotApplicable,
@@ -40,9 +41,10 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
-    pub(crate) const ALL: [Verdict; 6] = [
+    pub(crate) const ALL: [Verdict; 7] = [
         Verdict::Tolerated,
         Verdict::Degraded,
+        Verdict::ReadOnly,
         Verdict::Blocks,
         Verdict::Unsafe,
         Verdict::NotApplicable,
@@ -53,6 +55,7 @@ impl Verdict {
         match self {
             Verdict::Tolerated => "tolerated",
             Verdict::Degraded => "degraded",
+            Verdict::ReadOnly => "read-only",
             Verdict::Blocks => "blocks",
             Verdict::Unsafe => "unsafe",
             Verdict::NotApplicable => "n/a",
@@ -65,6 +68,7 @@ impl Verdict {
         match self {
             Verdict::Tolerated => "safe, and kept working",
             Verdict::Degraded => "failed or slow requests, divergence or false suspicions",
+            Verdict::ReadOnly => "finishes open transactions, commits no new ones",
             Verdict::Blocks => "safe, but no progress",
             Verdict::Unsafe => "safety violated",
             Verdict::NotApplicable => "the protocol makes no claim",

@@ -1,8 +1,9 @@
 //! States the measurements of one run in English.
 
 use super::attacks::START;
+use super::clusters::SLO;
 use super::clusters::Service;
-use super::verdict::{LATENCY_MAX, Observations, Window};
+use super::verdict::{Observations, Window};
 use crate::oracles::display_names::for_property;
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::{Instant, Span};
@@ -11,6 +12,13 @@ pub(super) fn measured(run: &Observations) -> String {
     if let Some(finding) = &run.violation {
         let property = for_property(finding.property).guarantee;
         return format!("The safety property \"{property}\" was violated {}.", after(finding.at));
+    }
+    if let Some(finding) = &run.unpromised {
+        let harm = for_property(finding.property).violation;
+        return format!(
+            "There was a {harm} {}. The protocol does not promise to prevent that.",
+            after(finding.at)
+        );
     }
     if matches!(run.service, Service::Membership | Service::Detector) {
         return detections(run);
@@ -41,8 +49,7 @@ fn requests(windows: &[Window]) -> String {
             (some, all) if some == all => format!("all {all}"),
             (some, all) => format!("{some} of {all}"),
         };
-        let [from, to, limit] =
-            [window.period.start, window.period.end, LATENCY_MAX].map(format_exact);
+        let [from, to, limit] = [window.period.start, window.period.end, SLO].map(format_exact);
         let only_reads = window.in_time > 0 && window.writes_succeeded == 0;
         let kind = if only_reads { ", all of them reads" } else { "" };
         if index == 0 {

@@ -9,22 +9,19 @@ use crate::lab::assessment::{Assessment, FaultEffect, Sign, properties};
 use crate::lab::session::request_log::FinishedRequest;
 use crate::lab::{Scenario, Session};
 use crate::oracles::errors::atomic_commit::in_doubt::{IN_DOUBT, NON_BLOCKING};
+use crate::oracles::errors::membership_accuracy;
 use crate::oracles::errors::{false_suspicion, validity};
+use crate::oracles::failures::order_delivery;
 use crate::oracles::progress::{eventual_delivery, membership_completeness, strong_completeness};
 use crate::oracles::{Finding, Kind};
 use crate::sim::{Instant, Span};
 
 /// How often a run is checked for a violation, which ends it early.
 const SLICE: Span = Span::millis(250);
-/// Requests count from 2 s after the injection, which allows for a failover. They stop counting
-/// one client deadline before the end, so that each has an outcome.
-const COUNTED: Range<Span> = Span(START.0 + 2_000_000)..Span(END.0 - 2_000_000);
+/// Requests count from 2 s after the injection, which allows for a failover.
+const COUNTED: Range<Span> = Span(START.0 + 2_000_000)..END;
 /// The start of a second window, 2 s after the longest temporary fault has ended.
 const RECOVERED: Span = Span::secs(11);
-/// A request that takes longer than this is late.
-pub(super) const LATENCY_MAX: Span = Span::secs(1);
-/// A window is degraded if a lower percentage of its requests succeed in time.
-const IN_TIME_PERCENT_MIN: usize = 97;
 
 /// The requests that clients sent during one period.
 #[derive(Debug)]
@@ -33,7 +30,7 @@ pub(super) struct Window {
     pub(super) requests: usize,
     pub(super) in_time: usize,
     pub(super) writes_succeeded: usize,
-    /// When the first request that failed or was late had been waiting for `LATENCY_MAX`.
+    /// When the first request that failed or was late ended.
     first_miss: Option<Instant>,
 }
 
@@ -43,6 +40,8 @@ pub(super) struct Observations {
     pub(super) service: Service,
     /// The first violation of a safety property that the protocol claims. It ends the run.
     pub(super) violation: Option<Finding>,
+    /// The first harm of a kind that the protocol does not promise to prevent.
+    pub(super) unpromised: Option<Finding>,
     pub(super) windows: Vec<Window>,
     /// Whether any participant waited unusually long for a transaction's outcome.
     pub(super) was_in_doubt: bool,
@@ -86,6 +85,7 @@ impl Observations {
         Observations {
             service,
             violation: run.all_findings().find(is_claimed).cloned(),
+            unpromised: run.all_findings().find(|it| is_unpromised(it)).cloned(),
             windows: periods.into_iter().map(|it| Window::of(it, &requests)).collect(),
             was_in_doubt: ever(&IN_DOUBT).is_some(),
             blocked: at_end(&[&NON_BLOCKING]),
@@ -99,15 +99,16 @@ impl Observations {
 
     /// Returns the run's verdict, and the time at which it first shows.
     pub(super) fn verdict(&self) -> (Verdict, Instant) {
-        // Atomic commit is judged by its open transactions. A new one needs every node, so with a
-        // node down it fails in any protocol.
-        let last = self.windows.last().filter(|_| self.service != Service::Transactions);
-        let no_writes = last.filter(|last| last.writes_succeeded == 0).and_then(|it| it.first_miss);
-        let mut missed = self.windows.iter().filter(|window| window.is_degraded());
-        let missed = missed.find_map(|window| window.first_miss);
+        let last = self.windows.last().filter(|last| last.writes_succeeded == 0);
+        let no_writes = last.and_then(|last| last.first_miss);
+        // A new transaction needs every node, so atomic commit blocks only if an open one is stuck.
+        let stopped = no_writes.filter(|_| self.service != Service::Transactions);
+        let missed = self.windows.iter().find_map(|window| window.first_miss);
+        let missed = missed.or(self.unpromised.as_ref().map(|finding| finding.at));
         [
             (Verdict::Unsafe, self.violation.as_ref().map(|finding| finding.at)),
-            (Verdict::Blocks, no_writes.or(self.blocked).or(self.undetected_crash)),
+            (Verdict::Blocks, stopped.or(self.blocked).or(self.undetected_crash)),
+            (Verdict::ReadOnly, no_writes),
             (Verdict::Degraded, missed.or(self.divergent).or(self.false_suspicion)),
         ]
         .into_iter()
@@ -119,23 +120,25 @@ impl Observations {
 fn is_claimed_safety(service: Service, finding: &Finding) -> bool {
     // Lamport, Shostak and Pease claim only IC1 and IC2: a Byzantine commander may invent an order.
     let is_unclaimed = service == Service::Orders && finding.property == validity::KIND.property;
-    properties::is_safety(finding) && !is_unclaimed
+    properties::is_safety(finding) && !is_unclaimed && !is_unpromised(finding)
+}
+
+/// SWIM only makes false positives rare, and the generals promise nothing about the orders of a
+/// commander that fails to send them.
+fn is_unpromised(finding: &Finding) -> bool {
+    properties::is(finding, &[&membership_accuracy::KIND, &order_delivery::KIND])
 }
 
 impl Window {
     fn of(period: Range<Span>, requests: &[&FinishedRequest]) -> Window {
         let sent = || requests.iter().filter(|request| period.contains(&Span(request.began().0)));
-        let missed = || sent().filter(|it| it.status.is_failed() || it.latency > LATENCY_MAX);
+        let missed = || sent().filter(|it| !it.status.is_good());
         Window {
             requests: sent().count(),
             in_time: sent().count() - missed().count(),
             writes_succeeded: sent().filter(|it| it.is_write && !it.status.is_failed()).count(),
-            first_miss: missed().map(|request| request.began() + LATENCY_MAX).min(),
+            first_miss: missed().map(|request| request.at).min(),
             period,
         }
-    }
-
-    fn is_degraded(&self) -> bool {
-        self.in_time * 100 < self.requests * IN_TIME_PERCENT_MIN
     }
 }

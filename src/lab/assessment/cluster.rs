@@ -22,6 +22,8 @@ pub(crate) struct Cluster {
     pub running: usize,
     pub crashed: Vec<Address>,
     pub has_clients: bool,
+    /// Whether the protocol is a failure detector, which promises nothing to clients.
+    pub only_detects: bool,
     /// The quorum, if the protocol has one.
     pub voting: Option<Voting>,
     /// The nodes that have not crashed and consider themselves leader, highest epoch first.
@@ -86,6 +88,10 @@ impl Cluster {
             running: up().filter(|node| phase(node) == Phase::Running).count(),
             crashed: crashed.map(|node| node.address).collect(),
             has_clients: scene.clients > 0,
+            only_detects: matches!(
+                session.scenario().protocol,
+                ProtocolSpec::PhiAccrual(_) | ProtocolSpec::Swim(_)
+            ),
             voting: voting(session, scene),
             leaders: leaders(scene).iter().map(|node| (node.address, node.glance)).collect(),
             awaits_leader: up().any(is_waiting),

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::FaultStatus;
-use crate::oracles::errors::{false_suspicion, gray_failure, lagging_replica, membership_accuracy};
+use crate::oracles::errors::{false_suspicion, lagging_replica, membership_accuracy};
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, CrashDurability, Instant};
@@ -142,13 +142,7 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>, has_violation: bool) -> Vec
         Severity::Breach => {
             episode.finding.at >= breaches_since || properties::is_permanent(episode.finding)
         }
-        // Clients that wait for a crashed leader see failures at healthy nodes too.
-        Severity::Deviation if properties::is(episode.finding, &[&gray_failure::KIND]) => {
-            scope.fault.is_none_or(|fault| fault.effect != FaultEffect::NodesDown)
-                || run.faults.len() > 1
-        }
-        Severity::Deviation => true,
-        Severity::Failure | Severity::Stall => false,
+        _ => run.is_error(episode.finding),
     };
     let targets = scope.fault.map_or(&[][..], |fault| &fault.targets);
     let order = |episode: &Episode<'_>| {
@@ -182,7 +176,7 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>, has_violation: bool) -> Vec
 
 /// Returns whether `finding` declares a live node dead, and every fault and false suspicion has
 /// ended since.
-fn is_readmitted(run: &Assessment<'_>, finding: &Finding) -> bool {
+pub(super) fn is_readmitted(run: &Assessment<'_>, finding: &Finding) -> bool {
     let is_suspicion = |it: &Finding| properties::is(it, &[&false_suspicion::KIND]);
     properties::is(finding, &[&membership_accuracy::KIND])
         && run.active_fault().is_none()
@@ -199,7 +193,7 @@ fn present_outage(run: &Assessment<'_>) -> Option<Outage> {
     (voting.is_lost() && voting.spare() > 0).then_some(Outage::QuorumLost)
 }
 
-fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Error<'a> {
+pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Error<'a> {
     let is_healed = fault.stage == FaultStatus::Healed;
     if fault.effect != FaultEffect::NodesDown {
         return Error {

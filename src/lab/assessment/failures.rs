@@ -7,6 +7,7 @@ use super::findings::Episode;
 use super::requests::QUIET;
 use super::{Assessment, Levels, Requests, Scope, properties};
 use crate::lab::service_levels::{Indicator, Recovery};
+use crate::lab::session::request_log::Counts;
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
 use crate::oracles::{Finding, Severity, State};
@@ -65,7 +66,7 @@ impl<'a> Failure<'a> {
         }
     }
 
-    fn order(&self) -> impl Ord + use<> {
+    pub(super) fn order(&self) -> impl Ord + use<> {
         let kind = match self.kind {
             FailureKind::Violation(_) => 0,
             FailureKind::Failed => 1,
@@ -119,10 +120,11 @@ pub(super) fn list<'a>(
 fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
     let violations_since = run.violations_since(scope);
     let log = run.session.requests();
-    let last_bad_read = log.last(run.session.next_record(), |it| it.stale_reads + it.wrong_reads);
+    let last_bad_read = log.last(run.session.next_record(), Counts::wrong);
     let last_bad_read = last_bad_read.map(|read| read.at);
     let failure = |Episode { finding, ended }: Episode<'a>| match finding.grade {
         Severity::Deviation | Severity::Breach => None,
+        Severity::Stall if run.is_error(finding) => None,
         Severity::Stall => Some((FailureKind::Stall(Cow::Borrowed(finding)), ended.is_some())),
         // The service levels measure a slowdown more precisely than this oracle does.
         _ if properties::is(finding, &[&SLOWDOWN_KIND]) && ended.is_some() => None,
@@ -141,7 +143,8 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
     // Some stalls arise only because time passes, so that no event announces them.
     let verdicts = run.session.panel().verdicts(run.now).into_iter();
     let silent = verdicts.filter(|it| it.state == State::Stalled && it.count == 0);
-    let silent = silent.filter_map(|it| Some((FailureKind::Stall(Cow::Owned(it.first?)), false)));
+    let silent = silent.filter_map(|it| it.first).filter(|it| !run.is_error(it));
+    let silent = silent.map(|finding| (FailureKind::Stall(Cow::Owned(finding)), false));
     failures.chain(silent).map(|(kind, is_over)| Failure { kind, is_over }).collect()
 }
 

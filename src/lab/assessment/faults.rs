@@ -1,6 +1,7 @@
 //! Each injected fault: its stage, its targets and who noticed it.
 
 use super::{FaultEffect, Noticed, Sign};
+use crate::faults::classes::gray::GRAY;
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant};
@@ -56,6 +57,10 @@ impl AssessedFault {
             return self.targets.clone();
         }
         session.targets_of(self.fault.id).unwrap_or_default().to_vec()
+    }
+
+    pub(crate) fn is_gray(&self) -> bool {
+        crate::faults::class(&self.fault.spec).digit == GRAY.digit
     }
 
     /// Returns the most telling notice by a node: signed evidence, or else the first.

@@ -14,6 +14,7 @@ mod faults;
 mod findings;
 #[cfg(any(test, feature = "terminal"))]
 mod grade;
+mod lanes;
 pub(crate) mod properties;
 mod requests;
 mod service_levels;
@@ -27,6 +28,7 @@ pub(crate) use faults::AssessedFault;
 use findings::Findings;
 #[cfg(any(test, feature = "terminal"))]
 pub(crate) use grade::Grade;
+pub(crate) use lanes::{Bar, Lane};
 pub(crate) use requests::{Requests, WAITING_MIN};
 pub(crate) use service_levels::Levels;
 pub(crate) use state::{State, Symptom};
@@ -36,6 +38,9 @@ use crate::lab::session::request_log::Counts;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::Finding;
+use crate::oracles::Severity;
+use crate::oracles::errors::gray_failure;
+use crate::oracles::progress::convergence;
 pub(crate) use crate::protocols::facts::{Leadership, Sign};
 use crate::sim::{Instant, Span, WorldSnapshot};
 
@@ -132,6 +137,24 @@ impl<'a> Assessment<'a> {
             effect::corrupts_state(&fault.fault.spec)
                 && fault.activated.is_some_and(|(record, _)| record <= violation.event)
         })
+    }
+
+    /// Returns whether a finding is about the system's state, and not about its service.
+    pub(crate) fn is_error(&self, finding: &Finding) -> bool {
+        match finding.grade {
+            // Clients that wait for a crashed or slow leader see failures at healthy nodes too.
+            _ if properties::is(finding, &[&gray_failure::KIND]) => {
+                self.faults.is_empty() || self.faults.iter().any(AssessedFault::is_gray)
+            }
+            Severity::Deviation | Severity::Breach => true,
+            Severity::Stall => self.is_masked_divergence(finding),
+            Severity::Failure => false,
+        }
+    }
+
+    /// Returns whether a finding only says that replicas differ, which quorums hide from clients.
+    fn is_masked_divergence(&self, finding: &Finding) -> bool {
+        properties::is(finding, &[&convergence::KIND]) && self.cluster.voting.is_some()
     }
 
     pub(crate) fn error(&self) -> Option<&Error<'a>> {

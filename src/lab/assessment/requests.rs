@@ -88,7 +88,7 @@ impl Requests {
         let mut lately =
             log.newest(next).take_while(|it| it.at >= since && run.ago(it.at) <= quiet);
         // Silence is no recovery: a request of the kind that failed must have succeeded since.
-        let last_good = last(|it| it.ok + it.declined).map(|it| it.record);
+        let last_good = last(|it| it.served() - it.slow).map(|it| it.record);
         let is_unproven = requests.last_bad.is_some_and(|bad| last_good < Some(bad.record))
             || unserved_writes > 0 && requests.counts.writes_failed > 0;
         requests.is_failing =

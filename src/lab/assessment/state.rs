@@ -5,8 +5,6 @@ use super::{
     Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Leadership, Levels, Outage,
     Sign, properties,
 };
-use crate::faults;
-use crate::faults::classes::gray::GRAY;
 use crate::lab::FaultStatus;
 use crate::lab::service_levels::RequestGroup;
 use crate::oracles::display_names::HeadlineGroup;
@@ -154,11 +152,10 @@ fn leadership<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
 /// Returns the most serious ongoing error or failure whose headline is in `group`.
 fn ongoing<'a>(run: &Assessment<'a>, group: HeadlineGroup) -> Option<State<'a>> {
     // Health checks can miss a fault of any class, which does not make it a gray failure.
-    let is_gray =
-        run.active_fault().is_none_or(|it| faults::class(&it.fault.spec).digit == GRAY.digit);
+    let is_gray = run.active_fault().is_none_or(super::AssessedFault::is_gray);
     let findings =
         standing(run).filter(|it| is_gray || !properties::is(it, &[&gray_failure::KIND]));
-    let states = findings.map(|finding| {
+    let states = findings.filter(|it| !run.is_masked_divergence(it)).map(|finding| {
         let is_over = properties::is(finding, &[&SERVED]) && is_served_again(run);
         (
             finding,

@@ -478,6 +478,11 @@ impl Scenario {
         Some(ServiceGraph::new(spec))
     }
 
+    /// Returns whether the protocol is that of the Byzantine generals.
+    pub(crate) fn relays_orders(&self) -> bool {
+        matches!(self.protocol, ProtocolSpec::Generals(_))
+    }
+
     /// Creates an empty log of the failures that clients suffer in a run of this scenario.
     pub(crate) fn harm_log(&self) -> HarmLog {
         HarmLog::new(self.bounds.on_time, self.services().is_some())

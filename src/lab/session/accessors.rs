@@ -13,6 +13,7 @@ use crate::oracles::{Finding, OracleSet, Signal, Verdict};
 use crate::sim::collections::SmallMap;
 use crate::sim::state_views::RunningTimer;
 use crate::sim::{Address, EventId, FaultId, Inspection, Record, Utilisation, WorldSnapshot};
+use crate::sim::{Instant, ProcessState};
 
 impl Session {
     /// Returns a snapshot of the world at the current position.
@@ -180,6 +181,11 @@ impl Session {
             .into_iter()
             .filter_map(|(id, stage)| self.faults.get(&id).map(|fault| (fault.clone(), stage)));
         known.collect()
+    }
+
+    /// Lists the crashes, pauses and restarts up to the current position, oldest first.
+    pub(crate) fn lives(&self) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
+        self.current.faults.lives(self.next_record())
     }
 
     /// Returns what a fault has done up to the current position, and who has noticed.

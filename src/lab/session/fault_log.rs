@@ -3,6 +3,7 @@
 use imbl::{OrdMap, Vector};
 
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign};
+use crate::sim::ProcessState;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventId, EventKind, FaultId, Instant, Record, Span};
 
@@ -71,11 +72,19 @@ pub(crate) struct FaultLog {
     activated: usize,
     /// Each change of leader.
     leaders: Vector<(EventId, Address)>,
+    /// Each crash, pause and restart of a node.
+    lives: Vector<(EventId, Instant, Address, ProcessState)>,
 }
 
 impl FaultLog {
     pub(crate) fn new(facts: &'static Facts) -> FaultLog {
-        FaultLog { facts, faults: SmallMap::new(), activated: 0, leaders: Vector::new() }
+        FaultLog {
+            facts,
+            faults: SmallMap::new(),
+            activated: 0,
+            leaders: Vector::new(),
+            lives: Vector::new(),
+        }
     }
 
     /// Logs what `record` says about a fault. `activations` must already reflect the record.
@@ -85,6 +94,9 @@ impl FaultLog {
             for (_, fault) in self.faults.iter_mut().filter(|it| activations.contains_key(it.0)) {
                 fault.activated.get_or_insert((record.id, record.at));
             }
+        }
+        if let (EventKind::Life(state), Some(node)) = (&record.what, record.who) {
+            self.lives.push_back((record.id, record.at, node, *state));
         }
         match (&record.what, record.who) {
             (EventKind::Injected(fault), _) => {
@@ -154,6 +166,16 @@ impl FaultLog {
         self.faults.values_mut().for_each(|fault| fault.truncate(next));
         self.activated = self.faults.values().filter(|fault| fault.activated.is_some()).count();
         self.leaders.retain(|(record, _)| *record < next);
+        self.lives.retain(|(record, ..)| *record < next);
+    }
+
+    /// Lists the crashes, pauses and restarts before the trace record `next`, oldest first.
+    pub(crate) fn lives(
+        &self,
+        next: EventId,
+    ) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
+        let so_far = self.lives.iter().take_while(move |(record, ..)| *record < next);
+        so_far.map(|&(_, at, node, state)| (at, node, state))
     }
 
     /// Returns the history of `fault` before the trace record `next`.

@@ -14,6 +14,12 @@ use crate::protocols::facts::{Facts, RefusedWrite};
 use crate::sim::{Address, ClientTimer, EventId, EventKind, Instant, Op, Outcome, Record, Span};
 use crate::workloads::WorkloadSpec;
 
+/// Requests that suffer in the same way belong to one burst if they are at most this far apart.
+pub(crate) const BURST_GAP: Span = Span::millis(500);
+/// The number of requests from which a period's latencies are read in blocks of `BLOCK`.
+const SCANNED_MAX: usize = 4_096;
+const BLOCK: usize = 32;
+
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Status {
@@ -99,10 +105,12 @@ impl Contract {
     }
 }
 
-/// Numbers of finished requests. The first six fields count each request once, by its status.
+/// Numbers of finished requests. The first seven fields count each request once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
     pub ok: u32,
+    /// Reads that returned an incorrect value in time. A late one counts as slow.
+    pub wrong_in_time: u32,
     pub slow: u32,
     pub declined: u32,
     pub rejected: u32,
@@ -115,9 +123,14 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
-    /// Returns the number of requests that got the specified service, in time or not.
+    /// Returns the number of requests that got a result, even a late or incorrect one.
     pub(crate) const fn served(self) -> u32 {
-        self.ok + self.slow + self.declined
+        self.ok + self.wrong_in_time + self.slow + self.declined
+    }
+
+    /// Returns the number of reads that returned an incorrect value, in time or not.
+    pub(crate) const fn wrong(self) -> u32 {
+        self.stale_reads + self.wrong_reads
     }
 
     pub(crate) const fn unanswered(self) -> u32 {
@@ -134,6 +147,7 @@ impl Counts {
 
     fn add(&mut self, status: Status, op: Op, read: Option<BadRead>) {
         *match status {
+            Status::Ok if read.is_some() => &mut self.wrong_in_time,
             Status::Ok => &mut self.ok,
             Status::Slow => &mut self.slow,
             Status::Declined => &mut self.declined,
@@ -153,6 +167,7 @@ impl Counts {
     fn since(self, earlier: Counts) -> Counts {
         Counts {
             ok: self.ok - earlier.ok,
+            wrong_in_time: self.wrong_in_time - earlier.wrong_in_time,
             slow: self.slow - earlier.slow,
             declined: self.declined - earlier.declined,
             rejected: self.rejected - earlier.rejected,
@@ -174,6 +189,9 @@ pub(crate) struct FinishedRequest {
     pub latency: Span,
     pub status: Status,
     pub is_write: bool,
+    pub is_wrong: bool,
+    /// The highest latency of a response so far in this request's block of `BLOCK` requests.
+    block_peak: Span,
     /// Running totals up to and including this request. Subtracting two such totals gives the
     /// counts for any period without a scan.
     totals: Counts,
@@ -185,28 +203,106 @@ impl FinishedRequest {
     }
 }
 
+/// A way in which a request can suffer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Suffering {
+    Wrong,
+    Failed,
+    Slow,
+}
+
+impl Suffering {
+    const ALL: [Suffering; 3] = [Suffering::Wrong, Suffering::Failed, Suffering::Slow];
+
+    fn counter(self) -> fn(Counts) -> u32 {
+        match self {
+            Suffering::Wrong => Counts::wrong,
+            Suffering::Failed => Counts::failed,
+            Suffering::Slow => |counts| counts.slow,
+        }
+    }
+}
+
+/// A period in which requests suffered in the same way.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Burst {
+    first: EventId,
+    pub start: Instant,
+    pub end: Instant,
+}
+
 /// All finished client requests of one branch of a run, oldest first.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestLog {
     pub contract: Contract,
     finished: Vector<FinishedRequest>,
+    /// The bursts of each kind of suffering, so that no frame has to scan a long run for them.
+    bursts: [Vector<Burst>; 3],
     /// The attempts that timed out. Their requests may still succeed on a retry.
     attempt_timeouts: Vector<(EventId, Instant)>,
 }
 
 impl RequestLog {
     pub(crate) fn new(contract: Contract) -> RequestLog {
-        RequestLog { contract, finished: Vector::new(), attempt_timeouts: Vector::new() }
+        let (finished, bursts, attempt_timeouts) = Default::default();
+        RequestLog { contract, finished, bursts, attempt_timeouts }
     }
 
     /// Logs a request as finished. `record` is the trace record of its completion.
     pub(crate) fn push(&mut self, request: &Operation, record: &Record, read: Option<BadRead>) {
         let (record, at) = (record.id, record.at);
         let (status, latency) = (self.contract.status_of(request, at), at.since(request.called_at));
-        let mut totals = self.totals(self.finished.len());
+        let before = self.totals(self.finished.len());
+        let mut totals = before;
         totals.add(status, request.op, read);
         let is_write = matches!(request.op, Op::Write { .. });
-        self.finished.push_back(FinishedRequest { record, at, latency, status, is_write, totals });
+        let previous = self.finished.back().filter(|_| !self.finished.len().is_multiple_of(BLOCK));
+        let own = if status.is_failed() { Span::ZERO } else { latency };
+        let block_peak = previous.map_or(own, |previous| previous.block_peak.max(own));
+        self.finished.push_back(FinishedRequest {
+            record,
+            at,
+            latency,
+            status,
+            is_write,
+            is_wrong: read.is_some(),
+            block_peak,
+            totals,
+        });
+        for kind in Suffering::ALL {
+            if kind.counter()(totals) == kind.counter()(before) {
+                continue;
+            }
+            // A request is slow from the moment that it is overdue.
+            let slo = self.contract.slo.filter(|_| kind == Suffering::Slow);
+            let start = slo.map_or(at, |slo| request.called_at + slo);
+            let bursts = &mut self.bursts[kind as usize];
+            match bursts.back_mut().filter(|last| start <= last.end + BURST_GAP) {
+                Some(last) => (last.start, last.end) = (last.start.min(start), at),
+                None => bursts.push_back(Burst { first: record, start, end: at }),
+            }
+        }
+    }
+
+    /// Lists the bursts of one kind, as far as they had come before the trace record `next`.
+    pub(crate) fn bursts(&self, kind: Suffering, next: EventId) -> impl Iterator<Item = Burst> {
+        let latest = self.last(next, kind.counter()).map_or(Instant::ZERO, |last| last.at);
+        let begun = self.bursts[kind as usize].iter().take_while(move |burst| burst.first < next);
+        begun.map(move |burst| Burst { end: burst.end.min(latest), ..*burst })
+    }
+
+    /// Lists the times and latencies of the responses from `since` until the trace record `next`.
+    /// If they are many, it lists only the peak of each block.
+    pub(crate) fn latencies(&self, since: Instant, next: EventId) -> Vec<(Instant, Span)> {
+        let end = self.before(next);
+        let start = partition_point(&self.finished, |request| request.at < since).min(end);
+        if end - start <= SCANNED_MAX {
+            let served = self.newest(next).take(end - start).filter(|it| !it.status.is_failed());
+            return served.map(|request| (request.at, request.latency)).collect();
+        }
+        let block_ends = (start.next_multiple_of(BLOCK) + BLOCK - 1..end).step_by(BLOCK);
+        let lasts = block_ends.chain([end - 1]).map(|index| &self.finished[index]);
+        lasts.map(|request| (request.at, request.block_peak)).collect()
     }
 
     /// Logs `record` if it is the timeout of a client's attempt.
@@ -221,6 +317,7 @@ impl RequestLog {
 
     /// Removes everything from the trace record `next` onwards.
     pub(crate) fn truncate(&mut self, next: EventId) {
+        self.bursts = Suffering::ALL.map(|kind| self.bursts(kind, next).collect());
         self.finished.truncate(self.before(next));
         self.attempt_timeouts.truncate(partition_point(&self.attempt_timeouts, |it| it.0 < next));
     }

@@ -35,7 +35,7 @@ pub(crate) static PROPERTY: Property = Property {
     guarantee: "progress",
     violation: "no progress",
     class: None,
-    headline: Headline::ongoing(130, "STALLED", "Requests are making no progress."),
+    headline: Headline::ongoing(130, "STALLED", "Writes are making no progress."),
 };
 
 /// The pending requests of one kind (reads or writes).

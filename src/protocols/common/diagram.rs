@@ -167,6 +167,11 @@ impl<'a> Moment<'a> {
         ids.map_while(|id| (self.record)(EventId(id)))
     }
 
+    /// Lists the first trace records, if they are still in memory.
+    pub fn earliest(&self) -> impl Iterator<Item = &'a Record> {
+        (0..RECORDS_MAX as u32).map_while(|id| (self.record)(EventId(id)))
+    }
+
     /// Builds a table with a row for each node. Of a large cluster, it lists the first nodes and
     /// the subject.
     pub fn table(&self, columns: Vec<Column>, cells: impl Fn(u16) -> Vec<Cell>) -> Body {

@@ -2,8 +2,7 @@
 
 use super::diagram::{Cell, Column, Diagram, Moment, Tone, nodes_that};
 use super::transaction_participant::{KnownOutcome, Outcomes, Phase, Records};
-use crate::sim::event_and_timer_text::format_transaction;
-use crate::sim::{Address, CallId, EventKind, ProcessState, ProtocolEvent};
+use crate::sim::{Address, CallId, EventKind, ProtocolEvent};
 
 /// What a commit protocol supplies for its diagram.
 pub(crate) struct Transactions<'a> {
@@ -92,16 +91,12 @@ impl Transactions<'_> {
             transaction.is_some_and(|it| (self.records)(*node).prepared.contains_key(&it))
         };
         let in_doubt: Vec<u16> = moment.correct().filter(waits).collect();
-        let is_down = moment.life(self.coordinator) == ProcessState::Down;
         if in_doubt.is_empty() {
-            let idle = if is_down { " Without the coordinator, no write can begin." } else { "" };
-            return format!("No running participant is in doubt.{idle}");
+            return String::new();
         }
-        let nodes = nodes_that(&in_doubt, ["holds a lock until it", "hold a lock until they"]);
-        let learn = if in_doubt.len() == 1 { "learns" } else { "learn" };
-        let down = is_down.then(|| "The coordinator is down.".to_owned());
-        let why = transaction.and_then(self.remedy).or(down).unwrap_or_default();
-        format!("{nodes} {learn} the decision. {why}").trim_end().to_owned()
+        let nodes = nodes_that(&in_doubt, ["awaits", "await"]);
+        let remedy = transaction.and_then(self.remedy).unwrap_or_default();
+        format!("{nodes} this decision. {remedy}").trim_end().to_owned()
     }
 
     pub fn diagram(&self, moment: &Moment<'_>) -> Diagram {
@@ -121,11 +116,11 @@ impl Transactions<'_> {
         };
         let columns = vec![
             Column::new("state", 13),
-            Column::new("locks", 6),
+            Column::new("all locks", 6),
             Column::optional("commits", 3),
             Column::optional("aborts", 3),
         ];
-        let name = transaction.map(|it| format!("Transaction {}", format_transaction(it)));
+        let name = transaction.map(|it| format!("Transaction {} of {}", it.serial, it.client));
         Diagram {
             title: name.unwrap_or_else(|| "No recent transaction".to_owned()),
             body: moment.table(columns, cells),

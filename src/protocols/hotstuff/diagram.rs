@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::HotStuff;
 use super::message::Phase;
 use crate::protocols::common::blocks_and_mempool::quorum;
+use crate::protocols::common::diagram::Letters;
 use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, nodes_that};
 
 const PHASES: [Phase; 3] = [Phase::Prepare, Phase::PreCommit, Phase::Commit];
@@ -20,21 +21,23 @@ fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
     }
     let state = states.state(leader);
     let block = state.proposal.as_ref().filter(|_| members.clone().any(|node| node == leader));
-    let Some(block) = block else {
+    if block.is_none() {
         let has_work = members.clone().any(|node| states.state(node).has_work());
         let awaited = if has_work { format!("n{leader}") } else { "a request".to_owned() };
         return Some(format!("The replicas are waiting for {awaited}."));
-    };
+    }
     let count = |phase: &Phase| state.votes.get(phase).map_or(0, BTreeMap::len);
     let phase = PHASES.into_iter().find(|it| count(it) < needed.into()).unwrap_or(Phase::Commit);
     let (have, phase) = (count(&phase).min(needed.into()), phase.word());
-    Some(format!("n{leader} has {have} of {needed} {phase} votes for block {}.", block.id()))
+    Some(format!("n{leader} has {have} of {needed} {phase} votes."))
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<HotStuff>()?;
     let view = moment.correct().map(|node| states.state(node).view).max()?;
     let (leader, needed) = (states.protocol().leader(view), quorum(states.protocol().nodes));
+    let locked = |node: u16| Some(states.state(node).promise.locked.as_ref()?.block.id());
+    let letters = Letters::of(moment.all().filter_map(locked));
     let cells = |node: u16| {
         let state = states.state(node);
         let voted = state.promise.voted.filter(|_| state.promise.view == view);
@@ -51,12 +54,12 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             Some(last) if last > phase => Cell::of(Tone::Muted, "done"),
             _ => Cell::none(),
         };
-        let lock = state.promise.locked.as_ref().map(|it| Cell::plain(it.block.id()));
+        let lock = locked(node).map(|block| Cell::plain(letters.name(&block)));
         PHASES.map(phase).into_iter().chain([lock.unwrap_or_else(Cell::none)]).collect()
     };
     let columns = PHASES.map(|phase| Column::new(phase.word(), 5)).into_iter();
     Some(Diagram {
-        title: format!("View {view}: votes go to the leader n{leader}"),
+        title: format!("View {view}, led by n{leader}"),
         body: moment.table(columns.chain([Column::new("lock", 5)]).collect(), cells),
         caption: caption(moment, view)?,
         rule: format!(

@@ -42,17 +42,18 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         [] => format!("No running node suspects n{subject}."),
         nodes => format!("{} n{subject}.", nodes_that(nodes, ["suspects", "suspect"])),
     };
+    let mean = format_duration(Span(peer.window.mean_us() as u64));
+    let expected = match spec.acceptable_pause {
+        Span::ZERO => mean,
+        pause => format!("{mean} plus a {} pause", format_duration(pause)),
+    };
     Some(Diagram {
         title: format!("Phi of n{subject}, as n{observer} computes it"),
         body: Body::Curve(curve),
         caption: format!(
-            "After {} without a heartbeat, phi is {level}. {verdict}",
+            "Phi is {level} after {} of silence; it allows for {expected}. {verdict}",
             format_duration(silence)
         ),
-        rule: format!(
-            "Heartbeats have come {} apart on average. Phi reaches {threshold} after {}.",
-            format_duration(Span(peer.window.mean_us() as u64)),
-            format_duration(patience)
-        ),
+        rule: format!("Phi reaches {threshold} after {}.", format_duration(patience)),
     })
 }

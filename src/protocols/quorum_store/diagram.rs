@@ -2,9 +2,9 @@
 
 use super::QuorumStore;
 use super::message::{KEPT, TELL};
+use crate::protocols::common::diagram::Letters;
 use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, names};
 use crate::protocols::facts::is;
-use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{Address, EventId, EventKind, MessageKind, Op, Outcome, Record};
 
 /// The most causes between a response and its request: two round trips, each with some waiting.
@@ -71,17 +71,12 @@ fn read_and_write<'a>(moment: &Moment<'a>) -> Option<(Served<'a>, Served<'a>)> {
     pairs.min_by_key(|(read, _)| read.op.key())
 }
 
-fn describe(read: Served<'_>, write: Served<'_>, shared: &[u16]) -> String {
-    let value = |value: Option<u64>| value.map_or_else(|| "nothing".to_owned(), format_value);
-    let (Op::Write { value: written, .. }, Outcome::Read(found)) = (write.op, read.outcome) else {
-        return String::new();
-    };
-    let shared = if shared.is_empty() { "no replica".to_owned() } else { names(shared) };
-    format!(
-        "The write stored {}, and the read returned {}. Their quorums share {shared}.",
-        value(Some(written)),
-        value(found)
-    )
+/// Returns the value that the write stored, and the one that the read returned.
+fn values((read, write): (Served<'_>, Served<'_>)) -> [Option<u64>; 2] {
+    match (write.op, read.outcome) {
+        (Op::Write { value, .. }, Outcome::Read(found)) => [Some(value), found],
+        _ => [None; 2],
+    }
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
@@ -96,11 +91,17 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     });
     let held = |node: u16| states.state(node).store.get(key);
     let newest = moment.correct().filter_map(held).map(|it| it.version).max();
+    let pair_values = pair.map(values).unwrap_or_default();
+    let letters = Letters::of(
+        pair_values.into_iter().flatten().chain(moment.all().filter_map(held).map(|it| it.value)),
+    );
+    let [written, found] = pair_values
+        .map(|value| value.map_or("nothing".to_owned(), |it| letters.name(&it).to_string()));
     let cells = |node: u16| {
         let value = held(node).map(|it| {
             let is_stale = Some(it.version) < newest;
             let (tone, age) = if is_stale { (Tone::Bad, " (old)") } else { (Tone::Plain, "") };
-            Cell::of(tone, format!("{}{age}", format_value(it.value)))
+            Cell::of(tone, format!("{}{age}", letters.name(&it.value)))
         });
         let member = |quorum: &[u16], letter: char| {
             if quorum.contains(&node) { Cell::of(Tone::Good, letter) } else { Cell::none() }
@@ -114,6 +115,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     ];
     let shared: Vec<u16> =
         moment.all().filter(|node| readers.contains(node) && writers.contains(node)).collect();
+    let shared = if shared.is_empty() { "no replica".to_owned() } else { names(&shared) };
     let rule = match (r + w > count, store.spec.sloppy) {
         (_, true) => "The quorums are sloppy: after a timeout, fewer replicas will do.",
         (true, false) => {
@@ -124,10 +126,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     Some(Diagram {
         title: format!("N = {count} replicas, R = {r}, W = {w}"),
         body: moment.table(columns, cells),
-        caption: pair.map_or_else(
-            || "No recent read has followed a write of its key.".to_owned(),
-            |(read, write)| describe(read, write, &shared),
-        ),
+        caption: pair.map_or_else(String::new, |_| {
+            format!("Wrote {written}, then read {found}. The quorums share {shared}.")
+        }),
         rule: rule.to_owned(),
     })
 }

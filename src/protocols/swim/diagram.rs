@@ -4,9 +4,14 @@ use std::cmp::Reverse;
 
 use super::Swim;
 use super::message::Health;
+use super::message::PING;
+use super::message::PING_REQUEST;
+use crate::protocols::common::diagram::names;
 use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Mark, Moment, Tone};
+use crate::protocols::facts::is;
 use crate::sim::collections::SmallMap;
-use crate::sim::event_and_timer_text::{format_duration, join_with_and};
+use crate::sim::event_and_timer_text::format_duration;
+use crate::sim::{Address, EventKind};
 use crate::sim::{ProcessState, Span};
 
 /// The largest group that is shown as a table.
@@ -14,12 +19,38 @@ const TABLE_MAX: usize = 9;
 
 const fn mark(health: Health) -> (&'static str, Mark) {
     match health {
-        Health::Alive => ("alive", Mark { tone: Tone::Good, glyph: '✓', means: "trusting it" }),
+        Health::Alive => ("alive", Mark { tone: Tone::Good, glyph: '●', means: "trusting it" }),
         Health::Suspect => {
-            ("suspect", Mark { tone: Tone::Bad, glyph: '?', means: "suspecting it" })
+            ("suspect", Mark { tone: Tone::Bad, glyph: '◐', means: "suspecting it" })
         }
-        Health::Dead => ("dead", Mark { tone: Tone::Bad, glyph: '✗', means: "counting it dead" }),
+        Health::Dead => ("dead", Mark { tone: Tone::Bad, glyph: '○', means: "counting it dead" }),
     }
+}
+
+/// Draws one member's current probe: of `subject` if there is one, and an unanswered one first.
+fn probe(moment: &Moment<'_>, subject: u16) -> Option<String> {
+    let states = moment.states::<Swim>()?;
+    let running = moment.correct().filter(|node| moment.life(*node) == ProcessState::Up);
+    let probes = running.filter_map(|node| Some((node, states.state(node).probe?)));
+    let (node, probe) = probes.min_by_key(|(_, it)| (it.target != subject, it.answered))?;
+    let ping = format!("n{node} ─ping─► n{}", probe.target);
+    if probe.answered {
+        return Some(format!("{ping} ─ack─► n{node}"));
+    }
+    // Requests from before the member's latest ping of the target belong to an earlier probe.
+    let own = moment.recent().filter(|record| record.who == Some(Address::Node(node)));
+    let sent = own.filter_map(|record| match &record.what {
+        EventKind::Sent { to, detail } => Some((to.node()?, detail)),
+        _ => None,
+    });
+    let since = sent.take_while(|(to, detail)| *to != probe.target || !is(detail, &PING));
+    let mut helpers: Vec<u16> =
+        since.filter(|(_, it)| is(it, &PING_REQUEST)).map(|(to, _)| to).collect();
+    helpers.sort_unstable();
+    Some(match helpers[..] {
+        [] => format!("{ping}: no ack yet."),
+        _ => format!("{ping}: no ack, so it asks {} to try.", names(&helpers)),
+    })
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
@@ -51,25 +82,6 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     } else {
         Body::Marks(moment.all().map(|node| Some(mark(belief(node)?).1)).collect())
     };
-    let opinions = [
-        (Health::Alive, ["trusts it", "trust it"]),
-        (Health::Suspect, ["suspects it", "suspect it"]),
-        (Health::Dead, ["counts it dead", "count it dead"]),
-    ];
-    let opinions = opinions.into_iter().filter_map(|(health, [one, many])| {
-        match moment.all().filter(|node| belief(*node) == Some(health)).count() {
-            0 => None,
-            1 => Some(format!("1 member {one}")),
-            count => Some(format!("{count} members {many}")),
-        }
-    });
-    let opinions = Some(join_with_and(&opinions.collect::<Vec<_>>(), "and"));
-    let opinions = opinions.filter(|it| !it.is_empty()).map(|it| format!(" {it}."));
-    let truth = match moment.life(subject) {
-        ProcessState::Up => "is running",
-        ProcessState::Paused => "is paused",
-        ProcessState::Down => "has crashed",
-    };
     let patience = format_duration(Span(swim.spec.period.0 * swim.patience()));
     let silent = if swim.spec.suspicion {
         format!("is suspected, and declared dead {patience} later unless it refutes")
@@ -79,7 +91,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     Some(Diagram {
         title: format!("What each member believes about n{subject}"),
         body,
-        caption: format!("n{subject} {truth}.{}", opinions.unwrap_or_default()),
+        caption: probe(moment, subject).unwrap_or_default(),
         rule: format!("A member that fails a probe {silent}. Probes carry the news."),
     })
 }

@@ -7,6 +7,7 @@ use super::message::{Vote, VoteKind};
 use super::received_votes::Round;
 use super::state::State;
 use crate::protocols::common::blocks_and_mempool::{BlockId, quorum};
+use crate::protocols::common::diagram::Letters;
 use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, names, nodes_that};
 use crate::sim::Signed;
 use crate::sim::collections::SmallMap;
@@ -23,7 +24,7 @@ fn round_at(state: &State, height: u64) -> Option<(u64, Vec<&Signed<Vote>>)> {
 }
 
 /// Shows the choice with the most votes of one kind.
-fn tally(votes: &[&Signed<Vote>], kind: VoteKind, needed: u16) -> Cell {
+fn tally(votes: &[&Signed<Vote>], kind: VoteKind, needed: u16, letters: &Letters<BlockId>) -> Cell {
     let mut signers: SmallMap<Option<BlockId>, BTreeSet<_>> = SmallMap::new();
     for vote in votes.iter().filter(|vote| vote.value().kind == kind) {
         signers.entry(vote.value().block).or_default().insert(vote.signer());
@@ -32,11 +33,11 @@ fn tally(votes: &[&Signed<Vote>], kind: VoteKind, needed: u16) -> Cell {
     best.map_or_else(Cell::none, |(block, signers)| Cell::Votes {
         have: signers.len(),
         needed: needed.into(),
-        label: block.map_or_else(|| "nil".to_owned(), |id| id.to_string()),
+        label: block.map_or_else(|| "nil".to_owned(), |id| letters.name(&id).to_string()),
     })
 }
 
-fn caption(moment: &Moment<'_>, height: u64) -> Option<String> {
+fn caption(moment: &Moment<'_>, height: u64, letters: &Letters<BlockId>) -> Option<String> {
     let states = moment.states::<Tendermint>()?;
     let validators = moment.correct().map(|node| (node, states.state(node)));
     let decided = validators.clone().filter_map(|(node, it)| Some((node, it.decided(height)?)));
@@ -49,7 +50,7 @@ fn caption(moment: &Moment<'_>, height: u64) -> Option<String> {
         let block = first.commit.block.id();
         let same = decided.filter(|(_, it)| it.commit.block.id() == block);
         let nodes = nodes_that(&same.map(|it| it.0).collect::<Vec<_>>(), ["has", "have"]);
-        return Some(format!("{nodes} decided block {block}.{evidence}"));
+        return Some(format!("{nodes} decided block {}.{evidence}", letters.name(&block)));
     }
     let current = validators.filter(|(_, state)| state.height() == height);
     let round = current.map(|(_, state)| state.round).max()?;
@@ -63,6 +64,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     // Until the next height begins, keep showing the one that was decided last.
     let latest = |state: &State| (state.height() - u64::from(!state.begun)).max(1);
     let height = moment.correct().map(|node| latest(states.state(node))).max()?;
+    let letters = Letters::of(moment.all().map(|node| states.state(node)).flat_map(|state| {
+        let votes = round_at(state, height).into_iter().flat_map(|(_, votes)| votes);
+        votes.filter_map(|vote| vote.value().block).chain(state.locked().map(|(_, block)| block))
+    }));
     let cells = |node: u16| {
         let state = states.state(node);
         let Some((round, votes)) = round_at(state, height) else {
@@ -70,11 +75,11 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         };
         let lock = match state.locked() {
             _ if state.height() > height => Cell::of(Tone::Good, "done"),
-            Some((_, block)) => Cell::plain(block),
+            Some((_, block)) => Cell::plain(letters.name(&block)),
             None => Cell::none(),
         };
-        let [prevotes, precommits] =
-            [VoteKind::Prevote, VoteKind::Precommit].map(|kind| tally(&votes, kind, needed));
+        let [prevotes, precommits] = [VoteKind::Prevote, VoteKind::Precommit]
+            .map(|kind| tally(&votes, kind, needed, &letters));
         vec![Cell::plain(round), prevotes, precommits, lock]
     };
     let columns = vec![
@@ -86,7 +91,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     Some(Diagram {
         title: format!("Votes and locks at height {height}"),
         body: moment.table(columns, cells),
-        caption: caption(moment, height)?,
+        caption: caption(moment, height, &letters)?,
         rule: format!(
             "{needed} prevotes lock a validator on a block. {needed} precommits decide it. A nil \
              vote is for no block."

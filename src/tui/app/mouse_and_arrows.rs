@@ -91,7 +91,10 @@ fn click_run_screen(state: &mut State, at: Position) {
 
 /// Seeks to the time that corresponds to a position on the timeline.
 fn seek_to(state: &mut State, at: Position) {
-    let found = state.drawn.hits.iter().rfind(|hit| hit.pane == Pane::Timeline);
+    // Compared runs have an axis each. The pane around an axis comes first, and is not one.
+    let axes = || state.drawn.hits.iter().filter(|hit| hit.pane == Pane::Timeline);
+    let width = axes().next_back().map(|hit| hit.area.width);
+    let found = axes().rfind(|hit| Some(hit.area.width) == width && hit.area.x <= at.x);
     let Some(area) = found.map(|hit| hit.area) else { return };
     let Some(lab) = state.shown_lab() else { return };
     let Some(instant) = timeline::instant_at(lab.session(), area, at.x) else { return };

@@ -32,7 +32,7 @@ const fn style(verdict: Verdict) -> StyleRole {
     match verdict {
         Verdict::Tolerated => StyleRole::Contained,
         Verdict::Degraded => StyleRole::Paused,
-        Verdict::Blocks => StyleRole::Error,
+        Verdict::ReadOnly | Verdict::Blocks => StyleRole::Error,
         Verdict::Unsafe => StyleRole::Failure,
         Verdict::NotApplicable | Verdict::NoBound => StyleRole::Muted,
     }
@@ -86,4 +86,59 @@ pub(super) fn open(cell: Option<&Cell>) -> BoardRequest {
 /// Returns a protocol's display name, such as `PBFT` for `pbft`.
 pub(super) fn display_name(protocol: &str) -> &str {
     name_lookup::protocol(protocol).map_or(protocol, |entry| entry.display_name())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lab::assessment::{Assessment, State};
+    use crate::share::share;
+    use crate::sim::Span;
+    use crate::tui::overview::headline::word;
+
+    /// Returns whether the lab's verdict is the table's.
+    fn agrees(verdict: Verdict, run: &Assessment<'_>) -> bool {
+        // SWIM and the generals do not promise these, so the table does not call them unsafe.
+        let is_unpromised = ["FALSE DEATH", "LOST ORDER"].contains(&word(run));
+        let is_unsafe = matches!(run.state, State::Unsafe(_)) && !is_unpromised;
+        let is_failing = run.failure().is_some_and(|failure| !failure.is_over);
+        let is_harmed =
+            is_failing || is_unpromised || run.cluster.only_detects && word(run) == "SUSPECTED";
+        let is_blocked = ["BLOCKED", "IN DOUBT"].contains(&word(run));
+        let has_no_writes = run.current.requests.are_writes_failing;
+        match verdict {
+            Verdict::Tolerated => !is_unsafe && !is_harmed && run.state != State::Latent,
+            Verdict::Degraded => !is_unsafe && is_harmed,
+            Verdict::ReadOnly => !is_unsafe && has_no_writes && !is_blocked,
+            Verdict::Blocks => !is_unsafe && is_failing && (has_no_writes || is_blocked),
+            Verdict::Unsafe => is_unsafe,
+            Verdict::NotApplicable | Verdict::NoBound => true,
+        }
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn each_cell_agrees_with_the_run_that_it_opens() {
+        let mut wrong = Vec::new();
+        for cell in share(stored().iter().filter(|cell| cell.strength == Strength::OneFault)) {
+            let BoardRequest::OpenRun(Ok(Start::Replay { mut session, .. })) = open(Some(cell))
+            else {
+                assert_eq!(cell.verdict, Verdict::NotApplicable);
+                continue;
+            };
+            // Harm shows when the run opens. A lasting verdict holds from after the failover to the end.
+            let times: Vec<Instant> = match cell.verdict {
+                Verdict::Degraded | Verdict::Unsafe => vec![session.clock()],
+                _ => (18..=36).map(|half| Instant::ZERO + Span::millis(half * 500)).collect(),
+            };
+            wrong.extend(times.into_iter().find_map(|at| {
+                session.advance_to(at, u64::MAX);
+                let run = Assessment::of(&session);
+                (!agrees(cell.verdict, &run)).then(|| {
+                    format!("{}: {:?}, but {} at {at}", title(cell), cell.verdict, word(&run))
+                })
+            }));
+        }
+        assert!(wrong.is_empty(), "{wrong:#?}");
+    }
 }

@@ -2,6 +2,7 @@
 //!
 //! These types are released and cannot grow. Later commands are defined in `command`.
 
+use crate::faults::classes::byzantine::BYZANTINE;
 use crate::faults::classes::service_variants::FOR_SERVICES;
 use crate::faults::{Class, FAULTS, Variant};
 use crate::lab::Scenario;
@@ -402,7 +403,13 @@ pub(crate) fn menu_variants(
     // with one variant injects it at once, and adding a second would make it open a menu instead.
     let has_menu = has_services && classes(digit).any(|class| class.variants.len() > 1);
     let more = FOR_SERVICES.iter().filter(move |(class, _)| has_menu && class.digit == digit);
-    usual.chain(more.map(|(class, variant)| (*class, variant)))
+    let mut all: Vec<_> = usual.chain(more.map(|(class, variant)| (*class, variant))).collect();
+    // The twins of an equivocating commander do not share its clients, so one is merely silent. The
+    // traitor of the paper, who tells half of the lieutenants the opposite, is the next variant.
+    if digit == BYZANTINE.digit && scenario.is_some_and(Scenario::relays_orders) {
+        all.swap(0, 1);
+    }
+    all.into_iter()
 }
 
 /// Finds a fault variant that is available in `scenario`, by the digit key of its failure class and

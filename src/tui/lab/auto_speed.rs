@@ -31,7 +31,14 @@ pub enum RecommendedSpeed {
 /// The latest time at which a run counts as starting up.
 const STARTUP_END: Instant = Instant(1_000_000);
 
-/// How long playback stays slow after a fault, an election or a safety violation.
+/// For how long an injection plays at the usual speeds, in wall-clock microseconds. Then the rest of
+/// `VERDICT_PERIOD` plays in real time, so that no verdict takes over ten seconds to arrive.
+const WATCHED_US: u64 = 6_500_000;
+/// The time in which a fault shows its effect: a request's deadline, or three health checks.
+const VERDICT_PERIOD: Span = Span::secs(3);
+/// How long playback stays slow after a fault.
+const FAULT_PERIOD: Span = Span::millis(10);
+/// How long playback stays slow after an election or a safety violation.
 const SLOW_PERIOD: Span = Span::millis(30);
 /// Maximum number of recent milestones (notable events such as faults and elections) examined when
 /// choosing the playback speed.
@@ -47,7 +54,9 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
     let recent = lab.session.milestones().rev().skip_while(|m| m.record >= here);
     let recent = recent.take(MILESTONES_MAX).take_while(|m| scene.now.since(m.at) <= SLOW_PERIOD);
     let slow = recent.filter_map(|milestone| match (&milestone.what, milestone.kind()) {
-        (MilestoneEvent::Injected(_), _) => Some("a fault"),
+        (MilestoneEvent::Injected(_), _) => {
+            (scene.now.since(milestone.at) <= FAULT_PERIOD).then_some("a fault")
+        }
         (_, Kind::Election) => Some("an election"),
         (MilestoneEvent::Found(_, Severity::Breach, _), _) => Some("a violation"),
         _ => None,
@@ -74,6 +83,13 @@ fn is_starting_up(lab: &Lab) -> bool {
     let served = || lab.session.panel().truth().history().recent().next().is_some();
     let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
     is_early && lab.faults.is_empty() && lab.guide.is_none() && !served()
+}
+
+/// Returns whether the user has waited long enough to see what the latest injection does.
+pub(super) fn is_verdict_due(lab: &Lab) -> bool {
+    lab.last_injection.is_some_and(|(at, played_us)| {
+        played_us > WATCHED_US && lab.scene.now < at + VERDICT_PERIOD
+    })
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use crate::sim::{Address, Span, WorldSnapshot};
 use crate::tui::overview;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
+use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
@@ -117,7 +118,10 @@ pub(crate) fn draw(
         _ if controls.card.as_ref().is_some_and(|card| card.page.is_some()) => {
             talk_slides::draw(&run, options, controls, area, buf, hits);
         }
-        _ => overview::draw(&run, options, controls, area, buf, hits),
+        _ => {
+            let summary = RunSummary::read(&run).with_blames(lab.attribution.blames());
+            overview::draw_summary(&summary, options, controls, area, buf, hits);
+        }
     }
 }
 

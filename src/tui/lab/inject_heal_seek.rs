@@ -34,6 +34,10 @@ impl Lab {
     /// created one.
     pub(in crate::tui) fn apply(&mut self, command: RunCommand) -> Option<String> {
         self.take_over_from_talk(&command);
+        let is_free = self.guide.is_none() && self.cue.is_none() && self.incident.is_none();
+        if is_free && matches!(command, RunCommand::Inject { .. }) {
+            self.last_injection = Some((self.session.clock(), 0));
+        }
         let from = self.session.next_record();
         let in_past = self.session.in_past();
         if let Some(other) = &mut self.other {
@@ -133,6 +137,8 @@ impl Lab {
     /// Seeks to a position in the run and pauses there.
     pub fn seek(&mut self, to: Seek) -> bool {
         self.running = false;
+        // A user who rewinds wants to see the slow motion again.
+        self.last_injection = None;
         let moved = self.session.seek(to);
         self.select_newest();
         moved

@@ -29,6 +29,7 @@ use status_line::StatusLine;
 
 use super::overview::Picture;
 use super::views::view_inputs::{GLOW, Pane, Selection};
+use crate::causes::attribution::Attribution;
 use crate::causes::{CauseAnalysis, Chain, Reruns};
 use crate::faults;
 use crate::lab::assessment::Assessment;
@@ -44,6 +45,8 @@ use crate::tui::lab::lesson_controller::LessonController;
 const STEPS_PER_SLICE: u64 = 256;
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;
+/// The same for the reruns that share a frame with playback.
+const ATTRIBUTION_SLICE: u64 = 64;
 /// Playback stops after this many trace records, because record IDs have 32 bits.
 const RECORDS_MAX: u32 = 4_000_000_000;
 /// How long a user needs to read the label of a message in the diagram, in wall-clock microseconds.
@@ -93,6 +96,11 @@ pub struct Lab {
     pub chains: Vec<Chain>,
     /// What the reruns for each finding in `chains` measured.
     pub(crate) reruns: Vec<(Finding, Reruns)>,
+    /// The reruns that mark the causes on the overview.
+    pub(super) attribution: Attribution,
+    /// The simulated time of the user's latest injection, and the wall-clock microseconds for which
+    /// the run has played since.
+    last_injection: Option<(Instant, u64)>,
     /// The cause analysis in progress.
     pub inquiry: Option<CauseAnalysis>,
     /// The search for a fix, which starts once the cause analysis has finished.
@@ -165,6 +173,8 @@ impl Lab {
             scroll: 0,
             chains: Vec::new(),
             reruns: Vec::new(),
+            attribution: Attribution::default(),
+            last_injection: None,
             inquiry: None,
             helps: None,
             healed_just_now: false,
@@ -208,6 +218,11 @@ impl Lab {
                 variant.advance_to(self.session.clock().max(variant.clock()), u64::MAX);
             }
         }
+        if self.marks_causes() {
+            self.attribution.follow(&Assessment::with_scene(&self.session, &self.scene));
+        } else {
+            self.attribution = Attribution::default();
+        }
         self.log_new_milestones();
         self.news = status_line::newest(self);
         if let Some(player) = &mut self.incident {
@@ -218,11 +233,19 @@ impl Lab {
         }
     }
 
+    /// Returns whether there are faults to mark. Lessons and slides name the causes themselves, and
+    /// an incident has a screen of its own.
+    fn marks_causes(&self) -> bool {
+        let is_led = self.cue.is_some() || self.guide.as_ref().is_some_and(|lesson| lesson.leads());
+        !self.faults.is_empty() && !is_led && self.incident.is_none()
+    }
+
     /// Returns whether there is work to do without user input.
     pub fn is_busy(&self) -> bool {
         self.running
             || self.jump.is_some()
             || self.inquiry.is_some()
+            || self.attribution.is_busy()
             || self.seeks_help()
             || self.waits_for_other()
             || self.has_incident_work()
@@ -255,6 +278,17 @@ impl Lab {
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
     /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
     pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+        self.play(real_us, out_of_time);
+        // One slice is done even in a full frame, or playback at full speed would starve the reruns.
+        while self.attribution.is_busy() {
+            self.attribution.work(&self.session, ATTRIBUTION_SLICE);
+            if out_of_time() {
+                break;
+            }
+        }
+    }
+
+    fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.advance_analysis(out_of_time);
         self.work_on_incident(out_of_time);
         if self.jump.is_some() {
@@ -272,8 +306,10 @@ impl Lab {
         let from = self.session.clock();
         match &self.incident {
             Some(player) => self.pace.follow_incident(player.event_proximity(&self.session)),
+            None if auto_speed::is_verdict_due(self) => self.pace.catch_up(),
             None => self.pace.follow(auto_speed::read(self)),
         }
+        self.last_injection.iter_mut().for_each(|(_, played_us)| *played_us += real_us);
         let end = self.incident.as_ref().map(|player| player.incident.end().max(from));
         let mut target = (from + self.pace.due(real_us)).min(end.unwrap_or(Instant(u64::MAX)));
         if let Some(lesson) = self.guide.as_mut().filter(|_| !self.pace.is_by_hand()) {

@@ -124,6 +124,13 @@ impl PlaybackSpeed {
         };
     }
 
+    /// Plays in real time, unless the user set the speed.
+    pub(super) fn catch_up(&mut self) {
+        if self.auto_base.is_some() {
+            (self.chosen, self.recommended) = (REAL_TIME, RecommendedSpeed::Steady);
+        }
+    }
+
     /// Slows playback near the events of an incident and speeds it up between them, unless the user
     /// set the speed.
     pub(super) fn follow_incident(&mut self, interest: EventProximity) {

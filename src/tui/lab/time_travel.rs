@@ -10,7 +10,18 @@ const SEARCH_MAX: (Span, u32) = (Span::secs(5), 20_000);
 /// Number of steps that a jump simulates between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 2_048;
 
+/// The time that a fault needs to play out far enough to be explained, as with a failover.
+const PLAY_OUT: Span = Span::secs(1);
+
 impl Lab {
+    /// Skips ahead if the run is playing a fault that is too new to have had its effect.
+    pub(crate) fn play_out_injection(&mut self) {
+        let end = self.last_injection.map(|(at, _)| at + PLAY_OUT);
+        if let Some(end) = end.filter(|end| self.running && *end > self.session.clock()) {
+            self.go_to(end);
+        }
+    }
+
     /// Returns whether the step keys skip routine events. They do not in the views that list every
     /// event, nor in a lesson, whose text counts on single steps.
     pub(crate) fn skips_routine(&self) -> bool {

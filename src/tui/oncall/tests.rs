@@ -176,7 +176,7 @@ fn lost_health_checks_are_not_blamed_on_the_clients() {
     assert!(debrief.contains("sent by the monitor"), "{debrief}");
     press(&mut state, 'l');
     let lab = screen(&mut state, (120, 36));
-    assert!(lab.contains("sent by m1") && !lab.contains("all clients"), "{lab}");
+    assert!(lab.contains("omission, m1") && !lab.contains("all clients"), "{lab}");
 }
 
 #[test]

@@ -6,11 +6,14 @@ use ratatui::layout::Rect;
 use super::summary::RunSummary;
 use super::{RowAllocator, cluster, draw_topology, fault_error_failure_strip};
 use crate::lab::Origin;
+use crate::oracles::finding::format_count;
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use crate::tui::views::{
     clients, cluster_title, diagnostic_log, draw_pane_border, events, inspector,
     messages_in_flight, pane_layout, timeline, too_small,
 };
+use crate::tui::widgets::assessment_text;
+use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -99,8 +102,45 @@ impl View for Chain {
         if area.height > fault_error_failure_strip::HEIGHT {
             area = draw_pane_border(self, &Row::new(options.theme), options, area, buf);
         }
-        fault_error_failure_strip::draw(&RunSummary::read(run), options, area, buf, hits);
+        let (summary, mut rows) = (RunSummary::read(run), RowAllocator { remaining: area });
+        let strip = rows.top(fault_error_failure_strip::HEIGHT);
+        fault_error_failure_strip::draw_unattributed(&summary, options, strip, buf, hits);
+        let mut canvas = Canvas { buf, theme: options.theme, area };
+        let lines = notices(&summary).into_iter().chain([requests(&summary)]);
+        for (at, line) in rows.remaining.rows().zip(lines) {
+            canvas.line(at, &[(StyleRole::Muted, line)]);
+        }
     }
+}
+
+/// Says which node and whether a monitor noticed the newest fault, and how soon.
+fn notices(summary: &RunSummary<'_>) -> Option<String> {
+    let fault = summary.assessment.fault()?;
+    let notices = fault.noticed_by_node().into_iter().chain(fault.noticed_by_monitor());
+    let notices = notices.map(|noticed| {
+        let doubt = if noticed.is_ambiguous { "perhaps " } else { "" };
+        format!("{doubt}{} after {}", noticed.by, assessment_text::delay(fault, noticed))
+    });
+    let who = notices.reduce(|node, monitor| format!("{node}, {monitor}"));
+    Some(format!("{} noticed by {}", fault.fault.id, who.as_deref().unwrap_or("no other node")))
+}
+
+fn requests(summary: &RunSummary<'_>) -> String {
+    let requests = &summary.assessment.current.requests;
+    let counts = requests.counts;
+    let others = [
+        (counts.wrong_in_time, "wrong"),
+        (counts.declined, "declined"),
+        (counts.slow, "slow"),
+        (counts.failed(), assessment_text::fate(counts)),
+    ];
+    let mut parts = vec![format!("{}: {} ok", summary.period_label(), counts.ok)];
+    parts
+        .extend(others.iter().filter(|it| it.0 > 0).map(|(count, word)| format!("{count} {word}")));
+    if requests.attempt_timeouts > 0 {
+        parts.push(format_count(requests.attempt_timeouts, "attempt timeout"));
+    }
+    parts.join(", ")
 }
 
 /// Returns the view of a pane.

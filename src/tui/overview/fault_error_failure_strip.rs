@@ -1,5 +1,5 @@
-//! The overview's fault → error → failure strip: three columns, each with a name and a line of
-//! detail.
+//! The fault → error → failure strip of lessons and the details view: three columns, each with a
+//! name and a line of detail.
 //!
 //! A column's title line turns thick and coloured once that fault, error or failure has occurred.
 //! Every text comes in several lengths, and the longest that fits is shown, so nothing is
@@ -58,12 +58,38 @@ pub(super) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
+    draw_from(summary, summary.assessment.suspect(), options, area, buf, hits);
+}
+
+/// Draws the strip of a run that the user has changed. Its arrows read as causes, so of several
+/// faults it names one only if a rerun has confirmed that one alone.
+pub(super) fn draw_unattributed(
+    summary: &RunSummary<'_>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let faults = &summary.assessment.faults;
+    let is_only =
+        |it: &&AssessedFault| faults.len() == 1 || summary.blames.keys().eq([&it.fault.id]);
+    draw_from(summary, faults.last().filter(is_only), options, area, buf, hits);
+}
+
+fn draw_from(
+    summary: &RunSummary<'_>,
+    shown: Option<&AssessedFault>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
     if area.width < COLUMNS_MIN {
-        return draw_rows(summary, options, area, buf);
+        return draw_rows(summary, shown, options, area, buf);
     }
     let step = area.width.div_ceil(3);
     let run = &summary.assessment;
-    let shown = run.suspect();
+
     let failure = if run.cluster.has_clients { "FAILURE for clients" } else { "FAILURE" };
     let id = shown.map(|shown_fault| format!(" {}", shown_fault.fault.id));
     let columns = [
@@ -94,10 +120,16 @@ pub(super) fn draw(
     }
 }
 
-fn draw_rows(summary: &RunSummary<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_rows(
+    summary: &RunSummary<'_>,
+    shown: Option<&AssessedFault>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let width = area.width.saturating_sub(LABEL_WIDTH);
     let rows = [
-        ("FAULT", StyleRole::Active, fault_column(summary, summary.assessment.suspect(), width)),
+        ("FAULT", StyleRole::Active, fault_column(summary, shown, width)),
         ("ERROR", StyleRole::Error, error_column(summary)),
         ("FAILURE", StyleRole::Failure, failure_column(summary)),
     ];
@@ -120,6 +152,16 @@ fn draw_rows(summary: &RunSummary<'_>, options: &ViewOptions<'_>, area: Rect, bu
 fn fault_column(summary: &RunSummary<'_>, shown: Option<&AssessedFault>, width: u16) -> Column {
     let session = summary.moment.session;
     let Some(shown_fault) = shown else {
+        if let count @ 1.. = summary.assessment.faults.len() {
+            let causes: Vec<_> = summary.blames.keys().map(ToString::to_string).collect();
+            let confirmed =
+                (!causes.is_empty()).then(|| format!("confirmed: {}", causes.join(", ")));
+            return Column::new(
+                true,
+                &[&format_count(count, "fault")],
+                &[&confirmed.unwrap_or_default()],
+            );
+        }
         let next = planned(session).map(|at| format!("first one at {}", summary.when(at)));
         return Column::new(false, &["None injected"], &[&next.unwrap_or_default()]);
     };

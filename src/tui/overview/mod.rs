@@ -1,24 +1,25 @@
 //! The overview of a run, which is the lab's initial screen.
 //!
-//! From top to bottom: a header, the `headline`, the `cluster` (or `service_graph`) with a
-//! `sidebar`, the `latency_chart` (or `service_levels`), the `timeline`, the
-//! `fault_error_failure_strip`, and a `footer` with a suggestion, the class bar and the keys. All
+//! From top to bottom: a header, the `headline`, the `clients` beside the `cluster` (or the
+//! `service_graph`), the `lane_chart`, and a `footer` with a suggestion, the class bar and the keys. All
 //! of them draw one assessment of the run, which `RunSummary` holds.
 //!
 //! Like every view, it handles no input and never changes the run.
 
+mod client_status;
+mod clients;
 pub mod cluster;
 pub(crate) mod details;
 pub(crate) mod fault_error_failure_strip;
 pub mod footer;
 pub mod headline;
+mod lane_chart;
 mod latency_chart;
 pub(crate) mod lesson_figure;
 pub mod observer_view;
 pub(crate) mod service_graph;
 mod service_levels;
 pub mod side_by_side;
-mod sidebar;
 pub mod summary;
 pub mod talk_slides;
 #[cfg(test)]
@@ -44,7 +45,6 @@ use super::widgets::theme::StyleRole;
 pub use crate::compat::modules::tui_overview::*;
 use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Incident};
-use crate::oracles::finding::format_count;
 use crate::sim::{Address, EventId};
 use crate::tui::views::cluster_title;
 use crate::tui::widgets::paragraphs::wrapped;
@@ -62,9 +62,6 @@ const HUGE_MIN_SIZE: (u16, u16) = (150, 44);
 const CLASS_BAR_MIN_ROWS: u16 = 14;
 /// Minimum screen height at which blank rows are inserted between the sections of the overview.
 const SPACED_MIN_HEIGHT: u16 = 32;
-/// Minimum combined height of the cluster diagram and the latency chart for the chart to get the
-/// full screen width. Below this height, the chart moves into the sidebar.
-const WIDE_CHART_MIN_HEIGHT: u16 = 20;
 
 /// The diagram that the overview shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -124,41 +121,47 @@ pub fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let area = area.intersection(buf.area);
+    draw_summary(&RunSummary::read(run), options, controls, area, buf, hits);
+}
+
+/// Draws the overview of a run that is already summarised.
+pub(crate) fn draw_summary(
+    summary: &RunSummary<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let (run, area) = (summary.moment, area.intersection(buf.area));
     buf.set_style(area, options.ink(StyleRole::Text));
-    let summary = RunSummary::read(run);
-    let verdict = Headline::read(&summary);
-    let size = headline_size(area);
+    let (verdict, size) = (Headline::read(summary), headline_size(area));
     // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let gap = u16::from(area.height >= SPACED_MIN_HEIGHT);
+    let (gap, is_slide) = (u16::from(area.height >= SPACED_MIN_HEIGHT), controls.card.is_some());
     let mut rows = RowAllocator { remaining: area };
-    draw_header(&summary, options, controls, rows.top(1), buf);
-    // Hide the headline while a lesson question is unanswered, because it could give away the
-    // answer.
-    if !options.asks {
-        draw_headline(&verdict, size, options, rows.top(size.rows()), buf);
+    draw_header(summary, options, controls, rows.top(1), buf);
+    match size {
+        // The headline could give away the answer to a lesson's question.
+        _ if options.asks => {}
+        Size::Small if !is_slide => draw_plain_headline(&verdict, options, rows.top(2), buf),
+        _ => draw_headline(&verdict, size, options, rows.top(size.rows()), buf),
     }
     if let Some(card) = &controls.card {
         talk_slides::caption::draw(card, options, &mut rows, buf);
     }
     rows.top(u16::from(size != Size::Small));
-    draw_footer(&summary, options, controls, gap == 0, &mut rows, buf);
-    rows.bottom(gap);
+    draw_footer(summary, options, controls, &mut rows, buf);
     let levels =
         summary.assessment.levels.as_ref().filter(|_| controls.picture == Picture::ServiceLevels);
-    // Draw the fault → error → failure strip, unless a question is open or the service level table
-    // needs the strip's rows on a short screen.
-    if !options.asks && (levels.is_none() || gap > 0) {
-        let at = rows.bottom(fault_error_failure_strip::HEIGHT);
-        fault_error_failure_strip::draw(&summary, options, at, buf, hits);
-        let has_timeline = controls.card.is_none() && controls.picture == Picture::Cluster;
-        // A short screen shows the sentence in the footer. A short service graph needs every row.
-        let at = rows.bottom(gap);
-        if has_timeline && (gap > 0 || summary.flow.is_none()) {
-            timeline::draw_sentence(run, options, at, buf);
-            timeline::draw(run, options, rows.bottom(1), buf, hits);
-        }
+    // The service levels have a time axis of their own.
+    if !options.asks && levels.is_none() {
+        let is_tight = is_slide
+            || controls.picture != Picture::Cluster
+            || summary.flow.is_some() && size != Size::Huge;
+        let height = if is_tight { lane_chart::HEIGHT_MIN + gap } else { lane_chart::height(area) };
+        lane_chart::draw(summary, run.session, options, rows.bottom(height), buf, hits);
+        rows.bottom(u16::from(!is_tight));
     }
     if let Picture::SpaceTime(opened) = controls.picture {
         hits.push(Hit { area: rows.remaining, pane: Pane::Grid, target: Selection::Nothing });
@@ -166,47 +169,62 @@ pub fn draw(
     } else if let Some(levels) = levels {
         service_levels::draw(levels, run.session.scenario().until, options, rows.remaining, buf);
     } else if summary.flow.is_some() {
-        draw_services_body(&summary, options, controls, rows.remaining, buf, hits);
+        draw_services_body(summary, options, controls, rows.remaining, buf, hits);
     } else {
-        draw_body(&summary, options, controls, rows.remaining, buf, hits);
+        draw_body(summary, options, controls, rows.remaining, buf, hits);
     }
     options.theme.finish(buf.area, buf);
 }
 
-/// Draws the footer: a status message or suggested next action, the failure class bar and the key
-/// hints. If the screen `is_short`, the sentence about a selected event replaces the suggestion.
+/// Draws the footer: the keys, and above them a status message, the selected event or a suggestion.
 fn draw_footer(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
-    is_short: bool,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) {
-    let width = usize::from(rows.remaining.width);
-    // If the status message needs two rows, omit the row of key hints to make room, so that the
-    // rest of the screen does not move.
-    let is_long =
-        controls.said.as_ref().is_some_and(|said| options.theme.tell(said).width() > width);
-    if !is_long {
+    draw_keys(summary.moment.faults, options, controls, rows, buf);
+    if controls.card.is_some() && controls.said.is_none() {
+        return;
+    }
+    // The upper row is empty unless a message needs it, so that the rest never moves.
+    let both = rows.bottom(2);
+    let is_long = |said: &String| options.theme.tell(said).width() > both.width.into();
+    let height = if controls.said.as_ref().is_some_and(is_long) { 2 } else { 1 };
+    let at = RowAllocator { remaining: both }.bottom(height);
+    if options.event.is_some() && controls.picture == Picture::Cluster && controls.said.is_none() {
+        return timeline::draw_sentence(summary.moment, options, at, buf);
+    }
+    let next = footer::next_step_hint::read(summary, &controls.aim, &|it| controls.keymap.key(it));
+    draw_prompt(controls.said.as_deref(), &next, options, at, buf);
+}
+
+/// Draws the class bar and the key hints. If the bar wraps, the main hints share its second row.
+fn draw_keys(
+    faults: &[(Fault, FaultStatus)],
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    rows: &mut RowAllocator,
+    buf: &mut Buffer,
+) {
+    let (keymap, area) = (controls.keymap, rows.remaining);
+    let named = |actions: &[Action]| -> Vec<(String, String)> {
+        let is_wanted = |key: &String| actions.iter().any(|action| keymap.key(*action) == *key);
+        controls.keys.iter().filter(|(key, _)| is_wanted(key)).cloned().collect()
+    };
+    let keys = named(&[Action::Heal, Action::Run, Action::Why, Action::Help]);
+    // Only the hint about the target may precede them. Any other is a way out of this screen.
+    let is_plain = controls.keys.iter().take(2).any(|hint| keys.contains(hint));
+    let used = footer::failure_class_keys::wrapped_width(keymap, area.width);
+    if let Some(used) = used.filter(|_| is_plain && controls.card.is_none()) {
+        let x = area.x + used + 4;
+        let at = Rect::new(x, area.bottom().saturating_sub(1), area.right().saturating_sub(x), 1);
+        draw_key_hints(&Controls { keys, ..controls.clone() }, options, at, buf);
+    } else {
         draw_key_hints(controls, options, rows.bottom(1), buf);
     }
-    draw_class_bar(summary.moment.faults, options, controls, rows, buf);
-    let is_stepping = options.event.is_some() && controls.picture == Picture::Cluster;
-    if is_short && is_stepping && controls.card.is_none() && controls.said.is_none() {
-        timeline::draw_sentence(summary.moment, options, rows.bottom(1), buf);
-    } else if controls.card.is_none() || controls.said.is_some() {
-        let next = footer::next_step_hint::read(summary, &controls.aim, &|action| {
-            controls.keymap.key(action)
-        });
-        draw_prompt(
-            controls.said.as_deref(),
-            &next,
-            options,
-            rows.bottom(1 + u16::from(is_long)),
-            buf,
-        );
-    }
+    draw_class_bar(faults, options, controls, rows, buf);
 }
 
 /// Draws the bar of failure classes and their keys, unless a talk or a lesson question is handling
@@ -228,7 +246,7 @@ fn draw_class_bar(
     }
 }
 
-/// Draws the main area of the overview: the cluster diagram, the sidebar and the latency chart.
+/// Draws the main area of the overview: the clients and the cluster.
 fn draw_body(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -237,40 +255,13 @@ fn draw_body(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let (run, mut rows) = (summary.moment, RowAllocator { remaining: area });
-    let has_chart = run.scene.clients > 0;
-    let is_chart_wide = has_chart && area.height >= WIDE_CHART_MIN_HEIGHT;
-    if is_chart_wide {
-        let height = (area.height * 3 / 10).min(14);
-        latency_chart::draw(summary, options, rows.bottom(height), buf);
-    }
-    let has_boxes = |panel: u16| {
-        let width = area.width.saturating_sub(panel + 2);
-        cluster::has_boxes(summary, Rect { width, ..rows.remaining })
-    };
-    let panel = match area.width {
-        148.. => Some(42),
-        116.. => Some(31),
-
-        96.. => Some(26),
-        _ if !has_boxes(20) => Some(24),
-        _ if is_chart_wide => None,
-        _ => Some(20),
-    };
-    if let Some(width) = panel {
-        let legend = !has_boxes(width);
-        let contents = sidebar::Contents { chart: has_chart && !is_chart_wide, legend };
-        let at = Rect { x: area.right() - width, width, ..rows.remaining };
-        sidebar::draw(summary, options, contents, at, buf, hits);
-        rows.remaining.width -= width + 2;
-    } else {
-        sidebar::client_status::draw_row(summary, options, rows.bottom(1), buf, hits);
-    }
-    draw_topology(summary, options, controls.target_node(), rows.remaining, buf, hits);
+    hits.push(Hit { area, pane: Pane::Grid, target: Selection::Nothing });
+    let taken = clients::draw(summary, options, area, buf, hits);
+    let area = Rect { x: area.x + taken, width: area.width - taken, ..area };
+    cluster::draw_alone(summary, options, controls, area, buf, hits);
 }
 
-/// Draws the main area for a service graph scenario. The graph has priority; the service level
-/// table and the sidebar appear only if there is space left.
+/// Draws the main area for a service graph: the graph, and one row of service levels.
 fn draw_services_body(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -279,31 +270,8 @@ fn draw_services_body(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let levels = summary.assessment.levels.as_ref().filter(|_| !options.asks);
-    let panel = levels.map_or(1, |levels| service_levels::height(levels, area.width) + 1);
-    let side = if area.width >= 148 { 42 } else { 31 };
-    // Candidate layouts, best first. Each is (rows reserved for the service levels below the graph,
-    // sidebar width, minimum height of a service's box).
-    let choices = [(panel, side, 5), (panel, 0, 4), (1, side, 5)];
-    let graph = |(below, side, _): (u16, u16, u16)| Rect {
-        width: area.width.saturating_sub(if side > 0 { side + 2 } else { 0 }),
-        height: area.height.saturating_sub(below),
-        ..area
-    };
-    // When testing whether the graph fits beside a sidebar, subtract the sidebar's width twice. A
-    // sidebar is then shown only if the graph has spare room for its edge labels.
-    let areas = choices.map(|choice| {
-        let at = graph(choice);
-        (Rect { width: at.width.saturating_sub(choice.1), ..at }, choice.2)
-    });
-    let choice =
-        service_graph::first_fitting_area(summary, &areas).map_or((1, 0, 0), |it| choices[it]);
-    let (at, mut rows) = (graph(choice), RowAllocator { remaining: area });
-    match levels {
-        Some(levels) if choice.0 > 1 => {
-            let until = summary.moment.session.scenario().until;
-            service_levels::draw(levels, until, options, rows.bottom(choice.0 - 1), buf);
-        }
+    let mut rows = RowAllocator { remaining: area };
+    match summary.assessment.levels.as_ref().filter(|_| !options.asks) {
         Some(levels) => {
             let key = controls.card.is_none().then(|| controls.keymap.key(Action::ServiceLevels));
             service_levels::draw_summary(
@@ -314,14 +282,9 @@ fn draw_services_body(
                 buf,
             );
         }
-        None => sidebar::client_status::draw_row(summary, options, rows.bottom(1), buf, hits),
+        None => client_status::draw_row(summary, options, rows.bottom(1), buf, hits),
     }
-    if choice.1 > 0 {
-        let contents = sidebar::Contents { chart: false, legend: false };
-        let at = Rect { x: area.right() - side, width: side, ..at };
-        sidebar::draw(summary, options, contents, at, buf, hits);
-    }
-    draw_topology(summary, options, controls.target_node(), at, buf, hits);
+    draw_topology(summary, options, controls.target_node(), rows.remaining, buf, hits);
 }
 
 /// Returns the largest block letter size for the headline that a screen of this size allows.
@@ -384,19 +347,8 @@ fn subtitle(summary: &RunSummary<'_>, picture: Picture) -> Vec<String> {
             .map(String::from)
             .into();
     }
-    let (session, voting) = (summary.moment.session, summary.assessment.cluster.voting.as_ref());
-    let Some(voting) = voting.filter(|voting| voting.spare() > 0) else { return Vec::new() };
-    let bound = session.scenario().bound();
-    let tolerates = match (bound.liars, voting.tolerated) {
-        (0, 1) => "1 crash".to_owned(),
-        (0, crashes) => format!("{crashes} crashes"),
-        (byzantine, _) => format_count(usize::from(byzantine), "Byzantine node"),
-    };
-    let quorum = format!("quorum {}", voting.needed);
-    let full = format!("{quorum}, tolerates {tolerates}");
-    let has_logs = session.facts().replicates_log && voting.voters.len() <= 9;
-    let legend = has_logs.then(|| format!("{full}   ■ committed □ not yet"));
-    legend.into_iter().chain([full, quorum]).collect()
+    let voting = summary.assessment.cluster.voting.iter().filter(|voting| voting.spare() > 0);
+    voting.map(|voting| format!("quorum {}", voting.needed)).collect()
 }
 
 fn draw_header(
@@ -418,7 +370,8 @@ fn draw_header(
         || format!("t = {}", instant(now)),
         |incident| format!("{} UTC", incident.clock(now)),
     );
-    let seed = format!("seed {}", session.seed());
+    let is_implied = session.seed() == 1 && area.width < TALL_MIN_SIZE.0;
+    let seed = if is_implied { String::new() } else { format!("seed {}", session.seed()) };
     let branch = if session.branch() == "main" { "" } else { session.branch() };
     let past = if session.in_past() { " PAST " } else { "" };
     let pieces = [
@@ -446,6 +399,22 @@ fn draw_header(
         }
         canvas.put(begin, area.y, text, style);
         end = begin.saturating_sub(3);
+    }
+}
+
+/// Draws the headline as ordinary text with one sentence, which leaves a small screen to the picture.
+fn draw_plain_headline(
+    verdict: &Headline,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
+    let mut canvas = Canvas { buf, theme: options.theme, area };
+    let x = canvas.put(area.x, area.y, &verdict.word, verdict.ink) + 2;
+    let says = [options.theme.tell(&verdict.says[0]).into_owned(), String::new()];
+    let lines = wrap_explanation(&says, area.right().saturating_sub(x).into(), area.height.into());
+    for (y, (_, line)) in (area.y..).zip(lines) {
+        canvas.put(x, y, &line, StyleRole::Text);
     }
 }
 
@@ -533,14 +502,12 @@ fn draw_prompt(
         }
         return;
     }
-    let Next { key, asks, hint } = next;
+    let Next { key, asks, .. } = next;
     let mut x = area.x;
     if !key.is_empty() {
         x = canvas.put(x, area.y, &format!(" {key} "), StyleRole::Selection) + 1;
     }
-    let x = canvas.put(x, area.y, asks, StyleRole::Title) + 1;
-    let rest = Rect { x, width: area.right().saturating_sub(x), ..area };
-    canvas.put_first_fit(rest, std::slice::from_ref(hint), StyleRole::Muted);
+    canvas.put(x, area.y, asks, StyleRole::Title);
 }
 
 /// Draws a row of key hints, omitting those that do not fit.

@@ -6,9 +6,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::client_status;
 use super::footer::next_step_hint::Next;
 use super::side_by_side::{Lane, put_fitting};
-use super::sidebar::client_status;
 use super::summary::RunSummary;
 use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt};
 #[doc(hidden)]

@@ -6,15 +6,14 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::client_status;
 use super::footer::next_step_hint;
 use super::headline::Headline;
-use super::latency_chart::Axes;
-use super::sidebar::client_status;
 use super::summary::RunSummary;
 use super::talk_slides::{Page, caption};
 use super::{
     Controls, Picture, RowAllocator, cluster, draw_header, draw_headline, draw_key_hints,
-    draw_prompt, draw_topology, fault_error_failure_strip, latency_chart, wrap_explanation,
+    draw_prompt, draw_topology, wrap_explanation,
 };
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::lab::{ComparisonRun, Incident, Session};
@@ -40,8 +39,8 @@ const CATCH_UP_LAG: Span = Span::secs(1);
 const BLOCK_LETTERS_MIN_HEIGHT: u16 = 11;
 /// Minimum height at which a single run gets a client status row.
 const CLIENT_ROW_MIN_HEIGHT: u16 = 8;
-/// The time that the latency charts cover.
-const CHART_PERIOD: Span = Span::secs(5);
+/// Minimum height at which a single run gets its lanes.
+const LANES_MIN_HEIGHT: u16 = 24;
 /// Minimum height of a run's column for a headline in block letters.
 const COLUMN_LETTERS_MIN: u16 = 15;
 /// Rows per run in the compact layout, which has no diagrams.
@@ -108,38 +107,29 @@ pub fn draw(
     let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
     draw_prompt(Some(notice), &next_step_hint::Next::default(), options, rows.bottom(2), buf);
     let is_side_by_side = area.width / lanes.len() as u16 >= RUN_WIDTH_MIN;
-    if is_side_by_side && controls.picture == Picture::Cluster && first.flow.is_none() {
-        draw_measures(&summaries, options, &mut rows, buf);
+    if is_side_by_side && controls.picture == Picture::Cluster {
+        let height = if first.flow.is_some() {
+            super::lane_chart::HEIGHT_MIN
+        } else {
+            super::lane_chart::height(area) - 1
+        };
+        draw_lanes(&summaries, options, rows.bottom(height), buf, hits);
     }
     draw_runs(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
 }
 
-/// Draws each run's latency chart, all to one scale, and its fault, error and failure.
-fn draw_measures(
+/// Draws each run's faults, errors and failures, all on the time axis of the first run.
+fn draw_lanes(
     summaries: &[RunSummary<'_>],
     options: &ViewOptions<'_>,
-    rows: &mut RowAllocator,
+    area: Rect,
     buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
 ) {
-    let end = summaries[0].moment.scene.now.max(Instant(CHART_PERIOD.0));
-    let start = Instant(end.0 - CHART_PERIOD.0);
-    let latencies = summaries.iter().flat_map(|summary| {
-        let session = summary.moment.session;
-        let recent = session.requests().newest(session.next_record());
-        recent
-            .take_while(|it| it.at >= start)
-            .filter(|it| !it.status.is_failed())
-            .map(|it| it.latency)
-    });
-    let axes = Axes { start, end, peak: latencies.max().unwrap_or_default() };
-    let strip = rows.bottom(fault_error_failure_strip::HEIGHT);
-    let has_clients = summaries[0].moment.scene.clients > 0;
-    let chart = rows.bottom(if has_clients { (rows.remaining.height / 4).clamp(4, 10) } else { 0 });
-    let wide = (strip.width + 1) / summaries.len() as u16 - 1;
+    let pitch = (area.width + 1) / summaries.len() as u16;
     for (place, summary) in (0..).zip(summaries) {
-        let column = |at: Rect| Rect { x: at.x + place * (wide + 1), width: wide - 1, ..at };
-        latency_chart::draw_period(summary, Some(axes), options, column(chart), buf);
-        fault_error_failure_strip::draw(summary, options, column(strip), buf, &mut Vec::new());
+        let column = Rect { x: area.x + place * pitch, width: pitch - 2, ..area };
+        super::lane_chart::draw(summary, summaries[0].moment.session, options, column, buf, hits);
     }
 }
 
@@ -235,6 +225,10 @@ pub fn alone(
         let mut canvas = Canvas { buf, theme: options.theme, area: line };
         let x = canvas.put(line.x, line.y, &verdict.word, verdict.ink);
         put_fitting(&mut canvas, (x + 2, line.y), [&verdict.says[0]], StyleRole::Text);
+    }
+    if area.height >= LANES_MIN_HEIGHT && !options.asks {
+        let at = rows.bottom(super::lane_chart::HEIGHT_MIN + 1);
+        super::lane_chart::draw(&summary, run.session, options, at, buf, hits);
     }
     if area.height >= CLIENT_ROW_MIN_HEIGHT {
         client_status::draw_row(&summary, options, rows.bottom(1), buf, hits);

@@ -13,6 +13,7 @@ pub mod inspector;
 pub(super) mod messages_in_flight;
 pub mod pane_layout;
 pub mod sequence_diagram;
+pub(crate) mod time_axis;
 pub mod timeline;
 pub mod view_inputs;
 

@@ -17,6 +17,8 @@ const TWO_COLUMN_HEIGHT: u16 = 30;
 
 /// The height of the fault, error and failure strip, with its border.
 const STRIP_ROWS: u16 = 4;
+/// The rows below the strip that say who noticed the fault, and count the requests.
+const FIGURE_ROWS: u16 = 2;
 
 /// Returns whether an area is below the minimum usable size.
 pub fn too_small(area: Rect) -> bool {
@@ -78,7 +80,7 @@ fn two_column_layout(body: Rect) -> Vec<(Pane, Rect)> {
     let (rest, timeline) = split_bottom(body, 2);
     let (left, right) = split_left(rest, body.width * 3 / 5);
     let (left, clients) = split_bottom(left, (rest.height / 6).clamp(5, 9));
-    let (grid, chain) = split_bottom(left, STRIP_ROWS);
+    let (grid, chain) = split_bottom(left, STRIP_ROWS + FIGURE_ROWS);
     let (right, log) = split_bottom(right, (rest.height / 8).clamp(4, 8));
     let (inspector, events) = split_bottom(right, right.height / 2);
     vec![

@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::MILESTONES_READ_MAX;
+use super::time_axis::Axis;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use crate::lab::text::narration::narrate;
 use crate::lab::trace_queries::key_events;
@@ -24,51 +25,10 @@ const LABEL_WIDTH: u16 = 7;
 const LEGEND: &str = "▲ fault or heal  ✖ failure  ● now";
 /// The width from which the timeline has room for its legend.
 const LEGEND_MIN: u16 = 110;
-/// The shortest period that the axis shows.
-const AXIS_SPAN_MIN: Span = Span::secs(10);
-/// The longest period that the axis shows. Longer runs scroll.
-const AXIS_SPAN_MAX: Span = Span::secs(60);
 
 /// The pane that shows the timeline.
 #[derive(Debug)]
 pub struct Timeline;
-
-/// The period of simulated time shown, and its width in columns.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Axis {
-    from: Instant,
-    duration: Span,
-    width: u16,
-}
-
-impl Axis {
-    /// Chooses the time range to show: the whole run if it fits, or else a window around the
-    /// playback position.
-    fn for_session(session: &Session, width: u16) -> Axis {
-        let clock = session.clock();
-        let end = session.frontier().at.max(clock);
-        // Round the end of the axis up to a multiple of five seconds, so that the event markers do
-        // not shift on every frame.
-        let whole = Span::secs(end.0 / 5_000_000 * 5 + 5);
-        let duration = whole.clamp(AXIS_SPAN_MIN, AXIS_SPAN_MAX);
-        let last = Instant(whole.0.saturating_sub(duration.0));
-        let step = duration.0 / 4;
-        let around = clock.0.saturating_sub(duration.0 * 3 / 4).div_ceil(step) * step;
-        Axis { from: last.min(Instant(around)), duration, width }
-    }
-
-    /// Returns the zero-based column of an instant, or `None` if it is outside the axis.
-    fn column(self, at: Instant) -> Option<u16> {
-        let past = at.0.checked_sub(self.from.0)?;
-        let column = past.saturating_mul(u64::from(self.width)) / self.duration.0.max(1);
-        (column < u64::from(self.width)).then_some(column as u16)
-    }
-
-    /// Returns the instant at which a column begins.
-    fn instant(self, column: u16) -> Instant {
-        self.from + Span(self.duration.0 * u64::from(column) / u64::from(self.width.max(1)))
-    }
-}
 
 /// Returns the instant at a terminal column of a timeline drawn in `area`, clamped to the furthest
 /// time simulated.
@@ -161,19 +121,4 @@ pub(crate) fn draw_sentence(
     let x = canvas.put(area.x, area.y, &instant(record.at), StyleRole::Accent) + 2;
     let rest = Rect { x, width: area.right().saturating_sub(x), ..area };
     canvas.put_first_fit(rest, &narrate(session, record), StyleRole::Text);
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn column_and_instant_round_trip() {
-        let axis = Axis { from: Instant(5_000_000), duration: Span::secs(10), width: 80 };
-        for column in 0..80 {
-            assert_eq!(axis.column(axis.instant(column)), Some(column));
-        }
-        assert_eq!(axis.column(Instant(4_999_999)), None);
-        assert_eq!(axis.column(Instant(15_000_000)), None);
-    }
 }

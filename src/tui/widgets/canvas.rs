@@ -23,7 +23,7 @@ pub enum BorderStyle {
 
 impl BorderStyle {
     /// Returns the corners clockwise from the top left, then the horizontal and vertical lines.
-    const fn glyphs(self) -> [char; 6] {
+    pub(crate) const fn glyphs(self) -> [char; 6] {
         match self {
             BorderStyle::Round => ['╭', '╮', '╯', '╰', '─', '│'],
             BorderStyle::Plain => ['┌', '┐', '┘', '└', '─', '│'],

@@ -33,7 +33,7 @@ fn home(at: (u16, u16)) -> Pty {
 fn lab(at: (u16, u16)) -> Pty {
     let mut pty = home(at);
     pty.send("\r");
-    pty.wait_text("is the leader, with");
+    pty.wait_text("n1 leader");
     pty
 }
 
@@ -44,10 +44,10 @@ fn first_steps_match_the_home_screen_instructions() {
     assert!(pty.is_on_alternate_screen());
     pty.wait_text("Crash the leader.");
     pty.send("1");
-    pty.wait_text("Crash-stop");
+    pty.wait_text("F1 crash-stop");
     // Wait until the screen reports that the crash was detected. No key is needed, because the
     // simulation keeps running.
-    pty.wait_text(" after ");
+    pty.wait_text("new leader");
     pty.send(",");
     pty.wait_text("PAST");
     pty.settle();
@@ -79,11 +79,11 @@ fn fault_class_with_variants_prompts_for_one() {
     pty.send("8");
     pty.wait_text("or a letter");
     pty.send("8");
-    pty.wait_text("Complete partition");
+    pty.wait_text("partition, n1");
     pty.send("5");
     pty.wait_text("or a letter");
     pty.send("5");
-    pty.wait_text("Gray: flaky node");
+    pty.wait_text("F2 gray");
     pty.send("00");
     pty.wait_text("faults are healed");
     pty.send("\x03");
@@ -145,10 +145,10 @@ fn mouse_selects_and_capture_is_released_on_exit() {
         pty.send(&format!("\x1b[<0;{column};{row}M\x1b[<0;{column};{row}m"));
     };
     click(&mut pty, "► Lab");
-    pty.wait_text("is the leader, with");
+    pty.wait_text("n1 leader");
     pty.send(" ");
     pty.wait_text("paused");
-    click(&mut pty, "n3");
+    click(&mut pty, "n3 follower");
     // Open the fault menu. Its target must be n3, which was just clicked, and not the default
     // target, the leader.
     pty.send("8");
@@ -193,7 +193,7 @@ fn ctrl_z_suspends_and_fg_resumes() {
     pty.send(&format!("{PROGRAM}\n"));
     pty.wait_text("LESSONS");
     pty.send("\r");
-    pty.wait_text("is the leader, with");
+    pty.wait_text("n1 leader");
     for key in ["\x1a", ":\x1a"] {
         pty.send(key);
         pty.wait_text("Stopped");
@@ -202,7 +202,7 @@ fn ctrl_z_suspends_and_fg_resumes() {
         pty.assert_screen_restored();
         pty.send("clear; fg\n");
         pty.wait("the lab again", |screen| {
-            screen.alternate_screen() && screen.contents().contains("seed 1")
+            screen.alternate_screen() && screen.contents().contains("Raft, 5 nodes")
         });
     }
     pty.wait_text(" Search ");
@@ -236,7 +236,7 @@ fn invalid_keymap_only_causes_a_warning() {
     pty.wait_text("keys.ron:2:3: `rum` is not an action");
     pty.wait_text("did you mean `run`?");
     pty.send("\r");
-    pty.wait_text("is the leader, with");
+    pty.wait_text("n1 leader");
     pty.send("\x12");
     pty.wait_text("paused");
     pty.send("q");
@@ -308,7 +308,7 @@ fn azerty_digit_row_selects_fault_classes() {
     pty.send("é");
     pty.wait_text("or a letter");
     pty.send("é");
-    pty.wait_text("n1 crashed");
+    pty.wait_text("n1 CRASHED");
     pty.send("\x03");
     assert_eq!(pty.exit_code(), 0);
 }
@@ -334,7 +334,7 @@ fn a_closed_window_ends_the_program_with_and_without_a_signal() {
         let mut command = Pty::command(PROGRAM, &["lab", "raft"], &[]);
         command.set_controlling_tty(sends_signal);
         let mut pty = Pty::run(command, (80, 24));
-        pty.wait_text("is the leader, with");
+        pty.wait_text("n1 leader");
         pty.close();
         assert_eq!(pty.exit_code(), 129, "with a signal: {sends_signal}");
     }
@@ -347,7 +347,7 @@ fn screen_is_redrawn_after_an_external_sigstop() {
     pty.wait_text("PROMPT>");
     let file = file.to_str().unwrap();
     pty.send(&format!("sh -c 'echo $$ >{file}; exec {PROGRAM} lab raft'\n"));
-    pty.wait_text("is the leader, with");
+    pty.wait_text("n1 leader");
     pty.send(" ");
     pty.wait_text("paused");
     let id = std::fs::read_to_string(file).unwrap();

@@ -19,7 +19,7 @@ const CLASSES: &str =
 /// - `lives`: it stays safe and makes progress, but requests may suffer.
 /// - `safe`: it stays safe, and nothing is claimed about progress.
 /// - `blocks`: it stays safe, and makes no progress or never detects the fault.
-/// - `unsafe`: a safety or accuracy property can be violated.
+/// - `unsafe`: a safety property can be violated.
 /// - `-`: the sources do not say.
 const ONE_FAULT: &[(&str, &str, &str)] = &[
     (
@@ -48,9 +48,9 @@ const ONE_FAULT: &[(&str, &str, &str)] = &[
     ),
     (
         "generals",
-        "masks masks masks masks masks masks masks masks unsafe",
+        "blocks lives lives lives lives masks blocks lives unsafe",
         "Lamport, Shostak and Pease 1982: m of 3m + 1 generals may fail in any way, but messages \
-         between the loyal ones must arrive within a known time",
+         between the loyal ones must arrive within a known time. Only the commander gives orders",
     ),
     (
         "two-phase-commit",
@@ -71,13 +71,13 @@ const ONE_FAULT: &[(&str, &str, &str)] = &[
     ),
     (
         "swim",
-        "masks masks masks unsafe blocks unsafe masks unsafe -",
+        "masks masks masks lives blocks lives masks lives -",
         "Das, Gupta and Motivala 2002: a member that is silent for the suspicion timeout is \
-         declared dead. Huang et al. 2017: pings miss a gray failure",
+         declared dead, and accuracy is only probabilistic. Huang et al. 2017: pings miss a gray failure",
     ),
     (
         "phi-accrual",
-        "masks masks lives unsafe blocks blocks masks unsafe -",
+        "masks masks lives lives blocks blocks masks lives -",
         "Hayashibara et al. 2004: suspicion grows with silence, whatever its cause. Huang et al. \
          2017: heartbeats miss a gray failure",
     ),
@@ -87,7 +87,7 @@ const ONE_FAULT: &[(&str, &str, &str)] = &[
 const BEYOND_BOUND: &[(&str, &str, &str)] = &[
     (
         "raft multi-paxos paxos primary-backup quorum-store pbft tendermint hotstuff",
-        "blocks lives safe lives - unsafe blocks blocks -",
+        "blocks lives blocks lives - unsafe blocks blocks -",
         "Dwork, Lynch and Stockmeyer 1988: without a quorum, progress stops until one returns, but \
          only Byzantine nodes can violate safety",
     ),
@@ -101,14 +101,15 @@ const BEYOND_BOUND: &[(&str, &str, &str)] = &[
 
 /// The cells that differ from the expectation, as (protocol, class, verdict, reason).
 const DIFFERENCES: &[(&str, &str, &str, &str)] = &[
+    ("raft", "omission", "degraded", LOST_RESPONSES),
+    ("multi-paxos", "omission", "degraded", LOST_RESPONSES),
+    ("primary-backup", "omission", "degraded", LOST_RESPONSES),
     ("swim", "gray", "not_applicable", NO_CLAIM),
     ("phi-accrual", "gray", "not_applicable", NO_CLAIM),
     ("phi-accrual", "byzantine", "not_applicable", NO_CLAIM),
-    ("phi-accrual", "timing", "degraded", WITHDRAWN),
-    ("phi-accrual", "partition", "degraded", WITHDRAWN),
 ];
+const LOST_RESPONSES: &str = "the leader also drops responses, so a few requests need many retries";
 const NO_CLAIM: &str = "the fault goes undetected, but a crash detector does not claim to see it";
-const WITHDRAWN: &str = "a suspicion is withdrawn at the next heartbeat, so no harm is permanent";
 
 fn stored() -> Vec<Value> {
     json(&["matrix", "--tolerance", "--json"])["cells"].as_array().expect("a list").clone()
@@ -143,6 +144,7 @@ fn the_table_agrees_with_the_literature() {
                     let verdict = cell(&cells, strength, protocol, class)["verdict"].as_str();
                     let verdict = verdict.expect("a word");
                     let listed = DIFFERENCES.iter().find(|it| (it.0, it.1) == (protocol, class));
+                    let listed = listed.filter(|_| strength == "one_fault");
                     let place = format!("{protocol}, {class}, {strength}: {verdict}");
                     match listed {
                         Some((.., word, why)) if *word != verdict || agrees(expected, verdict) => {
@@ -187,7 +189,9 @@ fn a_coordinator_crash_blocks_2pc_and_only_fails_new_transactions_in_3pc() {
     };
     assert!(measured("two-phase-commit").contains("still in doubt"));
     let text = measured("three-phase-commit");
-    assert!(text.contains("open transactions finished, but no new one committed"), "{text}");
+    assert!(text.contains("no new transaction committed") && !text.contains("in doubt"), "{text}");
+    let is_read_only = |name| cell(&cells, "one_fault", name, "crash-stop")["read_only"] == true;
+    assert!(is_read_only("three-phase-commit") && !is_read_only("two-phase-commit"));
 }
 
 #[test]

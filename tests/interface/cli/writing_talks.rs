@@ -117,8 +117,8 @@ fn variants_play_side_by_side_and_hide_their_headlines_at_a_question() {
     let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
     assert!(give(&talk, KeyTiming::Patient(33_000), |_, _| {}) == shown);
     let [asking, result] = [shown[1].text(), shown[2].text()];
-    assert!(asking.contains("│unharmed") && !asking.contains("instances running"), "{asking}");
-    assert!(result.contains("│unharmed") && result.contains("instances running"), "{result}");
+    assert!(asking.contains("│unharmed") && !asking.contains("No request has failed"), "{asking}");
+    assert!(result.contains("│unharmed") && result.contains("No request has failed"), "{result}");
     let found = surprises(&talk, &shown);
     let expected = "b: the headline of `unharmed` is HEALTHY; the talk expects OUTAGE";
     assert!(found.iter().any(|it| it == expected), "{found:?}");

@@ -95,12 +95,12 @@ fn local_view_shows_silence_instead_of_a_crash() {
     let now = lab.session.clock();
     lab.session.advance_to(Instant(now.0 + 100_000), u64::MAX);
     lab.refresh();
-    assert!(text(&mut state, 160, 48).contains("crashed"), "{}", text(&mut state, 160, 48));
+    assert!(text(&mut state, 160, 48).contains("CRASHED"), "{}", text(&mut state, 160, 48));
     press(&mut state, KeyCode::Char('o'));
     press(&mut state, KeyCode::Char('o'));
     let seen = text(&mut state, 160, 48);
     assert!(seen.contains("as c1 sees it") && seen.contains("last message"), "{seen}");
-    assert!(!seen.contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
+    assert!(!seen.to_lowercase().contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
     let words = received_messages::last_words(&state.lab.expect("it is open").session, &[other]);
     assert!(words[&leader].at.since(now) < Span::millis(10), "{words:?}");

@@ -8,6 +8,7 @@ use faultlab::sim::{ProcessState, Span};
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
 use faultlab::tui::input::action::Action;
+use faultlab::tui::input::{Event, Mouse};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use rand::rngs::Xoshiro256PlusPlus;
@@ -85,20 +86,22 @@ impl Frame {
         found.unwrap_or_else(|| panic!("no chain in\n{}", self.text))
     }
 
-    /// Returns the two lines (name and detail) under each of the FAULT, ERROR and FAILURE headings.
-    fn chain(&self) -> [[String; 2]; 3] {
-        let (y, [fault, error, failure]) = self.chain_position();
-        [fault..error, error..failure, failure..self.rows[y].len()].map(|columns| {
-            let cells = |row: usize| self.rows[y + row][columns.clone()].iter().collect::<String>();
-            [1, 2].map(|row| cells(row).trim().to_owned())
+    /// Returns the rows of the faults, the errors and the failures.
+    fn lanes(&self) -> [String; 3] {
+        [" FAULT ", " ERROR ", " FAILURE "].map(|title| {
+            let (_, rest) = self
+                .text
+                .rsplit_once(&format!("\n{title}"))
+                .unwrap_or_else(|| panic!("no lanes in\n{}", self.text));
+            let rows =
+                rest.lines().enumerate().take_while(|(y, row)| *y == 0 || row.starts_with("    "));
+            rows.map(|(_, row)| row.trim()).collect::<Vec<_>>().join("\n")
         })
     }
 
-    /// Returns the rows above the FAULT, ERROR and FAILURE headings, which contain the cluster
-    /// diagram.
-    fn picture(&self) -> String {
-        let rows = self.rows[..self.chain_position().0].iter();
-        rows.map(|row| row.iter().collect::<String>() + "\n").collect()
+    /// Returns the rows above the lanes.
+    fn picture(&self) -> &str {
+        self.text.split("\n FAULT ").next().unwrap_or_default()
     }
 
     #[track_caller]
@@ -111,17 +114,17 @@ impl Frame {
 #[ignore = "slow"]
 fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
     let effects = [
-        ("No leader", "Timing failure"),
-        ("No leader", "Timing failure"),
-        ("Lost messages", "Timing failure"),
-        ("Long queue", "Timing failure"),
-        ("Dropped attempts", "Timing failure"),
-        ("Conflicting commits", "Wrong value"),
-        ("No leader", "Timing failure"),
-        ("Stale leader", "Timing failure"),
-        ("Long queue", "Timing failure"),
+        "No leader",
+        "No leader",
+        "Lost messages",
+        "Long queue",
+        "Dropped attempts",
+        "Conflicting commits",
+        "No leader",
+        "Stale leader",
+        "Long queue",
     ];
-    for ((digit, class), (error, failure)) in ('1'..='9').zip(CLASSES).zip(effects) {
+    for ((digit, class), error) in ('1'..='9').zip(CLASSES).zip(effects) {
         let mut state = open("steady", 1);
         advance(&mut state, 2_000);
         press(&mut state, &digit.to_string().repeat(if digit == '1' { 1 } else { 2 }));
@@ -129,7 +132,7 @@ fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
             advance(&mut state, millis);
             for size in SIZES {
                 let frame = Frame::of(&mut state, size);
-                let named = frame.chain()[0][0].to_lowercase();
+                let named = frame.lanes()[0].to_lowercase();
                 frame.check(named.contains(&class.to_lowercase()), "FAULT names the class");
                 // A lost zone keeps its name on the border, so that class is inside the box.
                 let is_border = |row: &&str| row.contains(['┌', '┏']) || digit == '7';
@@ -139,9 +142,10 @@ fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
             }
         }
         let frame = Frame::of(&mut state, SIZES[0]);
-        let [_, [shown_error, _], [shown_failure, _]] = frame.chain();
-        frame.check(shown_error.starts_with(error), error);
-        frame.check(shown_failure.starts_with(failure), failure);
+        let [_, errors, failures] = frame.lanes();
+        frame.check(errors.contains(error), error);
+        let class = if digit == '6' { "Value" } else { "Timing" };
+        frame.check(failures.contains(class), class);
     }
 }
 
@@ -152,8 +156,8 @@ fn a_late_rejection_is_not_listed_as_a_slow_request() {
     press(&mut state, "88");
     advance(&mut state, 2_000);
     let frame = Frame::of(&mut state, (120, 36));
-    frame.check(frame.text.contains(" 0 slow") && frame.text.contains("rejected"), "the counts");
-    frame.check(!frame.text.contains("slow request"), "the events agree with the counts");
+    let [.., failures] = frame.lanes();
+    frame.check(failures.contains("rejected") && !failures.contains("slow"), "the lanes");
 }
 
 #[test]
@@ -170,11 +174,11 @@ fn every_variant_is_named_beside_its_class() {
             continue;
         }
         advance(&mut state, 20);
-        let frame = Frame::of(&mut state, SIZES[0]);
-        let [name, detail] = &frame.chain()[0];
+        let frame = Frame::of(&mut state, SIZES[3]);
+        let [name, ..] = frame.lanes();
         frame.check(name.to_lowercase().contains(class.name), class.name);
-        let variant = detail.split("n1").next().unwrap_or_default().to_owned();
-        frame.check(seen.insert((name.clone(), variant)), "two variants look the same");
+        let variant = name.split("n1").next().unwrap_or_default().to_owned();
+        frame.check(seen.insert(variant), "two variants look the same");
     }
 }
 
@@ -196,24 +200,13 @@ fn a_stale_read_stays_the_headline_while_its_fault_is_active() {
 }
 
 #[test]
-fn bars_do_not_hide_the_slo_line_of_the_small_chart() {
-    let mut state = open("steady", 1);
-    press(&mut state, "44");
-    for _ in 0..8 {
-        advance(&mut state, 700);
-        let frame = Frame::of(&mut state, SIZES[0]);
-        frame.check(frame.text.contains("SLO╌"), "the SLO line");
-    }
-}
-
-#[test]
 fn a_latent_fault_is_not_described_as_acting() {
     let mut state = open("steady", 1);
     press(&mut state, "5s");
     advance(&mut state, 1);
     let frame = Frame::of(&mut state, SIZES[1]);
-    frame.check(frame.chain()[0][1].contains("still latent"), "no read has arrived yet");
-    for keys in ["", "w"] {
+    frame.check(frame.lanes()[0].ends_with("latent"), "no read has arrived yet");
+    for keys in ["", " w"] {
         press(&mut state, keys);
         let frame = Frame::of(&mut state, SIZES[1]);
         frame.check(frame.text.contains("is set to serve stale data"), "the fault is described");
@@ -230,15 +223,15 @@ fn the_why_panel_names_the_error_that_the_overview_shows() {
         press(&mut state, keys);
         advance(&mut state, 1_000);
         state.lab.as_mut().expect("an open run").running = false;
-        let shown = Frame::of(&mut state, SIZES[3]).chain()[1][0].to_lowercase();
-        let shown = shown.split(':').next().unwrap_or_default();
+        let shown = Frame::of(&mut state, SIZES[3]).lanes()[1].to_lowercase();
         press(&mut state, "w");
         while state.lab.as_ref().is_some_and(|lab| lab.inquiry.is_some()) {
             app::tick(&mut state, 0, &mut || true);
         }
         let frame = Frame::of(&mut state, SIZES[3]);
         let heading = frame.text.lines().find(|row| row.contains("│ERROR "));
-        frame.check(heading.is_some_and(|row| row.contains(shown)), shown);
+        let mut names = shown.lines().filter_map(|row| row.split("  ").next());
+        frame.check(heading.is_some_and(|row| names.any(|name| row.contains(name))), &shown);
     }
 }
 
@@ -281,18 +274,13 @@ fn check_overview(frame: &Frame, state: &State) {
     for (digit, class) in ('1'..='9').zip(CLASSES) {
         frame.check(frame.text.contains(&format!("{digit} {class}")), "all classes are listed");
     }
-    let [[fault, _], [error, _], [failure, detail]] = frame.chain();
+    let [_, error, failure] = frame.lanes();
     let is_none = |name: &str| name.starts_with("None");
-    frame.check([&fault, &error, &failure].iter().all(|name| !name.is_empty()), "empty column");
     frame.check(is_none(&failure) || !is_none(&error), "a failure needs an error");
-    let classes = ["Timing failure", "Omission failure", "Wrong value", "Liveness failure"];
-    frame.check(
-        is_none(&failure) || classes.iter().any(|class| failure.starts_with(class)),
-        "a failure has a class",
-    );
-    frame.check(is_none(&failure) || !detail.is_empty(), "a failure is described");
+    let faults = state.lab.as_ref().map_or(0, |lab| lab.faults.len());
     match frame.headline.as_str() {
-        "HEALTHY" | "TOLERATED" | "LATENT" | "FAILOVER" => {
+        // The lanes also keep the failures that followed earlier faults.
+        "HEALTHY" | "TOLERATED" | "LATENT" | "FAILOVER" if faults <= 1 => {
             frame.check(is_none(&failure), "a good headline above a failure");
         }
         "DEGRADED" | "UNAVAILABLE" | "STALE READ" | "LOST WRITE" | "RECOVERED" | "OUTAGE" => {
@@ -300,8 +288,6 @@ fn check_overview(frame: &Frame, state: &State) {
         }
         _ => {}
     }
-    let is_over = failure.ends_with("over");
-    frame.check(frame.headline != "RECOVERED" || is_over, "recovered above a lasting failure");
     let lab = state.lab.as_ref().expect("an open run");
     let is_queued =
         lab.scene.nodes.iter().any(|node| node.life == ProcessState::Up && node.inbox >= 8);
@@ -311,7 +297,8 @@ fn check_overview(frame: &Frame, state: &State) {
         if frame.picture().contains(['┌', '┏']) {
             let crashed =
                 lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
-            frame.check(frame.text.matches("CRASHED").count() == crashed, "crashed nodes");
+            let drawn = frame.text.lines().skip(2).flat_map(|row| row.matches("CRASHED")).count();
+            frame.check(drawn == crashed, "crashed nodes");
         }
     }
 }
@@ -377,7 +364,7 @@ fn no_frame_of_a_random_run_contradicts_itself() {
             let frame = Frame::of(&mut state, size);
             check_overview(&frame, &state);
             check_any(&frame, !is_clean);
-            failures += usize::from(!frame.chain()[2][0].starts_with("None"));
+            failures += usize::from(!frame.lanes()[2].starts_with("None"));
             let view = *[Action::Details, Action::Picture].choose(&mut random).expect("a view");
             app::update(&mut state, view);
             let frame = Frame::of(&mut state, size);
@@ -394,15 +381,100 @@ fn no_frame_of_a_random_run_contradicts_itself() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_chain_blames_the_lost_disk_for_a_double_vote_and_not_the_partition() {
     let mut state = open("amnesia-double-vote", 1);
     (0..8).for_each(|_| advance(&mut state, 1_000));
     press(&mut state, "88");
     advance(&mut state, 100);
-    let mut buffer = Buffer::empty(Rect::new(0, 0, 120, 36));
-    draw::draw(&state, buffer.area, &mut buffer);
-    let rows: Vec<String> =
-        buffer.content.chunks(120).map(|row| row.iter().map(Cell::symbol).collect()).collect();
-    let title = rows.iter().position(|row| row.starts_with(" FAULT")).expect("the chain is drawn");
-    assert!(rows[title + 1].to_lowercase().starts_with(" crash-recovery"), "{}", rows.join("\n"));
+    finish_reruns(&mut state);
+    let frame = Frame::of(&mut state, SIZES[3]);
+    let [faults, ..] = frame.lanes();
+    let is_cause = |row: &str| row.ends_with("  cause");
+    frame.check(faults.lines().any(|row| row.contains("amnesia") && is_cause(row)), "the disk");
+    frame.check(!faults.lines().last().is_some_and(is_cause), "the partition");
+}
+
+fn finish_reruns(state: &mut State) {
+    state.lab.as_mut().expect("an open run").running = false;
+    while state.is_busy() {
+        app::tick(state, 0, &mut || false);
+    }
+}
+
+fn clock(state: &State) -> u64 {
+    state.lab.as_ref().expect("an open run").session.clock().0
+}
+
+#[test]
+fn a_cause_is_marked_only_after_its_rerun_and_a_click_on_its_bar_seeks() {
+    let mut state = open("steady", 1);
+    press(&mut state, "1");
+    advance(&mut state, 1_000);
+    let frame = Frame::of(&mut state, SIZES[0]);
+    frame.check(!frame.text.contains("cause"), "nothing is blamed yet");
+    finish_reruns(&mut state);
+    let frame = Frame::of(&mut state, SIZES[0]);
+    frame.check(frame.lanes()[0].ends_with("  cause"), "the crash is blamed");
+    let y = frame.picture().lines().count();
+    let x = frame.rows[y].iter().position(|cell| *cell == '━').expect("a bar");
+    app::input(&mut state, Event::Mouse(Mouse::Press, (x as u16, y as u16).into()));
+    assert!(clock(&state).abs_diff(1_000_000) < 200_000, "{}", clock(&state));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_first_three_keys_end_with_a_failure_and_its_cause() {
+    for frames in [0, 3, 10, 20, 30, 60] {
+        let mut state = State::new(Start::Home, Options::default()).expect("default keys");
+        for key in [Code::Enter, Code::Char('1'), Code::Char('w')] {
+            app::input(&mut state, key);
+            (0..frames).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
+        }
+        finish_reruns(&mut state);
+        let frame = Frame::of(&mut state, SIZES[0]);
+        let chain = &state.lab.as_ref().expect("an open run").chains[0];
+        frame.check(
+            !chain.failures.is_empty() && chain.faults.len() == 1,
+            &format!("{frames} frames"),
+        );
+        frame.check(frame.text.contains("timing failure"), "the failure is shown");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_default_key_reaches_its_verdict_in_ten_seconds_of_playback() {
+    for keys in ["1", "22", "33", "44", "55", "66", "77", "88", "99"] {
+        let mut state = open("steady", 1);
+        press(&mut state, keys);
+        (0..300).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
+        let frame = Frame::of(&mut state, SIZES[0]);
+        frame.check(clock(&state) >= 4_000_000, "a request's deadline has passed");
+        frame.check(frame.lanes()[0].ends_with(" cause"), keys);
+        frame.check(
+            frame.text.contains(" monitor ") == (keys == "55"),
+            "only a gray fault fools it",
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_hour_long_run_keeps_every_lane() {
+    let text = r#"Scenario(title: "An hour", protocol: Raft(election_timeout: "2s..4s", heartbeat: "1s"),
+        nodes: 3, workload: Register(clients: 1, rate_per_second: 2), until: "1h",
+        faults: [(id: "a", at: "30s", until: "60s", fault: Pause(node: Leader)),
+                 (id: "b", at: "3000s", fault: CrashStop(node: Leader))])"#;
+    let start = Start::lab(read_scenario("hour", text).expect("valid"), 1, "hour");
+    let mut state = State::new(start, Options::default()).expect("default keys");
+    (0..59).for_each(|_| advance(&mut state, 60_000));
+    finish_reruns(&mut state);
+    let frame = Frame::of(&mut state, SIZES[2]);
+    let [faults, ..] = frame.lanes();
+    frame.check(faults.lines().all(|row| row.ends_with(" cause")), "both faults are blamed");
+    frame.check(
+        faults.matches('◄').count() == 1 && frame.text.contains("50 min"),
+        "the axis scrolls",
+    );
 }

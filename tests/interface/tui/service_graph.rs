@@ -217,7 +217,7 @@ fn the_menus_offer_the_faults_that_only_services_have() {
         app::input(&mut state, Code::Char(digit));
         assert_shows(&screen(&mut state, 1, SMALL), &[name]);
         app::input(&mut state, Code::Char('x'));
-        assert_shows(&screen(&mut state, 2, LARGE), &["FAULT F1"]);
+        assert_shows(&screen(&mut state, 2, LARGE), &["FAULT     F1"]);
     }
 }
 

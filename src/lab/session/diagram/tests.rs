@@ -6,7 +6,6 @@ use super::{Body, Cell, Diagram, Table};
 use crate::faults::{FAULTS, Target};
 use crate::lab::scenario::builtin;
 use crate::lab::{RunCommand, Session, read_scenario};
-use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent as E, Span};
 
 /// A moment of a run, with what each node has reported since it last started.
@@ -112,9 +111,9 @@ fn a_member_that_has_declared_another_dead_is_marked() {
         let doubters = others.filter(|node| {
             let glyph = marks[node.index()].expect("a belief").glyph;
             let last = seen.notes(**node).rfind(|note| about.contains(note));
-            assert!(last != Some(&about[2]) || glyph == '✗', "{node}: {glyph}");
-            assert!(last != Some(&about[0]) || glyph != '✓', "{node}: {glyph}");
-            glyph != '✓'
+            assert!(last != Some(&about[2]) || glyph == '○', "{node}: {glyph}");
+            assert!(last != Some(&about[0]) || glyph != '●', "{node}: {glyph}");
+            glyph != '●'
         });
         doubters.count()
     });
@@ -154,10 +153,19 @@ fn majority_quorums_have_their_size_and_overlap() {
             return 0;
         }
         assert_eq!((writers.len(), readers.len()), (3, 3), "{table:?}");
-        let written = seen.diagram.caption.split([' ', ',']).nth(3).expect("a value");
-        let stored = |note: &E| matches!(note, E::Holds(it) if format_value(it.value) == written);
-        assert!(writers.iter().any(|node| seen.notes(*node).any(stored)), "{:?}", seen.diagram);
-        1
+        // Two replicas show the same letter exactly if they hold the same value.
+        let key: u64 = table.columns[0].heading[1..2].parse().expect("a key");
+        let held = seen.rows().filter_map(|(node, cells)| {
+            let value = seen.notes(node).rev().find_map(|note| match note {
+                E::Holds(it) if it.key == key => Some(it.value),
+                _ => None,
+            });
+            Some((value?, text(&cells[0]).chars().next()?))
+        });
+        let held: BTreeSet<(u64, char)> = held.collect();
+        let letters: BTreeSet<char> = held.iter().map(|it| it.1).collect();
+        // A replica reports a value only once it is on disk, so a frame can be ahead.
+        usize::from(letters.len() > 1 && letters.len() == held.len())
     });
 }
 
@@ -282,4 +290,23 @@ fn a_lieutenant_decides_what_most_of_its_row_says() {
         });
         decided.count()
     });
+}
+
+#[test]
+fn a_paxos_value_is_chosen_with_its_quorum_and_learned_later() {
+    let text_of = builtin::find("paxos-steady").expect("built in");
+    let mut session = Session::new(read_scenario("paxos", text_of).expect("valid"), 1);
+    while session.step() {
+        let diagram = session.diagram(&session.scene(), None).expect("a diagram");
+        let Body::Table(Table { rows, .. }) = &diagram.body else { panic!("not a table") };
+        let accepted = || rows.iter().map(|row| text(&row.1[1])).filter(|it| *it != "–");
+        let has_quorum =
+            accepted().any(|one| accepted().filter(|it| *it == one).count() * 2 > rows.len());
+        assert_eq!(diagram.caption.contains("is chosen"), has_quorum, "{diagram:?}");
+        assert!(rows.iter().all(|row| ["", "–"].contains(&text(&row.1[2]))), "learned too early");
+        if has_quorum {
+            return;
+        }
+    }
+    panic!("no value was chosen");
 }

@@ -44,7 +44,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         Column::new("votes", 3),
     ];
     Some(Diagram {
-        title: "Promises, and each node's last slots".to_owned(),
+        title: "Promises and last slots".to_owned(),
         body: moment.table(columns, cells),
         caption: caption.unwrap_or_else(|| "No correct node is proposing.".to_owned()),
         rule: format!(

@@ -16,6 +16,13 @@ use crate::tui::views::view_inputs::Pane;
 /// explains it.
 pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
+    lab.play_out_injection();
+    if lab.jump.is_some() {
+        // `refresh` opens the explanation when the run has got there.
+        (lab.chains, lab.inquiry, lab.helps) = (Vec::new(), None, None);
+        state.over = Some(Overlay::Why);
+        return;
+    }
     // Discard cached explanations of why a request is still pending, because that request may have
     // completed by now.
     lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
@@ -79,7 +86,10 @@ pub(crate) fn open(state: &mut State) {
 /// Keeps the open explanation panel up to date while the run continues. It switches to an error
 /// when the first one occurs, and from an error to a failure when one occurs.
 pub(crate) fn refresh(state: &mut State) {
-    let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none()) else { return };
+    let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none() && lab.jump.is_none())
+    else {
+        return;
+    };
     let is_outdated = match lab.chains.first() {
         None => lab.finding_in_question().is_some(),
         Some(chain) if explain_pending_request::is_of_one(chain) => {

@@ -19,7 +19,7 @@ pub fn check(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
 fn counts(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
     let (requests, since) = (&run.current.requests, seen.since());
     let counts = requests.counts;
-    let said = [counts.ok + counts.declined, counts.slow, counts.failed()].map(|it| it as usize);
+    let said = [counts.served() - counts.slow, counts.slow, counts.failed()].map(|it| it as usize);
     let real = [Fate::Good, Fate::Slow, Fate::Failed].map(|fate| seen.count(since, fate));
     found.unless(said == real, "the request counts are right");
     found.unless(requests.overdue == seen.overdue(), "the overdue requests are counted");

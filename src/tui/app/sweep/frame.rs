@@ -5,7 +5,9 @@ use ratatui::layout::Rect;
 
 use super::Contradictions;
 use super::witness::{Fate, Witness};
+use crate::lab::assessment::ErrorKind;
 use crate::lab::assessment::{Assessment, State as RunState};
+use crate::sim::Instant;
 use crate::sim::ProcessState;
 use crate::tui::app::draw;
 use crate::tui::app::state::State;
@@ -34,6 +36,7 @@ impl Frame {
     fn has_headline(&self, word: &str) -> bool {
         let is_drawn = |size| big(word, size).iter().all(|row| self.has(&format!(" {row}")));
         [Size::Small, Size::Tall].into_iter().any(is_drawn)
+            || self.0[1].starts_with(&format!(" {word}  "))
     }
 
     /// Lists the numbers that stand directly before `words`.
@@ -43,38 +46,45 @@ impl Frame {
         before.filter_map(|text| text.rsplit(' ').next()?.parse().ok()).collect()
     }
 
-    /// Returns the two rows under the ERROR and the FAILURE heading, in lower case.
-    fn strip(&self) -> Option<[String; 2]> {
-        let y = self.0.iter().position(|row| row.starts_with(" FAULT"))?;
-        let column = |title| Some(self.0[y][..self.0[y].find(title)?].chars().count());
-        let (error, failure) = (column("ERROR")?, column("FAILURE")?);
-        let cell = |start, width| {
-            let row = |y: usize| self.0[y].chars().skip(start).take(width).collect::<String>();
-            format!("{} | {}", row(y + 1).trim(), row(y + 2).trim()).to_lowercase()
-        };
-        Some([cell(error, failure - error), cell(failure, usize::MAX)])
+    /// Returns the rows of the faults, the errors and the failures, in lower case.
+    fn lanes(&self) -> Option<[String; 3]> {
+        let find = |title| self.0.iter().rposition(|row| row.starts_with(title));
+        let starts = [find(" FAULT ")?, find(" ERROR ")?, find(" FAILURE ")?];
+        Some(starts.map(|y| {
+            let below = self.0[y + 1..].iter().take_while(|row| row.starts_with("    "));
+            below.fold(self.0[y].clone(), |all, row| all + "\n" + row).to_lowercase()
+        }))
     }
 
     pub fn check_overview(&self, run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
-        let Some([error, failure]) = self.strip() else {
-            return found.unless(false, "the strip is drawn");
+        let Some([faults, errors, failures]) = self.lanes() else {
+            return found.unless(false, "the lanes are drawn");
         };
-        let says_over = |cell: &str| cell.contains("now over") || cell.contains(", over |");
-        match run.error() {
-            Some(it) => {
-                found.unless(error.starts_with(&text::error(run, it).name), "the error is drawn");
-                found.unless(says_over(&error) == it.is_over, "an error that is over says so");
-            }
-            None => found.unless(error.starts_with("none"), "no error is drawn"),
-        }
-        match run.failure() {
-            Some(it) => {
-                let class = text::class_title(it.class());
-                found.unless(failure.starts_with(class), "the failure is drawn");
-                found.unless(!failure.ends_with("| "), "the size of the failure is drawn");
-                found.unless(says_over(&failure) == it.is_over, "a failure that is over says so");
-            }
-            None => found.unless(failure.starts_with("none"), "no failure is drawn"),
+        let is_merged = faults.contains(&format!("{} faults", run.faults.len()));
+        let has_lane = |id| is_merged || faults.contains(&format!(" f{id} "));
+        found.unless((1..=run.faults.len()).all(has_lane), "each fault is drawn or counted");
+        let error = run.error().filter(|it| !matches!(it.kind, ErrorKind::FromEarlierFault));
+        let name = error.map(|error| text::error(run, error).name);
+        found.unless(name.is_none_or(|name| errors.contains(&name)), "the error is drawn");
+        let is_harmless = failures.contains(" none ");
+        found.unless(run.failure().is_none() || !is_harmless, "the failure is drawn");
+        found.unless(is_harmless != failures.contains('━'), "a failure has a bar");
+        for (fate, labels) in [
+            (Fate::Failed, &[": timed out", ": rejected", ": failed"][..]),
+            (Fate::Slow, &[": slow"]),
+        ] {
+            let real = seen.count(Instant::ZERO, fate);
+            let Some(row) = failures.lines().find(|row| labels.iter().any(|it| row.contains(it)))
+            else {
+                found.unless(real == 0 || failures.contains('+'), "no lane is dropped silently");
+                continue;
+            };
+            let drawn = row.rsplit(' ').find_map(|word| word.parse().ok());
+            let waiting = if fate == Fate::Slow { seen.overdue() } else { 0 };
+            found.unless(
+                [Some(real), Some(real + waiting)].contains(&drawn),
+                "a lane counts its requests",
+            );
         }
         let words = [
             ("HEALTHY", RunState::Healthy),
@@ -92,22 +102,13 @@ impl Frame {
             );
         }
         found.unless(!self.has("…"), "no text is cut");
-        self.check_numbers(run, seen, found);
+        self.check_numbers(seen, found);
     }
 
-    fn check_numbers(&self, run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
-        let count = |fate| seen.count(seen.since(), fate);
-        let declined = run.current.requests.counts.declined as usize;
+    fn check_numbers(&self, seen: &Witness, found: &mut Contradictions) {
         let crashed = seen.stopped.values().filter(|it| **it == ProcessState::Down).count();
-        let numbers = [
-            (" ok", Some(count(Fate::Good) - declined)),
-            (" slow", Some(count(Fate::Slow))),
-            (" failed", Some(count(Fate::Failed))),
-            (" timed out", Some(count(Fate::Failed))),
-            (" rejected", Some(count(Fate::Failed))),
-            (" needed", seen.quorum().map(|(_, needed)| needed)),
-            (" crashed", Some(crashed)),
-        ];
+        let numbers =
+            [(" needed", seen.quorum().map(|(_, needed)| needed)), (" crashed", Some(crashed))];
         for (words, real) in numbers {
             let is_right =
                 self.numbers_before(words).iter().all(|it| real.is_none_or(|real| *it == real));
@@ -123,7 +124,7 @@ impl Frame {
         found.unless(!(is_blamed && is_denied), "a suspicion is not denied");
     }
 
-    /// Checks the details view, which draws the overview's strip in a narrower pane.
+    /// Checks the details view.
     pub fn check_details(&self, run: &Assessment<'_>, found: &mut Contradictions) {
         let shown = self.text().to_lowercase();
         let error = run.error().map(|error| text::error(run, error).name);

@@ -189,7 +189,7 @@ impl<'a> Run<'a> {
     /// Returns everything that the assessment says.
     fn verdict(&mut self) -> String {
         let run = Assessment::of(self.lab().session());
-        format!("{:?} {:?} {:?}", run.state, run.faults, run.current)
+        format!("{:?} {:?} {:?} {:?}", run.state, run.faults, run.current, run.error_lanes())
     }
 
     /// Checks the run while its faults are active and after they are healed. Then rewinds, and

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::layout::Rect;
 
+use super::partition_diagram::Partition;
 use crate::lab::FaultStatus;
 use crate::lab::session::diagram::{Body, Mark, Tone};
 use crate::oracles::Subject;
@@ -19,6 +20,9 @@ use crate::tui::widgets::theme::StyleRole;
 /// Candidate cell sizes per node as (width, height), largest first. Only the widest cells show the
 /// node's name.
 const SIZES: [(u16, u16); 6] = [(6, 2), (6, 1), (4, 2), (3, 1), (2, 1), (1, 1)];
+
+/// Finding the sides of a partition takes one step for each node and link, so it has this limit.
+const WALL_STEPS_MAX: usize = 50_000;
 
 /// The glyph for a node state, with its legend text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -174,6 +178,8 @@ pub(super) fn draw(
     let groups: Vec<Group> = zones.into_iter().map(|(name, nodes)| Group { name, nodes }).collect();
     let squares = Squares::of(summary);
     let ((wide, high), frames) = lay_out(&groups, area);
+    let is_walled = wide > 2 && scene.nodes.len() * scene.links.len() <= WALL_STEPS_MAX;
+    let partition = is_walled.then(|| Partition::detect(summary.moment)).flatten();
     for (group, frame) in groups.iter().zip(frames) {
         canvas.draw_box(frame, BorderStyle::Round, StyleRole::Border);
         if !group.name.is_empty() {
@@ -199,6 +205,13 @@ pub(super) fn draw(
             if wide >= SIZES[0].0 {
                 let style = if is_target { StyleRole::Selection } else { StyleRole::Muted };
                 x = canvas.put(x, at.y, &node.address.to_string(), style);
+            }
+            let is_enclosed =
+                partition.as_ref().is_some_and(|it| it.enclosure(node.address).is_some());
+            if is_enclosed {
+                for x in [at.x - 1, at.right() - 1] {
+                    canvas.glyph(x, at.y, '┃', StyleRole::Active);
+                }
             }
             if squares.has_hidden_fault(node) {
                 canvas.glyph(x.min(at.right() - 1), at.y, FAULTY.glyph, FAULTY.ink());

@@ -49,6 +49,16 @@ impl ClusterLayout {
     /// Lays out one box per node in `area`. Returns `None` if there are too many nodes or the boxes
     /// do not fit.
     pub(super) fn fit(places: &[NodeLocation], nodes: usize, area: Rect) -> Option<ClusterLayout> {
+        ClusterLayout::fit_with_frames(places, nodes, area, true)
+    }
+
+    /// Like `fit`, but frames the zones only if it `may_frame` them.
+    pub(super) fn fit_with_frames(
+        places: &[NodeLocation],
+        nodes: usize,
+        area: Rect,
+        may_frame: bool,
+    ) -> Option<ClusterLayout> {
         if nodes == 0 || nodes > BOXES_MAX {
             return None;
         }
@@ -72,6 +82,7 @@ impl ClusterLayout {
         let zoned = by_zone.as_ref().and_then(|columns| place(columns, &[], nodes, area));
         let plain = place(&plain_columns(nodes), &[], nodes, area);
         framed
+            .filter(|_| may_frame)
             .or(zoned.clone().filter(is_wide))
             .or(plain.clone().filter(is_wide))
             .or(zoned)

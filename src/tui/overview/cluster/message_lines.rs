@@ -8,6 +8,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::layout::ClusterLayout;
 use super::select_messages::{Message, PROGRESS_MAX};
+use super::wall::Wall;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
@@ -20,6 +21,8 @@ const BLOCKED: u8 = 4;
 /// Flag for a cell whose line belongs to a message, not to a zone frame. It is combined with the
 /// flag for the line's direction.
 const MESSAGE: u8 = 8;
+/// Flag for a cell of the wall of a partition.
+const WALL: u8 = 16;
 
 /// A message line's route on screen: its start point, each bend and its end point.
 type Corners = Vec<Position>;
@@ -78,8 +81,14 @@ impl OccupancyGrid {
     }
 }
 
-pub(super) fn draw(plan: &ClusterLayout, messages: &[Message], canvas: &mut Canvas<'_>) {
+pub(super) fn draw(
+    plan: &ClusterLayout,
+    messages: &[Message],
+    wall: &Wall,
+    canvas: &mut Canvas<'_>,
+) {
     let mut grid = OccupancyGrid::new(plan, canvas.area);
+    wall.cells.iter().for_each(|at| grid.fill(Rect::new(at.x, at.y, 1, 1), WALL));
     for message in messages {
         // Always compute the route from the lower-numbered node to the higher-numbered one, so that
         // a reply is drawn along the same path as its request.
@@ -94,7 +103,12 @@ pub(super) fn draw(plan: &ClusterLayout, messages: &[Message], canvas: &mut Canv
         let mut attempts = message.labels.iter().flat_map(|label| [(label, false), (label, true)]);
         let found = attempts.find_map(|(label, may_cross)| {
             candidates.iter().find_map(|corners| {
-                let path = path_cells(corners, plan.boxes[message.from.index()]);
+                let mut path = path_cells(corners, plan.boxes[message.from.index()]);
+                match path.iter().position(|(at, _)| wall.cells.contains(at)) {
+                    Some(step) if message.lost => path.truncate(step + 1),
+                    Some(_) if wall.is_solid => return None,
+                    _ => {}
+                }
                 let label = grid.allows(&path, may_cross).then_some(label)?;
                 let (at, text) = place_label(&grid, &path, message, label, plan)?;
                 Some((path, at, text))
@@ -216,7 +230,9 @@ fn place_label(
     label: &str,
     plan: &ClusterLayout,
 ) -> Option<(Rect, String)> {
-    let wanted = ((path.len() as u64 - 1) * message.progress / PROGRESS_MAX) as usize;
+    let is_stopped = path.last().is_some_and(|(at, _)| grid.get(*at) & WALL != 0);
+    let progress = if is_stopped { PROGRESS_MAX } else { message.progress };
+    let wanted = ((path.len() as u64 - 1) * progress / PROGRESS_MAX) as usize;
     let mut steps: Vec<usize> = (0..path.len()).collect();
     steps.order_by_key(|step| step.abs_diff(wanted));
     let width = label.width() as u16 + 1 + u16::from(message.lost);
@@ -258,6 +274,9 @@ fn draw_line(
     // end of the line, do not draw a second arrowhead there.
     let has_head = !message.lost && !path.iter().rev().take(3).any(|(at, _)| label.contains(*at));
     for (step, (at, runs)) in path.iter().copied().enumerate() {
+        if grid.get(at) & WALL != 0 {
+            continue;
+        }
         let around = neighbours(path, step, message, plan);
         let has = |towards: char| around.iter().any(|next| arrow(at, *next) == towards);
         let glyph = match (runs, has('►'), has('▼')) {

@@ -11,6 +11,7 @@ mod message_lines;
 pub mod node_box;
 pub(crate) mod partition_diagram;
 mod select_messages;
+mod wall;
 
 pub(super) use diagram::min_height as min_diagram_height;
 use layout::{BOX_WIDTH, BOXES_MAX, ClusterLayout};
@@ -18,14 +19,22 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::summary::RunSummary;
+use super::{Controls, RowAllocator};
 #[doc(hidden)]
 pub use crate::compat::modules::tui_overview_cluster::*;
+use crate::faults::FaultSpec;
+use crate::lab::session::diagram::Body;
 use crate::lab::session::diagram::Diagram;
 use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
+
+/// The width below which the lab shows only the essentials.
+const TERSE_BELOW: u16 = 80;
+/// The width from which the lab has room for everything that a lesson shows.
+const FULL_FROM: u16 = 130;
 
 /// Returns the minimum height of the cluster view: one row per node, or a few rows of squares.
 pub(super) fn min_height(nodes: usize) -> u16 {
@@ -67,6 +76,8 @@ struct Frame<'a> {
     summary: &'a RunSummary<'a>,
     options: &'a ViewOptions<'a>,
     target: Option<Address>,
+    /// Whether to leave out the protocol's rule and the frames of the zones.
+    is_quiet: bool,
     painter: node_box::Painter<'a>,
     canvas: Canvas<'a>,
     hits: &'a mut Vec<Hit>,
@@ -82,7 +93,11 @@ impl<'a> Frame<'a> {
     ) -> Frame<'a> {
         let painter = node_box::Painter::new(summary, options, target);
         let canvas = Canvas { buf, theme: options.theme, area };
-        Frame { summary, options, target, painter, canvas, hits }
+        Frame { summary, options, target, is_quiet: false, painter, canvas, hits }
+    }
+
+    fn is_terse(&self) -> bool {
+        self.is_quiet && self.canvas.area.width < TERSE_BELOW
     }
 }
 
@@ -146,23 +161,63 @@ pub(super) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
+    draw_picture(area, &mut Frame::new(summary, options, target, (area, buf), hits));
+}
+
+/// Draws the cluster as the overview's main picture, with a legend if its nodes are single glyphs.
+pub(super) fn draw_alone(
+    summary: &RunSummary<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let mut rows = RowAllocator { remaining: area };
+    let own = own_diagram(summary, options, area);
+    let is_listed =
+        own.is_some_and(|it| has_list(summary.moment) || matches!(it.body, Body::Table(_)));
+    if !is_listed && !has_boxes(summary, area) && !options.asks {
+        draw_legend(
+            summary,
+            options,
+            rows.bottom(if area.width < TERSE_BELOW { 2 } else { 1 }),
+            buf,
+        );
+    }
+    let mut frame = Frame::new(summary, options, controls.target_node(), (area, buf), hits);
+    frame.is_quiet = controls.card.is_none() && area.width < FULL_FROM;
+    frame.painter.shows_terms = controls.card.is_none();
+    match own {
+        Some(own) => diagram::draw(own, rows.remaining, &mut frame),
+        None => draw_picture(rows.remaining, &mut frame),
+    }
+}
+
+fn draw_picture(area: Rect, frame: &mut Frame<'_>) {
+    let (summary, options) = (frame.summary, frame.options);
     let run = summary.moment;
     let has_room = area.width >= diagram::LOGS_MIN && summary.diagram.is_none() && !options.asks;
     let logs = has_room.then(|| run.session.log_diagram(run.scene)).flatten();
     let logs = logs.as_ref().filter(|it| diagram::fits(it, run.scene.nodes.len(), area));
-    let mut frame = Frame::new(summary, options, target, (area, buf), hits);
-    match own_diagram(summary, options, area).or(logs) {
-        Some(own) => diagram::draw(own, area, &mut frame),
-        None => draw_nodes(area, &mut frame),
+    match (own_diagram(summary, options, area), logs) {
+        (Some(own), _) => diagram::draw(own, area, frame),
+        (None, Some(logs)) => diagram::draw_with_nodes(logs, true, area, frame),
+        (None, None) => draw_nodes(area, frame),
     }
 }
 
 /// Draws the nodes as boxes with the messages between them, or as a grid if they are too many.
 fn draw_nodes(area: Rect, frame: &mut Frame<'_>) {
-    let Frame { summary, options, target, painter, canvas, hits } = frame;
+    let mut specs = frame.summary.moment.faults.iter().map(|(fault, _)| fault.spec.inner());
+    let names_zones =
+        !frame.is_terse() || specs.any(|it| matches!(it, FaultSpec::Correlated { .. }));
+    let Frame { summary, options, target, painter, canvas, hits, is_quiet } = frame;
     let scene = summary.moment.scene;
     let mut canvas = Canvas { buf: canvas.buf, theme: options.theme, area };
-    let Some(plan) = ClusterLayout::fit(&scene.places, scene.nodes.len(), area) else {
+    let Some(plan) =
+        ClusterLayout::fit_with_frames(&scene.places, scene.nodes.len(), area, !*is_quiet)
+    else {
         return dense_grid::draw(summary, *target, area, &mut canvas, hits);
     };
     for zone in &plan.zones {
@@ -171,15 +226,15 @@ fn draw_nodes(area: Rect, frame: &mut Frame<'_>) {
         canvas.line(label, &[(StyleRole::Title, format!(" {} ", zone.name))]);
     }
     for (node, at) in scene.nodes.iter().zip(&plan.boxes) {
-        let place = scene.places.get(node.address.index()).filter(|_| plan.zones.is_empty());
+        let place =
+            scene.places.get(node.address.index()).filter(|_| plan.zones.is_empty() && names_zones);
         painter.draw(node, &place.map_or_else(String::new, layout::zone), *at, &mut canvas);
         hits.push(Hit { area: *at, pane: Pane::Grid, target: Selection::Member(node.address) });
     }
     let leader = summary.rightful().map(|leader| leader.address);
     let messages =
         select_messages::visible_messages(summary.moment.session, scene, options.glow, leader);
-    message_lines::draw(&plan, &messages, &mut canvas);
-    if let Some(partition) = partition_diagram::Partition::detect_among_few(summary.moment) {
-        partition.draw_fences(&plan, &mut canvas);
-    }
+    let partition = partition_diagram::Partition::detect_among_few(summary.moment);
+    let wall = partition.map(|it| wall::draw(&it, &plan, &mut canvas)).unwrap_or_default();
+    message_lines::draw(&plan, &messages, &wall, &mut canvas);
 }

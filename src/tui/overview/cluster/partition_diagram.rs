@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
-use super::layout::{BOXES_MAX, ClusterLayout};
+use super::layout::BOXES_MAX;
 use super::node_box::Painter;
 use crate::faults::FaultSpec;
 use crate::lab::text::fault_descriptions::names;
@@ -30,7 +30,7 @@ pub(super) struct Partition {
 }
 
 impl Partition {
-    fn detect(run: &RunView<'_>) -> Option<Partition> {
+    pub(super) fn detect(run: &RunView<'_>) -> Option<Partition> {
         let links = run.scene.links.iter();
         let links = links.filter(|link| link.cut && link.from.is_node() && link.to.is_node());
         let cut: BTreeSet<(Address, Address)> = links.map(|link| (link.from, link.to)).collect();
@@ -49,7 +49,12 @@ impl Partition {
         if let Some(bridge) = bridge {
             sides.insert(sides.len().min(1), bridge);
         }
-        (2..=SIDES_MAX).contains(&sides.len()).then_some(Partition { cut, sides })
+        (sides.len() > 1).then_some(Partition { cut, sides })
+    }
+
+    /// Like `detect`, if there are few enough sides to give each a frame.
+    fn detect_framed(run: &RunView<'_>) -> Option<Partition> {
+        Partition::detect(run).filter(|it| it.sides.len() <= SIDES_MAX)
     }
 
     /// Like `detect`, for a cluster that is small enough to show node by node.
@@ -57,44 +62,34 @@ impl Partition {
         Partition::detect(Some(run).filter(|run| run.scene.nodes.len() <= BOXES_MAX)?)
     }
 
-    /// Returns the index of the side that a node is on.
-    pub(super) fn side_of(&self, node: Address) -> usize {
-        self.sides.iter().position(|side| side.contains(&node)).unwrap_or(0)
-    }
-
-    /// Draws the line between the rows of `side` and those of the side before it.
-    pub(super) fn draw_line(&self, side: usize, at: Rect, canvas: &mut Canvas<'_>) {
-        let is_cut = self.is_cut(side - 1, side) || self.is_cut(side, side - 1);
-        let (glyph, style) =
-            if is_cut { ("╌", StyleRole::Active) } else { (" ", StyleRole::Text) };
-        canvas.line(at, &[(style, glyph.repeat(at.width.into()))]);
-        if is_cut || side + 1 == self.sides.len() {
-            let labels: Vec<String> = self.caption().iter().map(|it| format!(" {it} ")).collect();
-            let inside = Rect { x: at.x + 2, width: at.width.saturating_sub(2), ..at };
-            canvas.put_first_fit(inside, &labels, StyleRole::Active);
-        }
-    }
-
-    /// Draws a cut in front of each node box that has lost its link to the largest side.
-    pub(super) fn draw_fences(&self, plan: &ClusterLayout, canvas: &mut Canvas<'_>) {
+    /// Returns the side of a node if it is cut off from the largest side, in either direction.
+    pub(super) fn enclosure(&self, node: Address) -> Option<usize> {
         let is_cut = |one, other| self.is_cut(one, other) || self.is_cut(other, one);
-        let ends =
-            (0..self.sides.len()).filter(|it| (0..self.sides.len()).any(|to| is_cut(*it, to)));
-        let Some(main) = ends.max_by_key(|side| self.sides[*side].len()) else { return };
-        for (side, nodes) in self.sides.iter().enumerate() {
-            let label = match (self.is_cut(side, main), self.is_cut(main, side)) {
-                (true, true) => "╳ cut ╳",
-                (true, false) => "╳ no send",
-                (false, true) => "╳ no receive",
-                (false, false) => continue,
-            };
-            for at in nodes.iter().map(|node| plan.boxes[node.index()]) {
-                let rows = &plan.message_rows;
-                let y = if at.y < rows.start { rows.start } else { rows.end - 1 };
-                let fence = format!("{label:╌^width$}", width = at.width.into());
-                canvas.put(at.x, y, &fence, StyleRole::Active);
-            }
-        }
+        let all = 0..self.sides.len();
+        let ends = all.clone().filter(|side| all.clone().any(|other| is_cut(*side, other)));
+        let main = ends.max_by_key(|side| self.sides[*side].len())?;
+        self.sides.iter().position(|side| side.contains(&node)).filter(|side| is_cut(*side, main))
+    }
+
+    /// Says how messages still pass the wall. Returns `None` if none does.
+    pub(super) fn leak(&self) -> Option<&'static str> {
+        let mut pairs =
+            (0..self.sides.len()).flat_map(|one| (0..one).map(move |other| (one, other)));
+        pairs.find_map(|(one, other)| match (self.is_cut(one, other), self.is_cut(other, one)) {
+            (true, true) => None,
+            (false, false) => Some("partial"),
+            _ => Some("one-way"),
+        })
+    }
+
+    /// Draws the wall between two rows of a table.
+    pub(super) fn draw_line(&self, at: Rect, canvas: &mut Canvas<'_>) {
+        let width = at.width.into();
+        let line = match self.leak() {
+            Some(leak) => format!("{:╌<width$}", format!("╌╌ {leak} partition ")),
+            None => format!("{:━<width$}", "━━ partition "),
+        };
+        canvas.line(at, &[(StyleRole::Active, line)]);
     }
 
     fn is_cut(&self, from: usize, to: usize) -> bool {
@@ -127,13 +122,13 @@ impl Partition {
 
 /// Counts the sides of the partition. Returns 0 if there is none.
 pub(in crate::tui::overview) fn side_count(run: &RunView<'_>) -> usize {
-    Partition::detect(run).map_or(0, |partition| partition.sides.len())
+    Partition::detect_framed(run).map_or(0, |partition| partition.sides.len())
 }
 
 /// Returns the minimum height of the partition diagram, or `None` if the network is not
 /// partitioned.
 pub(in crate::tui::overview) fn min_height(run: &RunView<'_>) -> Option<u16> {
-    let largest = Partition::detect(run)?.sides.iter().map(Vec::len).max()?;
+    let largest = Partition::detect_framed(run)?.sides.iter().map(Vec::len).max()?;
     Some(largest.clamp(2, 4) as u16 + 3)
 }
 
@@ -145,7 +140,7 @@ pub(in crate::tui::overview) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let Some(partition) = Partition::detect(summary.moment) else { return };
+    let Some(partition) = Partition::detect_framed(summary.moment) else { return };
     let (nodes, count) = (&summary.moment.scene.nodes, partition.sides.len() as u16);
     let gap = if area.width >= 36 * count { 9 } else { 3 };
     let width = (area.width.saturating_sub((count - 1) * gap) / count).min(2 * BOX.0 + 4);

@@ -65,3 +65,9 @@ pub(crate) fn draw(
         canvas.put(x, area.y + row, &format!(" {title}"), styles[1]);
     }
 }
+
+/// Returns the width of the bar's last row, if it has several.
+pub(crate) fn wrapped_width(keymap: &Keymap, width: u16) -> Option<u16> {
+    let last = lay_out(keymap, width).pop().filter(|item| item.row > 0)?;
+    Some(last.column + (last.key.width() + 1 + last.title.width()) as u16)
+}

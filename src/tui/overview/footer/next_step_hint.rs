@@ -12,7 +12,7 @@ use crate::tui::overview::summary::RunSummary;
 /// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`
 /// in the prompt is replaced with the fault's target.
 const PROMPTS: [(char, &str); 9] = [
-    ('1', "Crash #. Which node notices first?"),
+    ('1', "Crash #. Do clients notice?"),
     ('8', "Partition #. Does it notice?"),
     ('2', "Crash and restart #. What is its role afterwards?"),
     ('4', "Slow # down. When does slow look like crashed?"),
@@ -43,36 +43,28 @@ pub struct Next {
     pub key: String,
     /// The prompt shown to the user, such as "Heal n1. What changes?".
     pub asks: String,
-    /// A secondary hint shown after the prompt. May be empty.
+    /// Always empty.
     pub hint: String,
 }
 
 /// Chooses the next suggestion. `key` returns the name of the key bound to an action.
 pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) -> String) -> Next {
-    let next = |action: Action, asks: String, hint: String| Next { key: key(action), asks, hint };
+    let next = |action: Action, asks: String| Next { key: key(action), asks, hint: String::new() };
     let is_service_graph = summary.moment.session.scenario().services().is_some();
     let is_explained = !summary.moment.chains.is_empty();
     let active_fault = summary.fault.as_ref().filter(|broken| broken.stage != FaultStatus::Healed);
     let run = &summary.assessment;
     let failed = run.failure().is_some();
-    if run.state == State::NoQuorum {
-        let hint = "Nothing commits without a quorum.".to_owned();
-        let asks = "Heal the fault. How soon are requests served?".to_owned();
-        return next(Action::Heal, asks, hint);
-    }
-    if run.state == State::NoLeader && summary.gap.is_some() {
-        let hint = "Step through it.".to_owned();
-        return next(Action::Next, "Which node becomes leader?".to_owned(), hint);
+    if run.state == State::NoLeader && summary.gap.is_some() && !failed {
+        return next(Action::Next, "Step to the next event.".to_owned());
     }
     if let State::StaleLeader { old, .. } | State::SplitBrain(_, old) = run.state {
         let asks = format!("Why does {old} still act as leader?");
-        return next(Action::Why, asks, String::new());
+        return next(Action::Why, asks);
     }
     let is_broken = run.violation().is_some();
     if (failed || is_broken) && !is_explained {
-        let what = if failed { "What caused this failure?" } else { "What caused this violation?" };
-        let hint = "A rerun without the fault checks it.".to_owned();
-        return next(Action::Why, what.to_owned(), hint);
+        return next(Action::Why, "How did this happen?".to_owned());
     }
     if let Some(broken) = active_fault {
         let targets = summary.moment.session.targets_of(broken.fault.id).unwrap_or_default();
@@ -88,7 +80,7 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
             [one] => format!("Heal {one}. What changes?"),
             _ => "Heal the fault. What changes?".to_owned(),
         };
-        return next(Action::Heal, asks, "Or inject a second fault.".to_owned());
+        return next(Action::Heal, asks);
     }
     untried_class(summary, selected, key)
 }
@@ -120,6 +112,7 @@ fn untried_class(
     };
     let has_roles = summary.assessment.cluster.has_stable_leader(session);
     let asks = match digit {
+        '1' if summary.assessment.cluster.only_detects => "Crash #. Who notices?",
         '2' if !has_roles && !is_service_graph => "Crash and restart #. What does it still know?",
         '7' if summary.assessment.cluster.voting.is_none() => SERVICE_PROMPTS[7].1,
         _ => asks,
@@ -138,7 +131,7 @@ fn untried_class(
     Next {
         key: if twice { format!("{pressed} {pressed}") } else { pressed },
         asks: asks.replace('#', &target),
-        hint: format!("Press {} to step back.", key(Action::Previous)),
+        hint: String::new(),
     }
 }
 

@@ -44,7 +44,7 @@ impl Headline {
     }
 }
 
-fn word(run: &Assessment<'_>) -> &'static str {
+pub(in crate::tui) fn word(run: &Assessment<'_>) -> &'static str {
     match run.state {
         State::Unsafe(finding)
             if properties::is_bad_read(finding)
@@ -114,49 +114,39 @@ fn style(run: &Assessment<'_>) -> StyleRole {
 
 fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
     let run = &summary.assessment;
-    let fault = || latest_fault(run).unwrap_or_else(|| "No fault has been injected.".to_owned());
+    // Beside an error or a failure, a fault would read as its cause. Only a rerun can say that.
+    let only = |text: String| [text, String::new()];
     let or_nothing = |text: Option<String>| text.map(|it| sentence(&it)).unwrap_or_default();
     let role = |role| summary.moment.words().role(role);
     let leading = run.cluster.leaders.first().map_or(Role::Leader, |(_, status)| status.role);
-    let nodes = summary.moment.scene.nodes.len();
+
     match run.state {
         State::Unsafe(finding) => violation(summary, finding),
         State::Ongoing(_) | State::Stalled(_) => {
             run.state_finding().map(|finding| ongoing(summary, finding)).unwrap_or_default()
         }
-        State::Down => [fault(), "No node is running.".to_owned()],
-        State::NoQuorum => [fault(), or_nothing(text::voters(run).into_iter().next())],
-        State::Overloaded => [fault(), sentences::overload(run)],
-        State::Starting => {
-            [format!("{}, no leader yet.", format_count(nodes, "node")), election(summary)]
+        State::Down => only("No node is running.".to_owned()),
+        State::NoQuorum => only(or_nothing(text::voters(run).into_iter().next())),
+        State::Overloaded => only(sentences::overload(run)),
+        State::Starting | State::NoLeader => only(election(summary)),
+        State::StaleLeader { old, new } => {
+            only(format!("{new} replaced {old}, which has not stepped down."))
         }
-        State::NoLeader => {
-            let first = latest_fault(run).unwrap_or_else(|| "There is no leader.".to_owned());
-            [first, election(summary)]
-        }
-        State::StaleLeader { old, new } => [
-            format!("{new} replaced {old}, which has not stepped down."),
-            latest_fault(run).unwrap_or_default(),
-        ],
-        State::SplitBrain(one, other) => [
-            format!("{one} and {other} both claim to be {}.", role(leading)),
-            latest_fault(run).unwrap_or_default(),
-        ],
-        State::Recovering(Symptom::ServedAgain) => {
-            [sentences::symptom(run, Symptom::ServedAgain), latest_fault(run).unwrap_or_default()]
+        State::SplitBrain(one, other) => {
+            only(format!("{one} and {other} both claim to be {}.", role(leading)))
         }
         State::Unavailable(it) | State::Degraded(it) | State::Recovering(it) => {
-            [fault(), sentences::symptom(run, it)]
+            only(sentences::symptom(run, it))
         }
-        State::SloMissed => [fault(), service_graph::missed_slo(run)],
-        State::Backlogged => [fault(), sentences::symptom(run, Symptom::Backlog)],
-        State::Exposed => [fault(), sentences::noticed(run).unwrap_or_default()],
-        State::Injected => [fault(), reaction(summary)],
-        State::Spreading | State::Converged => [
-            format!("The newest update is on {} of {nodes} nodes.", run.cluster.informed),
-            latest_fault(run).unwrap_or_else(|| client_impact(run)),
-        ],
-        State::Lagging(finding) => [fault(), found(run, finding)],
+        State::SloMissed => only(service_graph::missed_slo(run)),
+        State::Backlogged => only(sentences::symptom(run, Symptom::Backlog)),
+        State::Exposed => only(sentences::noticed(run).unwrap_or_default()),
+        State::Injected => [latest_fault(run).unwrap_or_default(), reaction(summary)],
+        State::Spreading | State::Converged => only(format!(
+            "The newest update is on {} of {} running nodes.",
+            run.cluster.informed, run.cluster.running
+        )),
+        State::Lagging(finding) => only(found(run, finding)),
         State::Recovered | State::Failover | State::Latent | State::Tolerated | State::Healthy => {
             serving(summary)
         }
@@ -195,12 +185,12 @@ fn ongoing(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
     let degraded = run.levels.as_ref().filter(|levels| levels.is_degraded());
     if is(&[&SERVED]) {
         let first = service_graph::outage(summary).unwrap_or_else(|| found(run, finding));
-        return [first, latest_fault(run).unwrap_or_else(|| meaning(run, finding))];
+        return [first, String::new()];
     }
     let first = if is(&[&WHOLE, &SLOWDOWN_KIND]) {
         degraded.map(service_graph::worst_impact)
     } else if is(&[&consensus_progress::KIND, &metastable::KIND, &gray_failure::KIND]) {
-        latest_fault(run)
+        return [meaning(run, finding), String::new()];
     } else {
         None
     };
@@ -214,8 +204,7 @@ fn election(summary: &RunSummary<'_>) -> String {
             format!("{candidate} is a candidate, with {have} of the {need} votes it needs.")
         }
         (None, Some(timeout)) => timeout,
-        (None, None) if summary.assessment.faults.is_empty() => String::new(),
-        (None, None) => sentences::noticed(&summary.assessment).unwrap_or_else(unnoticed),
+        (None, None) => String::new(),
     }
 }
 
@@ -256,23 +245,24 @@ fn serving(summary: &RunSummary<'_>) -> [String; 2] {
     let failover = run.active_fault().and_then(|fault| Some((fault, fault.failover?)));
     let first = match (leader, failover, latest_fault(run)) {
         (Some((leader, status)), Some((fault, (at, first))), _) if *leader == first => {
-            let took = format!("Failover took {}.", span(at.since(fault.onset)));
+            let noticed =
+                fault.noticed_by_node().filter(|noticed| noticed.at <= at && !noticed.is_ambiguous);
+            let detection =
+                noticed.map(|it| format!(" Detection took {}.", text::delay(fault, it)));
+            let took = format!(
+                "Failover took {}.{}",
+                span(at.since(fault.onset)),
+                detection.unwrap_or_default()
+            );
             return [format!("{leader} is the new {}.", role(status.role)), took];
         }
-        (_, _, Some(fault)) => fault,
-        (Some((leader, status)), ..) => {
-            let nodes = summary.moment.scene.nodes.iter().map(|node| node.glance.role);
-            let mut others = nodes.filter(|role| matches!(role, Role::Follower | Role::Backup));
-            let others = others.next().map(|one| format_count(1 + others.count(), role(one)));
-            let with = others.map(|others| format!(", with {others}")).unwrap_or_default();
-            format!("{leader} is the {}{with}.", role(status.role))
+        (_, _, Some(fault)) if run.state != State::Recovered => return [fault, client_impact(run)],
+        _ if run.cluster.only_detects => {
+            format!("{} running.", format_count(run.cluster.running, "node"))
         }
-        (None, ..) => {
-            let noun = if run.flow.is_some() { "instance" } else { "node" };
-            format!("{} running.", format_count(run.cluster.running, noun))
-        }
+        _ => client_impact(run),
     };
-    [first, client_impact(run)]
+    [first, String::new()]
 }
 
 #[cfg(test)]

@@ -56,30 +56,19 @@ pub(super) fn overload(run: &Assessment<'_>) -> String {
 pub(super) fn symptom(run: &Assessment<'_>, symptom: Symptom) -> String {
     let requests = &run.current.requests;
     let (counts, slo) = (requests.counts, requests.slo.unwrap_or(Span::LONGEST));
-    let all = format_count(counts.total(), "request");
+
     match symptom {
         Symptom::NothingServed(silence) => {
             format!("No request has succeeded for {}.", format_over_bound(silence, slo))
         }
         Symptom::NoWriteServed(silence) => {
-            format!("Writes are failing. None has succeeded for {}.", span(silence))
+            format!("No write has succeeded for {}.", span(silence))
         }
-        Symptom::Failed => {
-            let (failed, fate) = (counts.failed(), text::fate(counts));
-            let be = if counts.rejected < failed {
-                ""
-            } else if failed == 1 {
-                "was "
-            } else {
-                "were "
-            };
-            format!("{failed} of {all} {be}{fate}.")
-        }
-        Symptom::Slow => format!("{} of {all} took over {}.", counts.slow, format_exact(slo)),
-        Symptom::Overdue => {
-            let overdue = format_count(requests.overdue, "request");
-            format!("{overdue} waiting for over {}.", format_exact(slo))
-        }
+        Symptom::Failed if counts.failed() == 1 => "A request has failed.".to_owned(),
+        Symptom::Failed => "Requests have failed.".to_owned(),
+        Symptom::Slow if counts.slow == 1 => format!("A request took over {}.", format_exact(slo)),
+        Symptom::Slow => format!("Requests took over {}.", format_exact(slo)),
+        Symptom::Overdue => format!("A client has been waiting for over {}.", format_exact(slo)),
         Symptom::Backlog => {
             let longest = run.cluster.backlogs.first();
             let text = |(node, queued): &(_, _)| format!("{queued} messages are queued at {node}.");
@@ -107,7 +96,7 @@ pub(super) fn client_impact(run: &Assessment<'_>) -> String {
         }
         (Some(_), _) => "Service is back to normal.".to_owned(),
         _ if requests.counts.total() == 0 => "No request has finished yet.".to_owned(),
-        (None, Some(slo)) => format!("Latency is within the {} SLO.", format_exact(slo)),
+        (None, Some(slo)) => format!("Responses arrive within {}.", format_exact(slo)),
         (None, None) => "No request has failed.".to_owned(),
     }
 }

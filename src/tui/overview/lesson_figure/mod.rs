@@ -275,7 +275,7 @@ impl Figure<'_> {
         let mut height = rows.remaining.height.saturating_sub(strip);
         let plot = |summary: &RunSummary<'_>, area: Rect, buf: &mut Buffer| {
             let area = Rect { height: area.height.min(CHART_MAX), ..area };
-            latency_chart::draw_period(summary, Some(self.axes()), options, area, buf);
+            latency_chart::draw_period(summary, self.axes(), options, area, buf);
         };
         let gutter = latency_chart::gutter(rows.remaining.width, slo.is_some());
         let alarms = |rows: &mut RowAllocator, buf: &mut Buffer| {

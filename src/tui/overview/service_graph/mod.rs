@@ -18,7 +18,7 @@ mod service_box;
 use edge_glyphs::Emphasis;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use select_subgraph::{PlacedSubgraph, Subgraph};
+use select_subgraph::PlacedSubgraph;
 use service_and_edge_health::GraphState;
 
 use super::RowAllocator;
@@ -47,19 +47,6 @@ pub(crate) fn focused_instance(
     }
     let newest = faults.last().and_then(|(fault, _)| session.targets_of(fault.id));
     newest.and_then(|targets| targets.iter().copied().find(|who| who.is_node())).or(target)
-}
-
-/// Returns the index of the first entry of `areas` in which the whole service graph fits. Each
-/// entry is (screen area, height of a service's box).
-pub(super) fn first_fitting_area(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Option<usize> {
-    let graph_state = GraphState::read(summary, summary.flow.as_ref()?);
-    let largest = areas.iter().map(|(area, _)| *area).reduce(Rect::union)?;
-    let graph = Subgraph::whole(&graph_state, largest)?;
-    areas.iter().position(|(area, height)| {
-        graph
-            .place_with_height(*height, Rect { height: area.height.saturating_sub(1), ..*area })
-            .is_some()
-    })
 }
 
 /// Draws the whole service graph, or only the neighbourhood of one service if it does not fit.

@@ -5,6 +5,8 @@ pub mod quorum_counts;
 
 use equivocation::Equivocation;
 
+use crate::causes::Confirmed;
+use crate::causes::attribution::{Blame, Blames};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
 use crate::lab::assessment::{
@@ -16,6 +18,7 @@ use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::Finding;
+use crate::oracles::Severity;
 use crate::oracles::finding::format_count;
 use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::views::phase;
@@ -55,6 +58,8 @@ pub struct RunSummary<'a> {
     pub(crate) assessment: Assessment<'a>,
     /// The protocol's own state, if it has a diagram for that.
     pub(crate) diagram: Option<Diagram>,
+    /// What reruns have shown about the faults.
+    pub(crate) blames: Blames,
 }
 
 /// The fault that the overview shows, with its status and effect.
@@ -101,7 +106,13 @@ impl<'a> RunSummary<'a> {
         let mut notices = assessed.into_iter().flat_map(|fault| &fault.notices);
         let mut failures = assessment.current.failures.iter();
         let hit = assessed.and_then(|it| run.session.targets_of(it.fault.id)?.first().copied());
+        let explained =
+            run.chains.iter().filter(|chain| chain.finding.grade != Severity::Deviation);
+        let causes = explained
+            .flat_map(|chain| &chain.faults)
+            .filter(|named| matches!(named.confirmed, Confirmed::ButFor | Confirmed::Minimal));
         RunSummary {
+            blames: causes.map(|named| (named.fault, Blame::Cause)).collect(),
             diagram: run.session.diagram(run.scene, hit),
             others: unhealed.count().saturating_sub(1),
             noticed: notices.find_map(|it| Some((it.at, it.by, it.of?))),
@@ -120,6 +131,12 @@ impl<'a> RunSummary<'a> {
             moment: run,
             assessment,
         }
+    }
+
+    /// Adds the results of further reruns. A cause that an explanation has confirmed stays one.
+    pub(crate) fn with_blames(mut self, mut blames: Blames) -> RunSummary<'a> {
+        blames.append(&mut self.blames);
+        RunSummary { blames, ..self }
     }
 
     /// Returns a label for the time window that the overview reports on, such as "since F1" or

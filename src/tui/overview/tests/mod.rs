@@ -54,7 +54,7 @@ fn healthy_cluster_is_reported_at_every_size() {
     assert!(plain.is_ascii(), "{plain}");
     for size in [(78, 22), (120, 36), (160, 48), (200, 60), (300, 100)] {
         let screen = drawn(&lab, size, &Theme::default());
-        assert!(screen.contains("n1 is the leader, with 4 followers."), "{screen}");
+        assert!(screen.contains("n1 leader"), "{screen}");
     }
 }
 

@@ -1,17 +1,14 @@
-//! Draws a protocol's own diagram: beside the nodes if there is room, and otherwise as the nodes.
+//! Draws a protocol's own diagram: a table as the nodes, and a curve beside them.
 
+mod arrows;
 mod curve;
 mod table;
 
 use ratatui::layout::Rect;
 
 use super::layout::BOXES_MAX;
-use super::select_messages::visible_messages;
 use super::{Frame, has_boxes};
-use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
-use crate::lab::text::fault_descriptions::group;
-use crate::sim::Address;
-use crate::sim::collections::SmallMap;
+use crate::lab::session::diagram::{Body, Diagram, Tone};
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
@@ -59,6 +56,18 @@ pub(super) fn fits(diagram: &Diagram, nodes: usize, area: Rect) -> bool {
 }
 
 pub(super) fn draw(diagram: &Diagram, area: Rect, frame: &mut Frame<'_>) {
+    // Boxes would only repeat a table's rows, or the list beside a small cluster's curve.
+    let is_large = frame.summary.moment.scene.nodes.len() > BOXES_MAX;
+    draw_with_nodes(diagram, is_large && !matches!(diagram.body, Body::Marks(_)), area, frame);
+}
+
+/// Draws a diagram, with the nodes beside it if they `are_wanted` and fit.
+pub(super) fn draw_with_nodes(
+    diagram: &Diagram,
+    are_wanted: bool,
+    area: Rect,
+    frame: &mut Frame<'_>,
+) {
     let nodes = frame.summary.moment.scene.nodes.len();
     let is_small = nodes <= BOXES_MAX;
     let mut rows = RowAllocator { remaining: area };
@@ -68,11 +77,15 @@ pub(super) fn draw(diagram: &Diagram, area: Rect, frame: &mut Frame<'_>) {
     };
     let width = wanted.max(AREA_MIN.0).min(area.width.saturating_sub(NODES_MIN + GAP));
     let left = |area: Rect| Rect { width: area.width.saturating_sub(width + GAP), ..area };
-    let is_beside = area.width >= BESIDE_MIN
+    let is_beside = are_wanted
+        && area.width >= BESIDE_MIN
         && fits(diagram, nodes, Rect { width, ..area })
         && (!is_small || has_boxes(frame.summary, Rect { height: area.height - 2, ..left(area) }));
     let kept = if is_beside || !is_small { 10 } else { nodes as u16 + 2 };
-    draw_text(diagram, kept, &mut rows, frame);
+    // Without room for a large cluster's curve, the legend of its grid says the same.
+    if is_small || !frame.is_terse() || !matches!(diagram.body, Body::Curve(_)) {
+        draw_text(diagram, kept, &mut rows, frame);
+    }
     let area = rows.remaining;
     if is_beside {
         super::draw_nodes(left(area), frame);
@@ -85,7 +98,6 @@ pub(super) fn draw(diagram: &Diagram, area: Rect, frame: &mut Frame<'_>) {
     match &diagram.body {
         Body::Table(_) => {
             draw_body(diagram, true, &mut rows, frame);
-            draw_messages(rows.remaining, frame);
         }
         Body::Curve(_) if is_small => {
             super::list_nodes(Rect { width: LIST_WIDTH, ..rows.remaining }, false, frame);
@@ -102,7 +114,7 @@ fn height(diagram: &Diagram, available: u16) -> u16 {
     1 + match &diagram.body {
         Body::Table(table) => table::height(table, available.saturating_sub(1)),
         Body::Curve(_) => CURVE_ROWS_MAX,
-        Body::Marks(_) => 4,
+        Body::Marks(_) => 0,
     }
 }
 
@@ -111,10 +123,11 @@ fn draw_text(diagram: &Diagram, kept: u16, rows: &mut RowAllocator, frame: &mut 
     let lines = |text: &str| wrapped(&frame.canvas.theme.tell(text), rows.remaining.width.into());
     let (mut caption, rule) = (lines(&diagram.caption), lines(&diagram.rule));
     // Reserve a second row for the caption, so that the body does not move whenever it wraps.
-    let reserved = if rows.remaining.width < BESIDE_MIN { 2 } else { 1 };
+    let reserved = if rows.remaining.width < BESIDE_MIN && !frame.is_quiet { 2 } else { 1 };
     caption.resize(caption.len().max(reserved), String::new());
     let room = usize::from(rows.remaining.height.saturating_sub(kept));
-    let has_rule = caption.len() + rule.len() <= room && !diagram.rule.is_empty();
+    let has_rule =
+        caption.len() + rule.len() <= room && !diagram.rule.is_empty() && !frame.is_quiet;
     let texts = [(rule, StyleRole::Muted, has_rule), (caption, StyleRole::Title, true)];
     for (lines, style, _) in texts.into_iter().filter(|(.., is_shown)| *is_shown) {
         for (at, line) in rows.bottom(lines.len() as u16).rows().zip(lines) {
@@ -138,39 +151,6 @@ fn draw_body(
     match &diagram.body {
         Body::Table(table) => table::draw(table, stands_alone, rows, frame),
         Body::Curve(curve) => curve::draw(curve, rows.top(CURVE_ROWS_MAX), &mut frame.canvas),
-        Body::Marks(marks) => draw_shares(marks, rows.remaining, frame),
-    }
-}
-
-/// Draws a bar for the number of nodes that have each mark.
-fn draw_shares(marks: &[Option<Mark>], area: Rect, frame: &mut Frame<'_>) {
-    let mut counts: SmallMap<Mark, usize> = SmallMap::new();
-    marks.iter().flatten().for_each(|mark| *counts.entry(*mark).or_default() += 1);
-    for (at, (mark, count)) in area.rows().skip(1).zip(counts) {
-        let label = format!("{} {count:>3} {:17}", mark.glyph, mark.means);
-        let room = usize::from(area.width).saturating_sub(label.chars().count());
-        let bar = "█".repeat((count * room).div_ceil(marks.len()));
-        frame.canvas.line(at, &[(StyleRole::Text, label), (style(mark.tone), bar)]);
-    }
-}
-
-/// Lists the messages that the node boxes would show, if there are rows to spare.
-fn draw_messages(area: Rect, frame: &mut Frame<'_>) {
-    let run = frame.summary.moment;
-    let mut groups: SmallMap<(String, bool), [Vec<Address>; 2]> = SmallMap::new();
-    for message in visible_messages(run.session, run.scene, frame.options.glow, None) {
-        let [label, _] = message.labels;
-        let ends = groups.entry((label, message.lost)).or_default();
-        for (end, node) in ends.iter_mut().zip([message.from, message.to]) {
-            if let Err(index) = end.binary_search(&node) {
-                end.insert(index, node);
-            }
-        }
-    }
-    for (at, ((label, is_lost), ends)) in area.rows().zip(groups) {
-        let [from, to] = ends.map(|nodes| group(nodes.into_iter(), 4));
-        let (arrow, style) =
-            if is_lost { ("─╳", StyleRole::Lost) } else { ("─►", StyleRole::Message) };
-        frame.canvas.line(at, &[(style, format!("{from} ─{label}{arrow} {to}"))]);
+        Body::Marks(_) => {}
     }
 }

@@ -22,6 +22,8 @@ const ROLE_WIDTH: usize = 13;
 const GAP: usize = 1;
 /// The largest quorum that is drawn as squares.
 const SQUARES_MAX: usize = 7;
+/// The largest distance between two rows.
+const PITCH_MAX: u16 = 4;
 const BAR_WIDTH: u64 = 10;
 
 fn line(cell: &Cell) -> Line {
@@ -129,7 +131,8 @@ pub(super) fn draw(
     let cell_at = |row: Rect, (offset, width): (usize, usize)| {
         Rect { x: row.x + (indent + offset) as u16, width: width as u16, ..row }.intersection(area)
     };
-    let pitch = if stands_alone { 1 } else { pitch(table, area.height) };
+    let spread = (area.height / (table.rows.len() as u16).max(1)).clamp(1, PITCH_MAX);
+    let pitch = if stands_alone { spread } else { pitch(table, area.height) };
     let heading = rows.top(1);
     for (column, place) in table.columns.iter().zip(&places) {
         let Some(place) = place else { continue };
@@ -137,10 +140,14 @@ pub(super) fn draw(
     }
     let run = frame.summary.moment;
     let partition = Partition::detect_among_few(run);
-    let side = |node: Address| partition.as_ref().map_or(0, |it| it.side_of(node));
+    let side = |node: Address| partition.as_ref().and_then(|it| it.enclosure(node));
     let mut sorted: Vec<_> = table.rows.iter().collect();
-    sorted.order_by_key(|(node, _)| side(*node));
-    let mut previous = 0;
+    // The rows keep their order, unless that needs more walls than there is room for.
+    let walls = sorted.windows(2).filter(|pair| side(pair[0].0) != side(pair[1].0)).count();
+    if sorted.len() + walls > rows.remaining.height.into() {
+        sorted.order_by_key(|(node, _)| side(*node));
+    }
+    let (mut previous, mut places_of_nodes) = (None, Vec::new());
     for (index, (node, cells)) in sorted.into_iter().enumerate() {
         let is_last = rows.remaining.height == 1 || index + 1 == table.rows.len();
         if rows.remaining.height == 0 {
@@ -151,13 +158,13 @@ pub(super) fn draw(
             break;
         }
         let has_room = usize::from(rows.remaining.height) > table.rows.len() - index;
-        match &partition {
-            Some(cut) if side(*node) > previous && has_room => {
-                cut.draw_line(side(*node), rows.top(1), &mut frame.canvas);
-            }
-            _ => _ = rows.top(pitch - 1),
+        let wall = partition.as_ref().filter(|_| index > 0 && side(*node) != previous && has_room);
+        let gap = rows.top(if index == 0 { 0 } else { (pitch - 1).max(wall.is_some().into()) });
+        if let Some(wall) = wall {
+            wall.draw_line(Rect { y: gap.y + gap.height / 2, ..gap }, &mut frame.canvas);
         }
         previous = side(*node);
+        places_of_nodes.push((*node, rows.remaining.y));
         let (row, state) = (rows.top(1), &run.scene.nodes[node.index()]);
         let mut label = frame.painter.label(state, name);
         let (role_style, role) = frame.painter.role_word(state, ROLE_WIDTH - 1);
@@ -177,5 +184,11 @@ pub(super) fn draw(
         if stands_alone {
             frame.hits.push(Hit { area: row, pane: Pane::Grid, target: Selection::Member(*node) });
         }
+    }
+    if stands_alone {
+        let ends = places.iter().flatten().map(|place| cell_at(area, *place).right());
+        let x = ends.max().unwrap_or(area.x) + 1;
+        let beside = Rect { x, width: area.right().saturating_sub(x), ..area };
+        super::arrows::draw(&places_of_nodes, beside, frame);
     }
 }

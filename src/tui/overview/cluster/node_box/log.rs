@@ -2,7 +2,9 @@
 
 use unicode_width::UnicodeWidthStr;
 
+use super::width;
 use super::{Line, Painter, append_right, first_fitting};
+use crate::sim::collections::Sort;
 use crate::sim::{NodeSnapshot, ProcessState};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -33,7 +35,44 @@ pub(super) fn reference_length(nodes: &[NodeSnapshot], leader: Option<&NodeSnaps
     nodes.iter().map(length).max().unwrap_or(0)
 }
 
+/// The inner width from which a box has room for the terms of its entries.
+const TERMS_FROM: usize = 24;
+
 impl Painter<'_> {
+    /// Returns the end of a node's own log, and a line for the border beneath it that has the term
+    /// under the first entry of each term.
+    pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Line; 2]> {
+        let (run, length) = (self.summary.moment, node.glance.length);
+        (self.shows_terms && room >= TERMS_FROM && run.session.facts().replicates_log)
+            .then_some(())?;
+        let behind = self.reference_length.saturating_sub(counted_length(node, self.leader));
+        let missing = (self.reference_length.saturating_sub(length) as usize).min(ENTRIES_MAX / 2);
+        let mut entries = run.session.inspect(node.address, ENTRIES_MAX - missing)?.report.log;
+        entries.order_by_key(|entry| entry.slot);
+        let is_up = node.life == ProcessState::Up;
+        let (border, ink, _) = self.role(node);
+        let rule = border.glyphs()[4].to_string();
+        let mut terms = vec![(StyleRole::Muted, format!("{} ", run.words().epoch))];
+        let mut log = vec![(StyleRole::Muted, format!("{:1$}", "log", width(&terms)))];
+        for group in entries.chunk_by(|one, next| one.epoch == next.epoch) {
+            let term = group[0].epoch.to_string();
+            let cells = group.len().max(term.len() + 1);
+            log.extend(group.iter().map(|entry| match (entry.decided, is_up) {
+                (true, true) => (StyleRole::Leader, "■".to_owned()),
+                (true, false) => (StyleRole::Muted, "■".to_owned()),
+                (false, _) => (StyleRole::Text, "□".to_owned()),
+            }));
+            log.push((ink, " ".repeat(cells - group.len())));
+            let rest = rule.repeat(cells - term.len());
+            terms.extend([(StyleRole::Text, term), (ink, rest)]);
+        }
+        let style =
+            if is_up && behind >= LAG_THRESHOLD { StyleRole::Error } else { StyleRole::Muted };
+        log.push((style, "·".repeat(missing)));
+        (!entries.is_empty() && append_right(&mut log, &length.to_string(), room, style))
+            .then_some([log, terms])
+    }
+
     /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
     /// and `·` is an entry that only other nodes have.
     pub(super) fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
@@ -46,7 +85,7 @@ impl Painter<'_> {
         if is_log && counted < status.length {
             let open = status.length - counted;
             let wordings =
-                [format!("log {counted}, {open} uncommitted"), format!("log {counted}+{open}□")];
+                [format!("log {counted}, {open} uncommitted"), format!("{open} uncommitted")];
             let wordings = [&wordings[0], &wordings[1], &format!("log {counted}")[..]];
             return first_fitting(&wordings, room, StyleRole::Error);
         }

@@ -78,6 +78,8 @@ pub(super) struct Painter<'a> {
     /// Whether a lesson question is open. A paused node's role is then hidden, as it might reveal
     /// the answer.
     is_question_open: bool,
+    /// Whether a wide box shows the terms of its log's entries.
+    pub shows_terms: bool,
 }
 
 impl<'a> Painter<'a> {
@@ -93,6 +95,7 @@ impl<'a> Painter<'a> {
             summary,
             target,
             is_question_open: options.asks,
+            shows_terms: false,
         }
     }
 
@@ -431,8 +434,13 @@ impl<'a> Painter<'a> {
             variant.into_iter().chain(version).chain(self.notes(node, room)).collect();
         // Notes such as "in doubt" take priority over the log and timer lines. If the box is too
         // short for all of them, drop the timer line first and then the log line.
-        let state = self.log_line(node, room).into_iter().chain(running);
-        let state = state.take(rows.saturating_sub(1 + notes.len()));
+        let with_terms = self.log_with_terms(node, room).filter(|_| rows > 1 + notes.len());
+        let log = self.log_line(node, room).filter(|_| with_terms.is_none());
+        let rows = rows - usize::from(with_terms.is_some());
+        for (y, line) in (at.bottom() - 2..).zip(with_terms.iter().flatten()) {
+            canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), line);
+        }
+        let state = log.into_iter().chain(running).take(rows.saturating_sub(1 + notes.len()));
         let lines = std::iter::once(title).chain(state).chain(notes).chain(zone).take(rows);
         for (y, line) in (at.y + 1..).zip(lines) {
             canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), &line);

@@ -6,10 +6,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lab::session::request_log::{Contract, Status};
+use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::{Incident, MilestoneEvent};
 use crate::oracles::Operation;
+use crate::sim::EventId;
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Op, ProcessState, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT};
@@ -39,8 +40,7 @@ pub(crate) fn clients_and_monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus
 
 pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     let session = summary.moment.session;
-    let (history, contract) = (session.panel().truth().history(), session.requests().contract);
-    let slo = contract.slo;
+    let history = session.panel().truth().history();
     let status = |client: Address| {
         let own = |request: &&Operation| request.call.0 == client;
         let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
@@ -57,14 +57,10 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
             };
             return ClientStatus { client, style: StyleRole::Text, text, brief };
         }
-        let (request, (style, brief)) = match (oldest, history.recent().rev().find(own)) {
-            (Some(open), last) if waited > SHORT || last.is_none() => {
-                let (late, waited) = format_latency(waited, slo);
-                let style = if late { StyleRole::Failure } else { StyleRole::Text };
-                (Some(open), (style, format!("waiting {waited}")))
-            }
-            (_, Some(last)) => (Some(last), finished_status(summary, last, contract)),
-            (_, None) => (None, (StyleRole::Muted, "no request yet".to_owned())),
+        let request = shown_request(summary, client);
+        let (style, brief) = match request {
+            Some(request) => describe(summary, request),
+            None => (StyleRole::Muted, "no request yet".to_owned()),
         };
         let text = match request.filter(|_| summary.flow.is_none()).map(|request| request.op) {
             Some(Op::Write { key, .. }) => format!("write k{key}  {brief}"),
@@ -74,14 +70,6 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
         ClientStatus { client, style, text, brief }
     };
     (1..=summary.moment.scene.clients).map(Address::Client).map(status).collect()
-}
-
-/// Formats a latency, and returns whether it misses the SLO.
-fn format_latency(latency: Span, slo: Option<Span>) -> (bool, String) {
-    match slo.filter(|slo| latency > *slo) {
-        Some(slo) => (true, format_over_bound(latency, slo)),
-        None => (false, span(latency)),
-    }
 }
 
 /// Lists each monitor's status, with the nodes that it reports as unhealthy.
@@ -124,23 +112,46 @@ pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     (1..=summary.moment.scene.monitors).map(Address::Monitor).map(status).collect()
 }
 
-fn finished_status(
+/// Returns the request for which a client has been waiting noticeably, or else its latest.
+pub(super) fn shown_request<'a>(
+    summary: &RunSummary<'a>,
+    client: Address,
+) -> Option<&'a Operation> {
+    let history = summary.moment.session.panel().truth().history();
+    let own = |request: &&Operation| request.call.0 == client;
+    let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
+    let waiting = oldest.filter(|request| summary.ago(request.called_at) > SHORT);
+    waiting.or_else(|| history.recent().rev().find(own)).or(oldest)
+}
+
+/// Returns a request's style and result in a word or two, and its latency if that is of interest.
+pub(super) fn result(
     summary: &RunSummary<'_>,
     request: &Operation,
-    contract: Contract,
-) -> (StyleRole, String) {
-    let record = request.ended.and_then(|id| summary.moment.session.record(id));
-    let ended = request.returned.map(|(at, _)| at).or(record.map(|record| record.at));
-    let ended = ended.unwrap_or(request.called_at);
-    let (_, latency) = format_latency(ended.since(request.called_at), contract.slo);
-    match contract.status_of(request, ended) {
-        Status::Ok => (StyleRole::Muted, format!("ok, {latency}")),
-        Status::Declined => (StyleRole::Muted, "declined".to_owned()),
-        Status::Slow => (StyleRole::Failure, format!("slow, {latency}")),
-        Status::Rejected => (StyleRole::Failure, "rejected".to_owned()),
-        Status::TimedOut => (StyleRole::Failure, "timed out".to_owned()),
-        Status::Abandoned => (StyleRole::Failure, "failed".to_owned()),
+) -> (StyleRole, &'static str, Option<Span>) {
+    let log = summary.moment.session.requests();
+    let Some(ended) = request.ended.and_then(|id| log.newest(EventId(id.0 + 1)).next()) else {
+        let waited = summary.ago(request.called_at);
+        let style = if log.contract.is_late(waited) { StyleRole::Failure } else { StyleRole::Text };
+        return (style, "waiting", Some(waited));
+    };
+    match ended.status {
+        _ if ended.is_wrong => (StyleRole::Failure, "wrong", None),
+        Status::Ok => (StyleRole::Muted, "ok", Some(ended.latency)),
+        Status::Declined => (StyleRole::Muted, "declined", None),
+        Status::Slow => (StyleRole::Failure, "slow", Some(ended.latency)),
+        Status::Rejected => (StyleRole::Failure, "rejected", None),
+        Status::TimedOut => (StyleRole::Failure, "timed out", None),
+        Status::Abandoned => (StyleRole::Failure, "failed", None),
     }
+}
+
+fn describe(summary: &RunSummary<'_>, request: &Operation) -> (StyleRole, String) {
+    let (style, word, latency) = result(summary, request);
+    let Some(latency) = latency else { return (style, word.to_owned()) };
+    let missed = summary.assessment.current.requests.slo.filter(|slo| latency > *slo);
+    let time = missed.map_or_else(|| span(latency), |slo| format_over_bound(latency, slo));
+    (style, format!("{word}{} {time}", if request.ended.is_some() { "," } else { "" }))
 }
 
 /// Draws as many monitors and clients as fit in one row. If not all fit, failing clients take

@@ -1,0 +1,232 @@
+//! The errors and failures of the whole run so far, each with the periods in which it held.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use super::findings::Episode;
+use super::{
+    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Outage, errors,
+    properties,
+};
+use crate::lab::service_levels::Recovery;
+use crate::lab::session::request_log::{BURST_GAP, Suffering};
+use crate::oracles::Severity;
+use crate::oracles::errors::two_leaders;
+use crate::oracles::failures::windowed_slos::SERVED;
+use crate::sim::collections::Sort;
+use crate::sim::{Address, Instant, ProcessState, Span};
+
+/// A period, with both of its ends. One that is still going on ends at the present.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Bar {
+    pub start: Instant,
+    pub end: Instant,
+}
+
+impl Bar {
+    const fn at(moment: Instant) -> Bar {
+        Bar { start: moment, end: moment }
+    }
+}
+
+/// One kind of error or failure, and its periods in time order.
+#[derive(Clone, Debug)]
+pub(crate) struct Lane<T> {
+    pub what: T,
+    pub bars: Vec<Bar>,
+}
+
+impl<T> Lane<T> {
+    /// Sorts the bars, and joins those that are at most `gap` apart.
+    fn joined(mut self, gap: Span) -> Option<Lane<T>> {
+        self.bars.sort_unstable();
+        self.bars.dedup_by(|next, last| {
+            let is_near = next.start <= last.end + gap;
+            if is_near {
+                last.end = last.end.max(next.end);
+            }
+            is_near
+        });
+        (!self.bars.is_empty()).then_some(self)
+    }
+}
+
+impl<'a> Assessment<'a> {
+    /// Returns the period from a fault's first effect until it was healed.
+    pub(crate) fn active_period(&self, fault: &AssessedFault) -> Option<Bar> {
+        let (_, start) = fault.activated?;
+        Some(Bar { start, end: fault.healed.unwrap_or(self.now).max(start) })
+    }
+
+    /// Lists the errors: those that oracles found, the most important first, and then the others.
+    pub(crate) fn error_lanes(&self) -> Vec<Lane<Error<'a>>> {
+        let mut lanes: Vec<Lane<Error<'a>>> = Vec::new();
+        let error = |kind| Error { kind, is_over: false };
+        for episode @ &Episode { finding, ended } in &self.findings.episodes {
+            if !self.is_error(finding) || episode.is_plain_outage(self.session) {
+                continue;
+            }
+            let lasts = || if errors::is_readmitted(self, finding) { finding.at } else { self.now };
+            let bar = Bar { start: finding.at, end: ended.unwrap_or_else(lasts) };
+            let property = Some(finding.property);
+            match lanes
+                .iter_mut()
+                .find(|lane| lane.what.finding().map(|it| it.property) == property)
+            {
+                Some(lane) => lane.bars.push(bar),
+                None => lanes.push(Lane {
+                    what: error(ErrorKind::Found { finding, ended }),
+                    bars: vec![bar],
+                }),
+            }
+        }
+        lanes.order_by_key(|lane| Reverse(lane.what.finding().map(properties::importance)));
+        if let Some(voting) = self.cluster.voting.as_ref().filter(|voting| voting.spare() > 0) {
+            let bars = self.while_stopped(&voting.voters, voting.spare() + 1);
+            lanes.insert(0, Lane { what: error(ErrorKind::Outage(Outage::QuorumLost)), bars });
+        }
+        lanes.extend(self.faults.iter().rev().filter_map(|fault| self.direct_lane(fault)));
+        lanes.extend(self.current.errors.iter().map(|error| self.present_lane(error)));
+        // This mostly repeats the lane of a stale leader.
+        lanes.order_by_key(|lane| {
+            lane.what.finding().is_some_and(|it| properties::is(it, &[&two_leaders::KIND]))
+        });
+        lanes.into_iter().filter_map(|lane| lane.joined(Span::ZERO)).collect()
+    }
+
+    /// Returns the lane of a fault's immediate effect.
+    fn direct_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
+        let (period, what) = (self.active_period(fault)?, errors::direct(self, fault));
+        if fault.effect != FaultEffect::NodesDown {
+            return Some(Lane { what, bars: vec![period] });
+        }
+        let is_whole =
+            matches!(what.kind, ErrorKind::Outage(Outage::QuorumLost | Outage::Service(_)));
+        let down =
+            self.while_stopped(&fault.targets, if is_whole { fault.targets.len() } else { 1 });
+        let own =
+            |bar: &Bar| Bar { start: bar.start.max(period.start), end: bar.end.min(period.end) };
+        Some(Lane { what, bars: down.iter().map(own).filter(|bar| bar.start <= bar.end).collect() })
+    }
+
+    /// Returns the lane of a current error. It has no bars if another lane has the error's history.
+    fn present_lane(&self, error: &Error<'a>) -> Lane<Error<'a>> {
+        let bars = match &error.kind {
+            ErrorKind::Outage(Outage::Total) => {
+                let nodes: Vec<_> =
+                    (1..=self.session.scenario().nodes).map(Address::Node).collect();
+                self.while_stopped(&nodes, nodes.len())
+            }
+            // The trace does not record the length of a queue, so only the present is known.
+            ErrorKind::Backlog { .. } => vec![Bar::at(self.now)],
+            ErrorKind::LostState(nodes) => {
+                let crash = self.while_stopped(nodes, 1).pop();
+                Vec::from_iter(
+                    crash.map(|bar| if error.is_over { bar } else { Bar { end: self.now, ..bar } }),
+                )
+            }
+            ErrorKind::Background | ErrorKind::Contention => {
+                self.failure_lanes().into_iter().flat_map(|lane| lane.bars).collect()
+            }
+            _ => Vec::new(),
+        };
+        Lane { what: error.clone(), bars }
+    }
+
+    /// Lists the periods in which at least `count` of `nodes` were crashed or paused.
+    fn while_stopped(&self, nodes: &[Address], count: usize) -> Vec<Bar> {
+        let (mut stopped, mut since, mut bars) = (BTreeSet::new(), None, Vec::new());
+        for (at, node, state) in self.session.lives().filter(|life| nodes.contains(&life.1)) {
+            if state == ProcessState::Up {
+                stopped.remove(&node);
+            } else {
+                stopped.insert(node);
+            }
+            if stopped.len() >= count {
+                since.get_or_insert(at);
+            } else {
+                bars.extend(since.take().map(|start| Bar { start, end: at }));
+            }
+        }
+        bars.extend(since.map(|start| Bar { start, end: self.now }));
+        bars
+    }
+
+    /// Lists the failures: those that are going on first, and then the most serious.
+    pub(crate) fn failure_lanes(&self) -> Vec<Lane<Failure<'a>>> {
+        let mut lanes: Vec<Lane<Failure<'a>>> = Vec::new();
+        let key =
+            |it: &Failure<'a>| (discriminant(&it.kind), it.finding().map(|found| found.property));
+        let mut add = |kind: FailureKind<'a>, bars: Vec<Bar>| {
+            let what = Failure { kind, is_over: true };
+            match lanes.iter_mut().find(|lane| key(&lane.what) == key(&what)) {
+                Some(lane) => lane.bars.extend(bars),
+                None => lanes.push(Lane { what, bars }),
+            }
+        };
+        let failed = self.bursts(Suffering::Failed);
+        let mut wrong = self.bursts(Suffering::Wrong);
+        let first_bad_read = self.all_findings().find(|it| properties::is_bad_read(it));
+        for &Episode { finding, ended } in &self.findings.episodes {
+            let bars = vec![Bar { start: finding.at, end: ended.unwrap_or(self.now) }];
+            match (finding.grade, first_bad_read) {
+                // The oracles report only the first incorrect read of each key.
+                (_, Some(first)) if properties::is_bad_read(finding) => {
+                    wrong.push(Bar::at(finding.at));
+                    add(FailureKind::Violation(first), std::mem::take(&mut wrong));
+                }
+                _ if properties::is(finding, &[&SERVED]) && !failed.is_empty() => {}
+                (Severity::Failure, _) => add(FailureKind::Violation(finding), bars),
+                (Severity::Stall, _) if !self.is_error(finding) => {
+                    add(FailureKind::Stall(Cow::Borrowed(finding)), bars);
+                }
+                _ => {}
+            }
+        }
+        add(FailureKind::Failed, failed);
+        add(FailureKind::Slow, self.bursts(Suffering::Slow));
+        add(FailureKind::Slow, Vec::from_iter(self.overdue_period()));
+        for failure in &self.current.failures {
+            let bar = match &failure.kind {
+                FailureKind::Stall(Cow::Owned(silent)) => Bar { start: silent.at, end: self.now },
+                FailureKind::Degraded(_) => self.degraded_period(),
+                FailureKind::MissedSlo(_) => Bar::at(self.now),
+                _ => continue,
+            };
+            add(failure.kind.clone(), vec![bar]);
+        }
+        for Lane { what, .. } in &mut lanes {
+            what.is_over =
+                !self.current.failures.iter().any(|it| key(it) == key(what) && !it.is_over);
+        }
+        lanes.order_by_key(|lane| lane.what.order());
+        lanes.into_iter().filter_map(|lane| lane.joined(BURST_GAP)).collect()
+    }
+
+    fn bursts(&self, kind: Suffering) -> Vec<Bar> {
+        let bursts = self.session.requests().bursts(kind, self.session.next_record());
+        bursts.map(|burst| Bar { start: burst.start, end: burst.end }).collect()
+    }
+
+    /// Returns the period for which open requests have been overdue. Once requests begin to fail,
+    /// the same wait is an omission, and this returns `None`.
+    pub(crate) fn overdue_period(&self) -> Option<Bar> {
+        let requests = Some(&self.current.requests).filter(|requests| requests.overdue > 0)?;
+        let start = Instant(self.now.0 - requests.longest_wait?.1.0) + requests.slo?;
+        (self.counts_since(start).failed() == 0).then_some(Bar { start, end: self.now })
+    }
+
+    /// Returns the period in which a service graph's levels were worse than before its first fault.
+    fn degraded_period(&self) -> Bar {
+        let start = self.faults.first().map_or(self.now, AssessedFault::began);
+        let healed = self.faults.iter().filter_map(|fault| fault.healed).max().unwrap_or(start);
+        let end = match self.levels.as_ref().map(|levels| levels.measured.overall().recovery) {
+            Some(Recovery::DuringFault(took)) => start + took,
+            Some(Recovery::AfterFault(took)) => healed + took,
+            _ => self.now,
+        };
+        Bar { start, end: end.min(self.now) }
+    }
+}
