@@ -98,7 +98,7 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
         };
     };
     let (finding, mut steps) = (&chain.finding, chain.steps());
-    if matches!(finding.grade, Severity::Deviation | Severity::Breach) {
+    if finding.grade == Severity::Deviation || run.is_error(finding) {
         let is_checked = finding.is_from_oracle();
         let name =
             if is_checked { display_names::error_name(finding.property) } else { "contained" };
@@ -124,6 +124,7 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
 fn failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     let explained = chain.filter(|chain| {
         matches!(chain.finding.grade, Severity::Failure | Severity::Stall)
+            && !run.is_error(&chain.finding)
             && !explain_pending_request::is_of_one(chain)
     });
     let example = explained.map(|chain| (Some(chain.finding.at), chain.finding.text.clone()));
