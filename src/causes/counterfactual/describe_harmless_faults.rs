@@ -10,8 +10,6 @@ use crate::causes::render::join_with_and;
 use crate::causes::trace::index::Index;
 use crate::faults;
 use crate::faults::FaultSpec;
-use crate::lab::assessment::Assessment;
-use crate::lab::session::request_log::BURST_GAP;
 use crate::lab::{Fault, Session};
 use crate::oracles::Signal;
 use crate::oracles::client_harm::Harm;
@@ -34,14 +32,8 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     let touched = affected_messages(session, &index);
     let pinned = pin_fault_targets::pinned(session);
-    let failures = Assessment::of(session).failure_lanes();
     let describe = |fault: &Fault| {
         let label = faults::label(&fault.spec);
-        // A system that is already failing does not show that it could mask another fault.
-        let mut bars = failures.iter().flat_map(|lane| &lane.bars);
-        let is_late =
-            bars.any(|bar| bar.start < fault.at && bar.end + BURST_GAP >= session.clock());
-        let outcome = if is_late { "not a cause" } else { "masked" };
         match touched.get(&fault.id) {
             None if is_gray(&fault.spec) && is_idle(session, fault) => {
                 let names = session.targets_of(fault.id).unwrap_or_default();
@@ -51,11 +43,11 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
                 )
             }
             _ if session.activation_of(fault.id).is_none() => format!("{label}: not activated"),
-            None => format!("{label}: {outcome}"),
+            None => format!("{label}: masked"),
             Some(target) => {
                 let affected = describe_affected(target);
                 match spared(session, &pinned, fault.id) {
-                    0 => format!("{label}: {outcome}, after affecting {affected}"),
+                    0 => format!("{label}: masked, after affecting {affected}"),
                     fewer => format!(
                         "{label}: affected {affected}; a rerun without it has {fewer} fewer \
                          failures"
