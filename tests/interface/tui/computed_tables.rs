@@ -49,7 +49,8 @@ fn the_tolerance_table_is_complete_at_once_and_fits_120_columns() {
         let shown = text(&mut state, 120, 36);
         assert!(shown.contains(title) && !shown.contains("more ►"), "{shown}");
         for row in shown.lines().skip(3).take(14) {
-            let words = ["tolerated", "degraded", "blocks", "unsafe", "n/a", "no bound"];
+            let words =
+                ["tolerated", "degraded", "read-only", "blocks", "unsafe", "n/a", "no bound"];
             assert_eq!(
                 words.map(|word| row.matches(word).count()).iter().sum::<usize>(),
                 9,
