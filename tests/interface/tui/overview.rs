@@ -478,3 +478,18 @@ fn an_hour_long_run_keeps_every_lane() {
         "the axis scrolls",
     );
 }
+
+#[test]
+fn the_generals_traitor_gives_different_orders() {
+    let mut state = open("generals-steady", 1);
+    press(&mut state, "66");
+    advance(&mut state, 1_000);
+    let frame = Frame::of(&mut state, SIZES[0]);
+    let told: Vec<&str> = frame
+        .text
+        .split("lieutenant ")
+        .skip(1)
+        .filter_map(|row| row.split_whitespace().next())
+        .collect();
+    frame.check(told.contains(&"attack") && told.contains(&"retreat"), "the orders differ");
+}

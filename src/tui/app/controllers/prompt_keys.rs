@@ -119,7 +119,8 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
         Code::Char(letter) => action::offered_variant(digit, letter, state.scenario()),
         _ => None,
     };
-    if let Some(variant) = wanted.or(action::variants(digit).next().filter(|_| is_same_class)) {
+    let first = action::menu_variants(digit, state.scenario()).next().map(|(_, variant)| variant);
+    if let Some(variant) = wanted.or(first.filter(|_| is_same_class)) {
         state.over = None;
         return app::update(state, Action::Inject(digit, variant.letter));
     }
