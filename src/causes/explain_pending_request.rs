@@ -3,9 +3,10 @@
 
 use super::analysis::collect_evidence::Measurements;
 use super::chain::{Chain, Confirmed, Named};
-use super::conditions::Focus;
 use super::conditions::condition_kind::ExplainedFailures;
 use super::conditions::select_relevant::{self, Failure};
+use super::conditions::{ConditionDetector, Focus};
+use super::render::brief::{Brief, BriefWriter};
 use super::render::conditions::Narrator;
 use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::Index;
@@ -19,6 +20,11 @@ use crate::sim::{EventId, EventKind, Span};
 /// Explains the oldest pending request. Returns `None` if there is none, or if its records were
 /// discarded.
 pub fn waiting(session: &Session) -> Option<Chain> {
+    explain(session).map(|(chain, _)| chain)
+}
+
+/// Like `waiting`, with the short explanation.
+pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
     let now = session.clock();
     let open = session.panel().truth().history().open();
     let call = open.max_by_key(|call| now.since(call.called_at))?;
@@ -50,12 +56,14 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     let slice = Slice::cut(session, &index, &asked(Subject::Node(node)));
     let likely = slice.proposals.iter().filter(|it| it.strength == Strength::Strong);
     let (focus, period) = (Focus::of(&session.evidence(&finding)), (call.called_at, now));
-    let log = Measurements::of_session(session, focus.clone()).detector?.log;
+    let ConditionDetector { log, values, .. } =
+        Measurements::of_session(session, focus.clone()).detector?;
     let failure = Failure {
         class: ExplainedFailures::Liveness,
         lead_up: period,
         period,
         harmed: Vec::new(),
+        requests: [].into(),
         outcomes: &[],
         is_single_violation: true,
         causes: None,
@@ -63,18 +71,23 @@ pub fn waiting(session: &Session) -> Option<Chain> {
         is_ancestor: &|event| slice.holds(event),
         is_itself: &|_| false,
     };
-    let narrator = Narrator::new(session.scenario(), session.custom_protocol().is_some(), None);
+    let narrator =
+        Narrator::new(session.scenario(), session.custom_protocol().is_some(), values.raw());
     let steps =
         select_relevant::explanation_steps(&log, None, &failure, &|node| narrator.service(node));
     let name = |fault, via| Named { fault, via, confirmed: Confirmed::Proposed };
-    Some(Chain {
+    let chain = Chain {
         faults: likely.map(|proposal| name(proposal.fault, proposal.via)).collect(),
-        errors: steps.iter().map(|step| narrator.to_finding(step)).collect(),
+        errors: steps.iter().map(|step| narrator.to_finding(step, None)).collect(),
         failures: if waited > slo { vec![finding.clone()] } else { Vec::new() },
         containment: Vec::new(),
         path: Vec::new(),
         finding,
-    })
+    };
+    let mut writer = BriefWriter::new(session, values, vec![(call.call, period)]);
+    steps.iter().zip(&chain.errors).for_each(|(step, error)| writer.add(step, error));
+    let brief = writer.finish(&chain, None, None);
+    Some((chain, brief))
 }
 
 /// Returns whether `chain` explains a request that is still pending. A pending request's finding

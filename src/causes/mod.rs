@@ -35,6 +35,7 @@ pub use counterfactual::remedy_search::{Remedies, Remedy};
 pub use episodes::{Episode, contained, episodes};
 pub use render::LINES_MAX;
 pub(crate) use render::Step;
+pub(crate) use render::brief::{Brief, Exhibit, Line, Stage};
 
 #[doc(hidden)]
 pub use crate::compat::modules::causes::*;

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::causes::{
-    CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, Reruns, contained,
+    Brief, CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, contained,
     episodes, pinned, spared,
 };
 use crate::cli::output::progress_line::set_task;
@@ -49,12 +49,11 @@ const EVENTS_PER_UPDATE: u64 = 200_000;
 #[derive(Debug)]
 pub struct ExplainedChain {
     pub chain: Chain,
-    /// The time at which each error of the chain cleared, or `None` if it lasted to the end of the
-    /// run.
+    /// The time at which each error of the chain cleared, or `None` if that is not known.
     pub cleared_at: Vec<Option<Instant>>,
     /// The failure's probability over time, if it was computed.
     pub probability: Option<FailureProbability>,
-    pub(crate) reruns: Option<Reruns>,
+    pub(crate) brief: Brief,
 }
 
 /// Returns a cause chain for each episode (group of related findings) of a run, covering both
@@ -64,12 +63,12 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
     let (worst, is_complete) = worst_episodes(session);
     for episode in worst {
         let analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
-        let (mut explained, mut rest) = explain(analysis);
+        let (mut explained, mut rest) = explain(session, analysis);
         // `rest` holds the failures that remain in a rerun without the blamed faults. They have
         // another cause, so give them their own cause chain.
         for _ in 0..FOLLOW_UPS_MAX {
             let Some(other) = rest.take() else { break };
-            let (next, more) = explain(CauseAnalysis::of_rest(session, &other));
+            let (next, more) = explain(session, CauseAnalysis::of_rest(session, &other));
             // A few requests can fail in any run. If this follow-up analysis blames no fault and
             // covers only a few failures, treat them as noise and drop its cause chain.
             let is_few =
@@ -115,7 +114,7 @@ pub fn chains(session: &Session) -> Vec<ExplainedChain> {
             chain: analysis.finish(),
             cleared_at: analysis.ends(),
             probability: None,
-            reruns: None,
+            brief: analysis.brief(session),
         };
         let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
         // Skip this cause chain if it blames none of the episode's faults, or if the same faults
@@ -191,11 +190,11 @@ pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet
 
 /// Runs a cause analysis to completion. Returns its cause chain, and any failures that this chain
 /// does not explain.
-fn explain(mut analysis: CauseAnalysis) -> (ExplainedChain, Option<Episode>) {
+fn explain(session: &Session, mut analysis: CauseAnalysis) -> (ExplainedChain, Option<Episode>) {
     let name = display_names::for_property(analysis.chain().finding.property).violation;
     run_with_progress(&format!("Finding the cause ({name})"), |events| analysis.work(events));
-    let (chain, cleared_at, reruns) = (analysis.chain(), analysis.ends(), analysis.reruns());
-    (ExplainedChain { chain, cleared_at, probability: None, reruns }, analysis.rest())
+    let (chain, cleared_at, brief) = (analysis.chain(), analysis.ends(), analysis.brief(session));
+    (ExplainedChain { chain, cleared_at, probability: None, brief }, analysis.rest())
 }
 
 /// Calls `step` until its work is complete, and shows the progress on a terminal.

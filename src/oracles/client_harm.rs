@@ -100,11 +100,12 @@ struct Entry {
     ended: Instant,
     request: Option<Request>,
     is_unanswered: bool,
+    is_open: bool,
 }
 
 impl Entry {
     const fn of_violation(harm: Harm, at: Instant) -> Entry {
-        Entry { harm, began: at, ended: at, request: None, is_unanswered: false }
+        Entry { harm, began: at, ended: at, request: None, is_unanswered: false, is_open: false }
     }
 }
 
@@ -191,7 +192,7 @@ impl HarmLog {
         let request = Some((call.client, call.serial));
         // The users of a service graph also give up when they get an error.
         let is_unanswered = outcome.is_none() && self.baseline_latency.is_none();
-        self.entries.push(Entry { harm, began, ended, request, is_unanswered });
+        self.entries.push(Entry { harm, began, ended, request, is_unanswered, is_open: false });
     }
 
     /// Finishes the log by adding the harm that no trace record reports: requests that are overdue
@@ -205,6 +206,7 @@ impl HarmLog {
             self.entries.extend(overdue.map(|(request, began)| Entry {
                 began,
                 request: Some(request),
+                is_open: true,
                 ..Entry::of_violation(Harm::Slow, ended)
             }));
         }
@@ -229,6 +231,13 @@ impl HarmLog {
     pub fn amount(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
         let most = if harm.is_per_request() { usize::MAX } else { 1 };
         self.entries_in(harm, period).take(most).count() as u64
+    }
+
+    /// Like `amount`, without the requests that suffered something worse or have not ended.
+    pub fn exact_amount(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
+        let own =
+            self.entries_in(harm, period).filter(|it| it.harm == harm || harm == Harm::Unanswered);
+        own.filter(|it| !it.is_open).count() as u64
     }
 
     /// Counts the requests in the whole run that suffered exactly `harm`, so a failed request does
@@ -272,13 +281,6 @@ impl HarmLog {
     /// Returns the kinds of harm that clients suffered in this run.
     pub fn kinds(&self) -> BTreeSet<Harm> {
         self.entries.iter().map(|entry| entry.harm).collect()
-    }
-
-    /// Returns the kinds of harm that these requests suffered.
-    pub fn kinds_of(&self, requests: &BTreeSet<Request>) -> BTreeSet<Harm> {
-        let own =
-            self.entries.iter().filter(|it| it.request.is_some_and(|it| requests.contains(&it)));
-        own.map(|entry| entry.harm).collect()
     }
 
     pub fn is_unsafe(&self) -> bool {

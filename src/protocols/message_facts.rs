@@ -28,8 +28,6 @@ pub(crate) struct MessageFacts {
     pub claim: Option<Claim>,
     /// The term for which the sender requests a binding vote.
     pub candidacy: Option<u64>,
-    /// The height and round that the message shows to have ended without a decision.
-    pub failed_round: Option<(u64, u64)>,
 }
 
 /// Why a message is sent.

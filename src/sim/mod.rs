@@ -40,6 +40,8 @@ pub use model::failure_domains::{Domain, NodeLocation, Topology};
 pub use model::network::{Latency, LinkImpairment, Network};
 pub use model::node_runtime_state::{CrashDurability, ProcessState};
 pub use model::work_queue::Service;
+pub use protocol::decisions::Decision;
+pub(crate) use protocol::decisions::{Awaited, DecisionKind, Peers, Refusal};
 pub use protocol::outbox::Outbox;
 pub use protocol::service_events::{
     CallEvent, CallFailure, Exit, InstanceEvent, ProbeFailure, ProbeKind, Rejection,

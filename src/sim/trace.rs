@@ -3,6 +3,7 @@
 //! The world does not own its records. It emits them to a `TraceSink`, which retains as much as its
 //! owner configured. Event IDs are the same at every trace level.
 
+use super::protocol::decisions::Decision;
 use std::fmt;
 use std::sync::Arc;
 
@@ -200,5 +201,15 @@ impl TraceSink {
     /// Creates an empty sink with the given trace level.
     pub fn new(keep: TraceLevel) -> TraceSink {
         TraceSink { keep, records: Vec::new() }
+    }
+}
+
+impl Record {
+    /// Returns who decided what, if this records a decision.
+    pub(crate) const fn decision(&self) -> Option<(Address, Decision)> {
+        match (self.who, &self.what) {
+            (Some(who), EventKind::Call(CallEvent::Decision(decision))) => Some((who, *decision)),
+            _ => None,
+        }
     }
 }

@@ -9,14 +9,17 @@ use super::same_failure_criteria::FailureWindow;
 use super::{CauseAnalysis, RerunPurpose, Verdict};
 use crate::causes::chain::{Chain, Confirmed, Named};
 use crate::causes::conditions::condition_kind::ExplainedFailures;
-use crate::causes::conditions::condition_log::Condition;
+use crate::causes::conditions::condition_log::request_key;
+use crate::causes::conditions::ending::Ending;
 use crate::causes::conditions::select_relevant::{self, Failure};
 use crate::causes::conditions::step::Step;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::episodes::{self, Episode};
+use crate::causes::render::brief::{Brief, BriefWriter};
 use crate::causes::render::conditions::Narrator;
 use crate::causes::trace::backward_slice::Strength;
 use crate::causes::trace::shorten_causal_path;
+use crate::lab::Session;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::client_harm::HarmLog;
 use crate::oracles::finding_facts::Request;
@@ -58,8 +61,8 @@ impl CauseAnalysis {
         }
     }
 
-    /// Returns the time at which each error in the causal chain cleared, or `None` for an error
-    /// that lasted to the end of the run.
+    /// Returns the time at which each error in the causal chain cleared, or `None` if it did not or
+    /// the time is not known.
     pub fn ends(&self) -> Vec<Option<Instant>> {
         self.original
             .iter()
@@ -138,16 +141,30 @@ impl CauseAnalysis {
     fn intermediate_errors(&self, original: &OriginalRun) -> Vec<(Finding, Option<Instant>)> {
         let Some(detector) = &original.measurements.detector else { return Vec::new() };
         let (finding, mut errors) = (&self.finding, Vec::new());
-        self.visit_steps(&mut |step, error| errors.push((error, step.end())));
+        self.visit_steps(&mut |_, error, ending| errors.push((error, ending.map(Ending::at))));
         errors.order_by_key(|(error, _)| error.at);
         if matches!(finding.grade, Severity::Deviation | Severity::Breach) {
-            let mut states = detector.log.conditions.iter().filter_map(Condition::state);
-            let own = states.find(|it| {
-                it.finding.as_ref().is_some_and(|it| it.same(finding) && it.event == finding.event)
+            let own = detector.log.conditions.iter().find(|it| {
+                it.finding().is_some_and(|it| it.same(finding) && it.event == finding.event)
             });
-            errors.extend(own.map(|state| (finding.clone(), state.to.map(|to| to.at))));
+            let end =
+                |own| detector.ending(&Step { conditions: vec![own], rank: 0 }).map(Ending::at);
+            errors.extend(own.map(|own| (finding.clone(), end(own))));
         }
         errors
+    }
+
+    /// Returns the short explanation, based on the reruns completed so far.
+    pub(crate) fn brief(&self, session: &Session) -> Brief {
+        let measured = self.original.as_ref().map(|it| &it.measurements);
+        let values = measured.and_then(|it| Some(it.detector.as_ref()?.values.clone()));
+        let mut writer =
+            BriefWriter::new(session, values.unwrap_or_default(), self.harmed_requests());
+        self.visit_steps(&mut |step, error, _| writer.add(step, &error));
+        let FailureWindow { harm, window, .. } = self.failure_window;
+        let harm = harm.filter(|it| it.is_per_request()).zip(measured);
+        let size = harm.map(|(harm, it)| (harm, it.harm.exact_amount(harm, window)));
+        writer.finish(&self.chain(), size, self.reruns())
     }
 
     /// Returns the requests that the failure consists of, each with its start and end.
@@ -167,7 +184,7 @@ impl CauseAnalysis {
 
     /// Selects the steps between the faults and the finding, and passes each with its text to
     /// `visit`.
-    pub(crate) fn visit_steps(&self, visit: &mut dyn FnMut(&Step<'_>, Finding)) {
+    pub(crate) fn visit_steps(&self, visit: &mut dyn FnMut(&Step<'_>, Finding, Option<Ending>)) {
         let Some(original) = &self.original else { return };
         let Some(detector) = &original.measurements.detector else { return };
         let (finding, harm) = (&self.finding, self.failure_window.harm);
@@ -185,8 +202,8 @@ impl CauseAnalysis {
         let is_inherent = original.onsets.is_empty() && self.scenario.services().is_some();
         let lead_up = (onset.unwrap_or(if is_inherent { Instant::ZERO } else { begin }), end);
         let (requests, harmed): (BTreeSet<_>, Vec<_>) = self.harmed_requests().into_iter().unzip();
-        let kinds = original.measurements.harm.kinds_of(&requests);
-        let outcomes = detector.fates.of(kinds, &requests);
+
+        let outcomes = detector.fates.of(&requests);
         let failure = Failure {
             class: match harm {
                 Some(Harm::Unsafe(_)) => ExplainedFailures::Safety,
@@ -196,6 +213,7 @@ impl CauseAnalysis {
             lead_up,
             period: outage.unwrap_or(lead_up),
             harmed,
+            requests: requests.iter().copied().map(request_key).collect(),
             outcomes: &outcomes,
             is_single_violation: harm.is_none_or(|harm| !harm.is_outage()),
             causes: (onset.is_some() || matches!(self.verdict, Verdict::Causes(_)))
@@ -207,16 +225,17 @@ impl CauseAnalysis {
         let baseline = self.results.get(&RerunPurpose::Baseline);
         let baseline = baseline.and_then(|(_, it)| Some(&it.detector.as_ref()?.log));
         let is_custom = self.custom_protocol.is_some();
-        let narrator = Narrator::new(&self.scenario, is_custom, self.focus.victim);
+        let narrator = Narrator::new(&self.scenario, is_custom, detector.values.raw());
         let group = |node| narrator.service(node);
         for step in select_relevant::explanation_steps(&detector.log, baseline, &failure, &group) {
             // Date the error no earlier than the start of its fault, so that the timeline lists the
             // fault first. A delayed message, for example, may have been sent before the fault that
             // delayed it began.
             let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
-            let error = narrator.to_finding(&step);
+            let ending = detector.ending(&step);
+            let error = narrator.to_finding(&step, ending);
             let at = error.at.max(onset.map_or(lead_up.0, |it| it.0));
-            visit(&step, Finding { at, ..error });
+            visit(&step, Finding { at, ..error }, ending);
         }
     }
 }

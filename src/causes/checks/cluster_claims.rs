@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::conditions::Claim;
-use crate::causes::conditions::cluster_state::{Impairment, Trigger};
+use crate::causes::conditions::cluster_state::Impairment;
 use crate::sim::{
     Address, ClientReport, DiskFault, EventId, EventKind, FaultPrimitive as P, Lie, Outcome,
     ProcessState, ProtocolEvent, Rate, Role,
@@ -49,6 +49,9 @@ impl Claim<'_> {
             }
             Impairment::Gray => has(&|it| match it {
                 P::Gray { rate, .. } | P::Reject { rate, .. } => *rate > Rate::NEVER,
+                P::Link { from, to, .. } => {
+                    [from, to].iter().any(|end| end.members().iter().all(|it| !it.is_node()))
+                }
                 _ => false,
             }),
         }
@@ -191,30 +194,6 @@ impl Claim<'_> {
                 .all(|voter| self.trace.notes(*voter, self.record.id).any(|it| *it.1 == vote))
     }
 
-    pub fn steps_down(&self, role: Role) -> bool {
-        let before = self.trace.role(self.node, EventId(self.record.id.0 - 1));
-        before.is_some_and(|it| it.0 == role)
-            && matches!(self.note_by(self.node), Some(ProtocolEvent::Role { role: new, .. })
-                if *new != role)
-    }
-
-    pub fn is_caused_by(&self, trigger: Trigger) -> bool {
-        match (self.cause(), trigger) {
-            (Some(EventKind::Fired { timer }), Trigger::Timer(name)) => *timer == name,
-            (
-                Some(EventKind::Delivered { from, detail }),
-                Trigger::Message { from: sender, name },
-            ) => (*from, detail.kind.name) == (sender, name),
-            _ => false,
-        }
-    }
-
-    pub fn loses_its_lease(&self) -> bool {
-        let is_told =
-            matches!(self.cause(), Some(EventKind::Delivered { from, .. }) if from.is_node());
-        self.steps_down(Role::Primary) && !is_told
-    }
-
     pub fn serves_when_deposed(&self, role: (Role, u64), successor_epoch: u64) -> bool {
         let sent = self.trace.cause(self.record).and_then(|delivered| self.trace.cause(delivered));
         let is_result = matches!(
@@ -230,48 +209,5 @@ impl Claim<'_> {
                 && self.trace.roles(self.peer, sent.id).any(|it| it == (role.0, successor_epoch))
         }) && is_result
             && successor_epoch > role.1
-    }
-
-    pub fn vote_is_split(&self, epoch: u64, candidates: &[Address]) -> bool {
-        let took = |node: Address, role| {
-            self.trace.roles(node, self.record.id).any(|it| it == (role, epoch))
-        };
-        candidates.len() > 1
-            && candidates
-                .iter()
-                .all(|node| took(*node, Role::Candidate) || took(*node, Role::Proposer))
-            && candidates.iter().all(|node| !took(*node, Role::Leader))
-    }
-
-    pub fn is_preempted(&self) -> bool {
-        let Some(ProtocolEvent::Role { epoch, .. }) = self.note_by(self.peer) else { return false };
-        let own: Vec<_> = self.trace.roles(self.node, self.record.id).collect();
-        let campaign = own
-            .iter()
-            .rfind(|it| matches!(it.0, Role::Candidate | Role::Proposer) && it.1 < *epoch);
-        campaign.is_some_and(|campaign| !own.contains(&(Role::Leader, campaign.1)))
-    }
-
-    pub fn gives_up_round(&self, is_view: bool, role: Role) -> bool {
-        let leaders = |is_round: &dyn Fn(&crate::sim::Record) -> bool| {
-            let records = self.trace.records.iter().filter(|it| is_round(it));
-            records.filter_map(|it| it.who).collect::<BTreeSet<_>>()
-        };
-        let leaders = match (&self.record.what, self.trace.role(self.peer, self.record.id)) {
-            (EventKind::Fired { timer: "view timeout" }, Some((_, epoch))) if is_view => {
-                leaders(&|it| it.what == EventKind::Noted(ProtocolEvent::Role { role, epoch }))
-            }
-            // The node votes in the next round of the same height.
-            (EventKind::Sent { detail: vote, .. }, _) if !is_view && vote.values[1] > 0 => {
-                leaders(&|it| {
-                    matches!(it.what, EventKind::Sent { detail, .. }
-                        if detail.kind.name.starts_with("Propos")
-                        && detail.values[..2] == [vote.values[0], vote.values[1] - 1])
-                })
-            }
-            _ => return false,
-        };
-        // Other nodes may relay a proposal, and a leader that is down never makes one.
-        self.is_at(self.peer) && (leaders.is_empty() || leaders.contains(&self.node))
     }
 }

@@ -43,50 +43,49 @@ impl Claim<'_> {
         [self.record.id, EventId(self.period.end.0.saturating_sub(1)).max(self.record.id)]
     }
 
-    /// Returns false if the trace contradicts the sentence for `kind`, or does not support it.
+    /// Returns false if the trace contradicts the sentence for `kind`, or does not support it. Every
+    /// field is named, so that none can reach a sentence unchecked by accident.
     #[rustfmt::skip]
     fn holds(&self, kind: &ConditionKind) -> bool {
         use ConditionKind as K;
         let it = self;
         match kind.clone() {
             K::Reported(property, _) => it.lasts_as_reported(property),
-            K::QuorumLost { reachable, needed, unavailable, .. } =>
-                it.quorum_is_lost(reachable.len(), needed, &unavailable),
-            K::ImpairedQuorum { impaired, needed, .. } => it.quorum_needs(&impaired, needed),
-            K::Minority { role, reachable, needed, .. } =>
+            K::QuorumLost { reachable, total, needed, unavailable } =>
+                needed <= total && it.quorum_is_lost(reachable.len(), needed, &unavailable),
+            K::ImpairedQuorum { impaired, total: _, needed } =>
+                it.quorum_needs(&impaired, needed),
+            K::Minority { role, reachable, total: _, needed } =>
                 it.is_in_minority(role, reachable, needed),
-            K::TooManyFaulty { faulty, tolerated, .. } => it.are_too_many(&faulty, tolerated),
+            K::TooManyFaulty { faulty, total, tolerated } =>
+                total == it.trace.nodes().count() && it.are_too_many(&faulty, tolerated),
             K::DisjointConfigurations { own, other } => it.majorities_can_miss(&own, &other),
             K::RemovedCandidate => it.campaigns_although_removed(),
             K::RoleImpaired { role, impairment } => it.role_is_impaired(role, impairment),
             K::AwaitingDetection | K::LateCrash => it.crashes(),
             K::HeartbeatsArrive => it.is_heard_and_kept(),
             K::Elected { role, epoch, voters } => it.is_elected(role, epoch, &voters),
-            K::SteppedDown { role, trigger } => it.steps_down(role) && it.is_caused_by(trigger),
-            K::LeaseExpired => it.loses_its_lease(),
             K::DeposedLeader { role, epoch, successor_epoch } =>
                 it.serves_when_deposed((role, epoch), successor_epoch),
-            K::SplitVote { epoch, candidates } => it.vote_is_split(epoch, &candidates),
-            K::Preempted => it.is_preempted(),
-            K::RoundFailed { is_view, role, impairment, .. } =>
-                it.gives_up_round(is_view, role) && it.is(impairment),
+            K::Decided { kind, is_own: _, has_request: _ } =>
+                it.record.decision().is_some_and(|(who, it)| (who, it.kind) == (self.node, kind)),
             K::Dropped(reason) => it.is_dropped(reason),
             K::Delayed { normal } => it.is_delayed(normal),
             K::RequestMessageLost { request, reason } => it.is_lost_for(request, reason),
-            K::ProbeTimeouts { timeout } => it.ping_gets_no_ack(timeout),
             K::Falsified(lie) => it.is_falsified(lie),
-            K::Equivocation { position, recipients, .. } => it.equivocates(&position, recipients),
+            K::Equivocation { position, recipients } => it.equivocates(&position, recipients),
             K::BitFlip(site) => it.bit_flips(site),
-            K::Attempts { fates, .. } => it.attempt_has(&fates[it.size as usize]),
-            K::FailedWriteRead { write, read, key } => it.reads_failed_write(write, read, key),
-            K::QueueFull => it.notes(&ProtocolEvent::Overloaded { waiting: it.size }),
-            K::Timeouts { impairment, is_cut, timeout, is_final, .. } =>
+            K::Attempts(fates) => it.attempt_has(&fates[it.size as usize]),
+            K::FailedWriteRead => it.reads_failed_write(),
+            K::QueueFull => it.ends().iter().all(|at| it.trace.is_overloaded(it.node, *at)),
+            K::Timeouts { impairment, is_cut, timeout, by_client: _, is_final } =>
                 it.times_out(timeout, impairment, is_cut, is_final),
             K::SlowResponses { impairment, normal } => it.responds_slowly(normal, impairment),
-            K::StillWaiting { .. } => it.is_still_waiting(),
+            K::StillWaiting { caller_timeout, callee_timeout } =>
+                it.is_still_waiting(caller_timeout, callee_timeout),
             K::WastedWork => it.responds_too_late(),
             K::WorkersBlocked { workers } => it.workers_wait(workers),
-            K::CallsFail { reason, .. } => it.call_fails(reason),
+            K::CallsFail { reason, is_origin: _ } => it.call_fails(reason),
             K::Queueing => it.has_more_requests_than_workers(),
             K::AttractsTraffic => it.gets_its_share(),
             K::DependencySkipped { has_fallback } => it.skips_dependency(has_fallback),
@@ -104,11 +103,7 @@ impl Claim<'_> {
             K::BadRead { read, key, value, write } => it.answers_read(read, key, value, write),
             K::TimestampsReversed { newer, older } => it.timestamps_are_reversed(newer, older),
             K::AppliedTwice { write, is_restamped } => it.arrives_twice(write, is_restamped),
-            K::TombstoneMissing { key, deleted, .. } => it.takes_deleted_value(key, deleted),
-            K::VoteMissing => it.aborts_without_vote(),
-            K::VotesNo => it.votes_no(),
             K::TransactionOutcome { transaction: id, commit } => it.ends_transaction(id, commit),
-            K::WithoutCoordinator { transaction, .. } => it.has_no_decision(transaction),
             K::OtherEvent(numbers) => it.notes(&ProtocolEvent::Other(it.label, numbers)),
         }
     }
@@ -160,4 +155,9 @@ impl Verdicts {
             self.judge(name, claim.holds(&fact.kind), example);
         }
     }
+}
+
+#[test]
+fn no_check_skips_a_field() {
+    assert!(!include_str!("conditions.rs").contains(concat!(" ..", " }")));
 }

@@ -4,18 +4,12 @@ use std::collections::BTreeSet;
 
 use super::conditions::Claim;
 use crate::oracles::finding_facts::Request;
-use crate::sim::client::{CALL, DELETED};
-use crate::sim::{
-    CallId, DiskFault, EventKind, FaultPrimitive, Instant, MessageClass, Op, Outcome, ProtocolEvent,
-};
+use crate::sim::client::CALL;
+use crate::sim::{CallId, DiskFault, EventKind, FaultPrimitive, Op, Outcome, ProtocolEvent};
 
 impl Claim<'_> {
     pub fn loses_writes(&self) -> bool {
         self.is_at(self.node) && self.record.what == EventKind::Forgot { writes: self.size }
-    }
-
-    pub fn votes_no(&self) -> bool {
-        matches!(self.note_by(self.node), Some(ProtocolEvent::TransactionVoted { yes: false, .. }))
     }
 
     pub fn crashes_on_full_disk(&self) -> bool {
@@ -97,55 +91,9 @@ impl Claim<'_> {
         if is_restamped { arrivals.count() > 1 } else { slots.collect::<BTreeSet<_>>().len() > 1 }
     }
 
-    pub fn takes_deleted_value(&self, key: u64, deleted: Instant) -> bool {
-        let is_held = |note: &ProtocolEvent, is_deleted: bool| match note {
-            ProtocolEvent::Holds(it) => it.key == key && (it.value == DELETED) == is_deleted,
-            _ => false,
-        };
-        self.trace
-            .notes(self.node, self.record.id)
-            .any(|(it, note)| it.at == deleted && is_held(note, true))
-            && self.note_by(self.node).is_some_and(|note| is_held(note, false))
-            && matches!(self.cause(), Some(EventKind::Delivered { from, .. }) if *from == self.peer)
-    }
-
-    pub fn aborts_without_vote(&self) -> bool {
-        let Some(&ProtocolEvent::TransactionEnded { transaction, commit: false }) =
-            self.note_by(self.peer)
-        else {
-            return false;
-        };
-        let vote = self.trace.notes(self.node, self.record.id).rfind(|(_, note)| {
-            matches!(note, ProtocolEvent::TransactionVoted { transaction: it, .. }
-                if *it == transaction)
-        });
-        // The vote is the reply that the participant sent while it handled the same event.
-        let siblings = vote.into_iter().flat_map(|(it, _)| self.trace.effects(it.because[0].id()));
-        let replies = siblings.filter(|it| {
-            matches!(it.what, EventKind::Sent { detail, .. }
-                if detail.kind.nature == MessageClass::Reply)
-        });
-        let mut arrivals = replies.flat_map(|it| self.trace.effects(it.id));
-        matches!(self.cause(), Some(EventKind::Fired { .. }))
-            && !arrivals
-                .any(|it| matches!(it.what, EventKind::Delivered { .. }) && it.id < self.record.id)
-    }
-
     pub fn ends_transaction(&self, request: Request, is_commit: bool) -> bool {
         let note = self.note_by(self.node);
         matches!(note, Some(ProtocolEvent::TransactionEnded { transaction, commit })
             if (transaction.client, transaction.serial) == request && *commit == is_commit)
-    }
-
-    pub fn has_no_decision(&self, request: Request) -> bool {
-        let mut open = BTreeSet::new();
-        for (_, note) in self.trace.notes(self.node, self.record.id) {
-            match note {
-                ProtocolEvent::TransactionVoted { transaction, .. } => open.insert(*transaction),
-                ProtocolEvent::TransactionEnded { transaction, .. } => open.remove(transaction),
-                _ => false,
-            };
-        }
-        self.note_by(self.node).is_some() && open.iter().any(|it| (it.client, it.serial) == request)
     }
 }

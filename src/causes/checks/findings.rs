@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::sentence::{nodes_in, number_after, requests_in, time_after};
 use super::{RawRequest, Trace};
 use crate::oracles::{Finding, Subject};
+use crate::sim::protocol::trace_events::LOCKED_OUT;
 use crate::sim::{
     Address, CallId, ClientReport, EventId, EventKind, FaultPrimitive, Instant, Op, Outcome,
     ProcessState, ProtocolEvent as E, Role, Slot, Span,
@@ -27,7 +28,7 @@ fn predicate(property: &str) -> Option<fn(&Said<'_>) -> bool> {
         "one certificate a number" => |it| it.certificates_conflict(),
         "IC2" => |it| it.order_is_disobeyed(),
         "validity" => |it| it.decides_unrequested(),
-        "election safety" => |it| it.nodes.iter().all(|node| it.has_led(*node, it.number("term "))),
+        "election safety" => |it| it.both_have_led(),
         "one vote a term" => |it| it.voted_twice(),
         "leader append-only" => |it| it.leader_truncates(),
         "leader completeness" => |it| it.leader_lacks_entry(),
@@ -47,10 +48,11 @@ fn predicate(property: &str) -> Option<fn(&Said<'_>) -> bool> {
         "service completeness" => |it| it.nobody_is_suspected(),
         "false alarm" => |it| it.running_node_is_unhealthy(),
         "gray failure" => |it| it.is_judged(true),
-        "impaired" | "locked out" | "processed" => |it| it.reports_impairment(),
+        "impaired" | "processed" => |it| it.reports_impairment(),
+        "locked out" => |it| it.is_locked_out(),
         "overloaded" => |it| it.reports_overload(),
         "proven culprit" => |it| it.accuses(),
-        "accountability" => |it| it.has_accusation_or_fork(),
+        "accountability" => |it| it.evidence_is_wrong(),
         "integrity" => |it| it.holds_unwritten_value(),
         "resurrection" => |it| it.value_returns(),
         "no leader" => |it| it.nobody_leads(),
@@ -76,12 +78,16 @@ fn predicate(property: &str) -> Option<fn(&Said<'_>) -> bool> {
 
 /// Returns whether the trace supports a finding, or `None` if its property has no check.
 pub(super) fn check(trace: &Trace, finding: &Finding) -> Option<bool> {
-    let text = finding.text.as_str();
-    let requests = requests_in(text).into_iter().filter_map(|id| trace.requests.get(&id).copied());
     // A finding from the end of the run cites the record at which the wait began.
     let is_live = trace.get(finding.event).at == finding.at;
     let last = trace.records.partition_point(|record| record.at <= finding.at) as u32 - 1;
-    let at = if is_live { finding.event } else { EventId(last) };
+    check_at(trace, finding, if is_live { finding.event } else { EventId(last) })
+}
+
+/// Like `check`, at any record. Only the sentences about states can become false again.
+pub(super) fn check_at(trace: &Trace, finding: &Finding, at: EventId) -> Option<bool> {
+    let text = finding.text.as_str();
+    let requests = requests_in(text).into_iter().filter_map(|id| trace.requests.get(&id).copied());
     let said =
         Said { trace, finding, text, at, nodes: nodes_in(text), requests: requests.collect() };
     Some(predicate(finding.property)?(&said))
@@ -141,7 +147,13 @@ impl Said<'_> {
     }
 
     fn suspects_live_node(&self) -> bool {
-        self.has_note(0, |note| *note == E::Suspects(self.nodes[1])) && self.is_alive_as_said()
+        self.suspects(self.nodes[0], self.nodes[1])
+            && !self.is_down(0)
+            && if self.at == self.finding.event {
+                self.is_alive_as_said()
+            } else {
+                !self.is_down(1)
+            }
     }
 
     fn buries_live_node(&self) -> bool {
@@ -187,10 +199,36 @@ impl Said<'_> {
         )
     }
 
-    fn has_accusation_or_fork(&self) -> bool {
-        self.trace
-            .all_notes(self.at)
-            .any(|(_, note)| matches!(note, E::Accuses { .. } | E::Decided { .. }))
+    fn both_have_led(&self) -> bool {
+        matches!(self.nodes[..], [one, other] if one != other)
+            && self.nodes.iter().all(|node| self.has_led(*node, self.number("term ")))
+    }
+
+    fn is_locked_out(&self) -> bool {
+        let ends = [E::Impaired { by: LOCKED_OUT }, E::Mended { by: LOCKED_OUT }];
+        let latest = self.trace.notes(self.nodes[0], self.at).rfind(|it| ends.contains(it.1));
+        latest.is_some_and(|it| {
+            *it.1 == ends[0] && !self.trace.has_crashed(self.nodes[0], it.0.id, self.at)
+        })
+    }
+
+    /// Returns whether an honest node is accused, or else a fork has too few accused nodes.
+    fn evidence_is_wrong(&self) -> bool {
+        let (mut accused, mut entries) = (BTreeSet::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        for (_, note) in self.trace.all_notes(self.at) {
+            match note {
+                E::Accuses { culprit, .. } => accused.insert(*culprit),
+                E::Decided { slot, entry } => {
+                    entries.entry(slot).or_default().insert(entry.content)
+                }
+                _ => false,
+            };
+        }
+        if let [node] = self.nodes[..] {
+            return accused.contains(&node) && !self.has_lied(node);
+        }
+        let (count, has_fork) = (accused.len() as u64, entries.values().any(|it| it.len() > 1));
+        has_fork && count == self.number("identifies ") && count < self.number("at least ")
     }
 
     fn value_returns(&self) -> bool {
@@ -280,8 +318,16 @@ impl Said<'_> {
     }
 
     fn requests_are_slow(&self) -> bool {
-        self.had_so_many(|request| {
-            request.latency(self.finding.at) > self.trace.scenario.bounds.on_time
+        let first_fault = self.trace.applied().next().map(|it| it.0.id);
+        let early = self
+            .trace
+            .client_requests()
+            .filter(|it| it.outcome.is_some() && it.ended.map(|it| it.1) < first_fault);
+        let latencies: Vec<u64> = early.map(|it| it.latency(self.finding.at).0).collect();
+        let tenfold = Span(latencies.iter().sum::<u64>() / latencies.len().max(1) as u64 * 10);
+        self.had_so_many(|it| {
+            it.latency(self.finding.at) > self.trace.scenario.bounds.on_time.max(tenfold)
+                && it.ended.map(|it| it.1) > first_fault
         })
     }
 
@@ -501,12 +547,23 @@ impl Said<'_> {
         can_order(&requests.into_values().collect::<Vec<_>>(), 0)
     }
 
+    /// Recounts `N of the last M`: the window is the last M requests of all, or of one kind or source.
     fn had_so_many(&self, is_bad: impl Fn(&RawRequest) -> bool) -> bool {
-        let ended = self
-            .trace
-            .client_requests()
-            .filter(|it| it.has_ended_in((Instant::ZERO, self.finding.at)));
-        ended.filter(|it| is_bad(it)).count() as u64 >= self.number("")
+        let counts = |it: &&RawRequest| it.outcome.is_some() || self.finding.property == "served";
+        let ended = self.trace.client_requests().filter(counts);
+        let ended: BTreeMap<EventId, &RawRequest> =
+            ended.filter_map(|it| Some((it.ended?.1, it))).collect();
+        let newest = || ended.range(..=self.at).rev().map(|(_, it)| *it);
+        let fits = |like: &RawRequest| {
+            let window = newest().filter(|it| match self.text.rsplit(' ').next() {
+                Some("request") => it.op.key() == like.op.key(),
+                Some("source") => it.id.0 == like.id.0,
+                _ => true,
+            });
+            window.take(self.number("last ") as usize).filter(|it| is_bad(it)).count() as u64
+                == self.number("")
+        };
+        newest().next().is_some_and(fits)
     }
 
     fn makes_no_progress(&self) -> bool {

@@ -1,12 +1,11 @@
 //! Checks the lines of one explanation: what merging adds to them, and that they cover the harm.
 
 use super::message_claims::is_attempt_of;
-use super::sentence::{number_after, time_after};
+
 use super::{RawRequest, Trace, Verdicts};
 use crate::causes::CauseAnalysis;
 use crate::causes::conditions::condition_kind::ConditionKind;
-use crate::causes::conditions::step::Step;
-use crate::oracles::Finding;
+
 use crate::sim::{EventKind, Instant, ProtocolEvent, Record, Span};
 
 /// Returns whether a request was open at some time in a period, or began within a second after it.
@@ -33,13 +32,16 @@ impl Verdicts {
         let harmed = analysis.harmed_requests().into_iter();
         let harmed: Vec<RawRequest> = harmed.map(|(id, _)| trace.requests[&id]).collect();
         let (failure, mut lines) = (analysis.chain().finding, Vec::new());
-        analysis.visit_steps(&mut |step, line| {
+        analysis.visit_steps(&mut |step, line, ending| {
             step.conditions.iter().for_each(|condition| self.check_condition(trace, condition));
-            self.check_suffixes(trace, step, &line);
-            let period = (step.first().began(), step.end().unwrap_or(trace.end));
+            self.check_ending(trace, step.main(), &line.text, ending);
+            let period = (
+                step.first().began(),
+                step.main().state().and_then(|it| it.to).map_or(trace.end, |it| it.at),
+            );
             let is_tied = harmed.is_empty()
                 || step.main().first().event <= failure.event
-                || matches!(step.main().fact.kind, ConditionKind::FailedWriteRead { .. })
+                || matches!(step.main().fact.kind, ConditionKind::FailedWriteRead)
                 || step.conditions.len() > 1
                 || harmed.iter().any(|request| is_exposed(trace, request, period));
             self.judge("a line is tied to the harm", is_tied, || line.text.clone());
@@ -61,9 +63,8 @@ impl Verdicts {
             harmed.iter().step_by(harmed.len().div_ceil(40)).copied().collect();
         if count_timed_out(trace, &sample) * 3 > sample.len() * 2 {
             // In a service graph, the same timer delays an attempt that finds no instance.
-            let is_said = ["time out", "times out", "no instance", "circuit breaker"]
-                .iter()
-                .any(|it| all.contains(it));
+            let is_said =
+                ["time out", "no instance", "circuit breaker"].iter().any(|it| all.contains(it));
             self.judge("timeouts are mentioned", is_said, || all.clone());
         }
         let overflows = |record: &Record| {
@@ -75,31 +76,5 @@ impl Verdicts {
         if trace.records.iter().any(overflows) {
             self.judge("a full queue is mentioned", all.contains("full"), || all.clone());
         }
-    }
-
-    fn check_suffixes(&mut self, trace: &Trace, step: &Step<'_>, line: &Finding) {
-        let millis = |at: Instant| Instant(at.0 / 1_000 * 1_000);
-        let (text, example) = (line.text.as_str(), || line.text.clone());
-        let events = || step.conditions.iter().flat_map(|it| it.events());
-        if let Some(until) = time_after(text, "(until ") {
-            let end = step.main().state().and_then(|state| state.to);
-            self.judge(
-                "until",
-                end.is_some_and(|it| millis(trace.get(it.event).at) == until),
-                example,
-            );
-        }
-        if let Some(last) = time_after(text, "(last at ") {
-            let end = events().map(|it| millis(trace.get(it.record.event).at)).max();
-            self.judge("last at", end == Some(last), example);
-        }
-        let count = match &step.main().fact.kind {
-            ConditionKind::Attempts { .. } => events().filter(|it| it.size == 0).count(),
-            _ => events().count(),
-        };
-        if let Some(number) = number_after(text, "").filter(|_| step.main().state().is_none()) {
-            self.judge("a count is that of its records", number == count as u64, example);
-        }
-        self.judge("a line is not empty", text.starts_with(char::is_alphanumeric), example);
     }
 }

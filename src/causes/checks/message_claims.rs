@@ -2,14 +2,15 @@
 
 use super::conditions::Claim;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::request_fates::{Fate, FateCount};
+use crate::causes::conditions::request_fates::Fate;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{
     Address, CallEvent, CallFailure, CallId, ClientReport, CorruptionSite, DropReason, EventKind,
-    FaultPrimitive as P, Instant, Lie, LieKind, MessageClass, MessageSummary, Op, Record, Span,
+    FaultPrimitive as P, Instant, Lie, LieKind, MessageClass, MessageSummary, Record, Span,
 };
+use std::collections::BTreeSet;
 
 /// Returns the message, if `record` sends one from `from` to `receiver`.
 fn sent(record: &Record, from: Address, receiver: Address) -> Option<&MessageSummary> {
@@ -61,21 +62,6 @@ impl Claim<'_> {
             && self.size > normal.0
     }
 
-    pub fn ping_gets_no_ack(&self, timeout: Span) -> bool {
-        let Some(armed) = self.trace.cause(self.record) else { return false };
-        let Some(ping) = self.trace.effects(armed.id).find_map(|it| sent(it, self.node, self.peer))
-        else {
-            return false;
-        };
-        let is_ack = |it: &Record| {
-            matches!(it.what, EventKind::Delivered { from, detail } if from == self.peer
-                && detail.kind.name.ends_with("ck") && detail.values[0] == ping.values[0])
-                && it.who == Some(self.node)
-                && it.at.since(armed.at) < timeout
-        };
-        !self.trace.between(armed.id..self.record.id).iter().any(is_ack)
-    }
-
     pub fn is_falsified(&self, lie: Option<LieKind>) -> bool {
         sent(self.record, self.node, self.peer).is_some()
             && self.cites(|it| match it {
@@ -102,7 +88,7 @@ impl Claim<'_> {
                 || self.cites(|it| matches!(it, P::Corrupt { spot, .. } if *spot == site)))
     }
 
-    pub fn attempt_has(&self, FateCount { fate, nodes, .. }: &FateCount) -> bool {
+    pub fn attempt_has(&self, (fate, nodes): &(Fate, BTreeSet<Address>)) -> bool {
         let (to, serial) = match self.record.what {
             EventKind::Sent { to, detail } if detail.kind == &CALL => (to, detail.values[0]),
             EventKind::Call(CallEvent::Failed { why, .. }) => return *fate == Fate::Failed(why),
@@ -149,12 +135,13 @@ impl Claim<'_> {
             }
     }
 
-    pub fn reads_failed_write(&self, write: Request, read: Request, key: u64) -> bool {
-        let [write, read] = [write, read].map(|id| self.trace.requests[&id]);
-        write.is_unanswered()
-            && read.op == Op::Read { key }
-            && read.value() == write.value()
-            && read.ended.is_some_and(|(_, id)| id == self.record.id)
+    pub fn reads_failed_write(&self) -> bool {
+        crate::oracles::finding_facts::value(self.record) == Some(self.size)
+            && self
+                .trace
+                .requests
+                .values()
+                .any(|it| it.is_unanswered() && it.value() == Some(self.size))
     }
 
     pub fn times_out(
@@ -166,6 +153,7 @@ impl Claim<'_> {
     ) -> bool {
         let is_timeout = match self.record.what {
             EventKind::Fired { timer } => timer == "attempt timeout",
+            EventKind::Client(ClientReport::GaveUp { .. }) => true,
             EventKind::Call(CallEvent::Failed { instance, why, .. }) => {
                 instance == Some(self.node)
                     && matches!(why, CallFailure::Timeout | CallFailure::Deadline)
@@ -173,22 +161,21 @@ impl Claim<'_> {
             _ => false,
         };
         // The wait for a connection counts towards the timeout, and a paused caller notices late.
-        let span = if self.trace.scenario.services().is_some() { Span::secs(60) } else { timeout };
-        let calls = self.recent(span).filter(|it| sent(it, self.peer, self.node).is_some());
-        let start =
-            calls.reduce(
-                |newer, older| {
-                    if self.record.at.since(older.at) <= timeout { older } else { newer }
-                },
-            );
+        let mut calls =
+            self.recent(Span::secs(60)).filter(|it| sent(it, self.peer, self.node).is_some());
+        let armed = self.trace.cause(self.record).filter(|_| timeout == Span::ZERO).map(|it| it.at);
+        let since = armed.unwrap_or(Instant(self.record.at.0.saturating_sub(timeout.0)));
+        let newest = calls.next();
+        let starts: Vec<&Record> =
+            newest.into_iter().chain(calls.take_while(|it| it.at >= since)).collect();
         let graph = self.trace.scenario.service_graph();
         let need = graph.as_ref().and_then(|it| it.dependency(self.peer, self.node));
         let is_impaired = |node, it| {
-            start.into_iter().chain([self.record]).any(|at| self.is_impaired(node, it, at.id))
+            starts.iter().copied().chain([self.record]).any(|at| self.is_impaired(node, it, at.id))
         };
         is_timeout
             && self.is_at(self.peer)
-            && start.is_some()
+            && !starts.is_empty()
             && (is_cut || impairment.is_none_or(|it| is_impaired(self.node, it)))
             && (!is_cut
                 || [self.node, self.peer]

@@ -6,6 +6,7 @@
 mod cluster_claims;
 mod conditions;
 mod data_claims;
+mod endings;
 mod findings;
 mod lines;
 mod message_claims;
@@ -20,9 +21,13 @@ pub(crate) use raw_trace::{RawRequest, Trace};
 pub(crate) use sentence::nodes_in;
 
 use super::conditions::{ConditionDetector, Focus};
+use super::conditions::{ending::Ending, step::Step};
+use super::render::conditions::Narrator;
 use crate::lab::Session;
+use crate::lab::text::values::ValueNames;
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::{Severity, Signal};
+use crate::sim::{EventId, EventKind, Instant};
 
 /// Maximum number of findings of one property that are checked in one run.
 const FINDINGS_MAX: usize = 40;
@@ -81,13 +86,71 @@ impl Verdicts {
                 focus = Focus::of(&Evidence::of(finding, |id| trace.records.get(id.0 as usize)));
             }
         }
-        let mut detector = ConditionDetector::new(session.scenario(), false, focus);
-        let mut later = &trace.signals[..];
-        for record in &trace.records {
-            let own = later.iter().take_while(|signal| signal.event() <= record.id).count();
-            detector.observe(record, &later[..own]);
-            later = &later[own..];
-        }
+        let detector = detect(trace, focus, None);
         detector.log.conditions.iter().for_each(|condition| self.check_condition(trace, condition));
+        self.check_endings(trace, &detector, |ending| ending);
     }
+
+    /// Checks each distinct count and end time, as `alter` leaves it.
+    fn check_endings(
+        &mut self,
+        trace: &Trace,
+        detector: &ConditionDetector,
+        alter: fn(Ending) -> Ending,
+    ) {
+        let (narrator, mut seen) =
+            (Narrator::new(&trace.scenario, false, ValueNames::default()), Vec::new());
+        let lasting = detector
+            .log
+            .conditions
+            .iter()
+            .filter(|it| it.state().and_then(|it| it.to).is_none_or(|to| to.at > it.began()));
+        for condition in lasting.take(500) {
+            let step = Step { conditions: vec![condition], rank: 0 };
+            let ending = detector.ending(&step).map(alter);
+            if !seen.contains(&ending) {
+                seen.push(ending);
+                self.check_ending(
+                    trace,
+                    condition,
+                    &narrator.to_finding(&step, ending).text,
+                    ending,
+                );
+            }
+        }
+    }
+}
+
+/// Runs the rules on a trace, without showing them the record `omitted`.
+fn detect(trace: &Trace, focus: Focus, omitted: Option<EventId>) -> ConditionDetector {
+    let mut detector = ConditionDetector::new(&trace.scenario, false, focus);
+    let mut later = &trace.signals[..];
+    for record in trace.records.iter().filter(|it| Some(it.id) != omitted) {
+        let own = later.iter().take_while(|signal| signal.event() <= record.id).count();
+        detector.observe(record, &later[..own]);
+        later = &later[own..];
+    }
+    detector
+}
+
+#[test]
+fn an_omitted_record_and_a_wrong_end_time_are_caught() {
+    let text = r#"Scenario(title: "t", protocol: Raft(), nodes: 3, until: "2s", faults: [
+        (id: "f", at: "1s", until: "1500ms", fault: CrashStop(node: Nodes(["n1", "n2"])))])"#;
+    let mut session = Session::new(crate::lab::read_scenario("t", text).expect("it is valid"), 1);
+    session.advance_to(Instant(2_000_000), u64::MAX);
+    let trace = Trace::of(&session);
+    let refuted = |omitted, alter| {
+        let mut verdicts = Verdicts::default();
+        verdicts.check_endings(&trace, &detect(&trace, Focus::default(), omitted), alter);
+        Vec::from_iter(verdicts.refuted.into_keys())
+    };
+    assert_eq!(refuted(None, |it| it), [""; 0]);
+    let lost = trace.records.iter().find(|it| matches!(it.what, EventKind::Withheld { .. }));
+    assert_eq!(refuted(lost.map(|it| it.id), |it| it), ["a count is that of the whole run"]);
+    let early =
+        |it| if let Ending::Until(at) = it { Ending::Until(Instant(at.0 - 20_000)) } else { it };
+    let late =
+        |it| if let Ending::Until(at) = it { Ending::Until(Instant(at.0 + 20_000)) } else { it };
+    assert_eq!([refuted(None, early), refuted(None, late)], [["it stops being true then"]; 2]);
 }

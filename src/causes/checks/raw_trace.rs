@@ -211,6 +211,20 @@ impl Trace {
         latest(self.lives.get(&node), at).unwrap_or(ProcessState::Up)
     }
 
+    pub fn is_overloaded(&self, node: Address, at: EventId) -> bool {
+        let mut notes = self.notes(node, at);
+        let latest = notes
+            .rfind(|it| matches!(it.1, ProtocolEvent::Overloaded { .. } | ProtocolEvent::Relieved));
+        latest.is_some_and(|it| {
+            *it.1 != ProtocolEvent::Relieved && !self.has_crashed(node, it.0.id, at)
+        })
+    }
+
+    pub fn has_crashed(&self, node: Address, after: EventId, until: EventId) -> bool {
+        let mut lives = self.lives.get(&node).into_iter().flatten();
+        lives.any(|(id, life)| *life == ProcessState::Down && after < *id && *id <= until)
+    }
+
     pub fn role(&self, node: Address, at: EventId) -> Option<(Role, u64)> {
         latest(self.roles.get(&node), at).flatten()
     }

@@ -51,8 +51,14 @@ impl Claim<'_> {
             if instance == Some(self.node))
     }
 
-    pub fn is_still_waiting(&self) -> bool {
-        self.is_failed_call(self.record) && self.count_calls_to_peer() > 0
+    pub fn is_still_waiting(&self, outer: Span, inner: Span) -> bool {
+        let graph = self.trace.scenario.service_graph().expect("a service graph");
+        let timeout =
+            |from, to| graph.dependency(from, to).map(|(it, index)| it.need(index).timeout);
+        self.record.who.is_some_and(|caller| timeout(caller, self.node) == Some(outer))
+            && timeout(self.node, self.peer) == Some(inner)
+            && self.is_failed_call(self.record)
+            && self.count_calls_to_peer() > 0
     }
 
     pub fn responds_too_late(&self) -> bool {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::rules::membership_change_errors::Configurations;
 use crate::lab::Scenario;
 use crate::lab::scenario::Characteristics;
-use crate::lab::scenario::facts::TimerPurpose;
+
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, Direction, DiskFault, EventId, EventKind, FaultId, FaultPrimitive, Instant, Lie,
@@ -39,13 +39,6 @@ impl Impairment {
     }
 }
 
-/// The event that a node is currently handling.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Trigger {
-    Timer(&'static str),
-    Message { from: Address, name: &'static str },
-}
-
 type Primitives = BTreeMap<EventId, (FaultId, Arc<FaultPrimitive>)>;
 
 #[derive(Debug)]
@@ -53,6 +46,8 @@ pub(crate) struct Cluster {
     pub nodes: Vec<Address>,
     pub protocol: Characteristics,
     pub configurations: Configurations,
+    /// False in a service graph.
+    pub has_roles: bool,
     /// The primitives of the faults that have had an effect, by the record that applied each.
     active_primitives: Primitives,
     /// The primitives of the faults that have had no effect yet. They are not errors.
@@ -67,8 +62,7 @@ pub(crate) struct Cluster {
     /// if it has since failed.
     pub leader: Option<(Address, Role, u64)>,
     pub overloaded: BTreeSet<Address>,
-    /// The event that each node or client handled last, and its record.
-    triggers: SmallMap<Address, (Trigger, EventId)>,
+
     /// Whether the latest record changed a fault, a process state, the leader or the membership.
     pub has_changed: bool,
     /// When a fault was last applied.
@@ -81,6 +75,7 @@ impl Cluster {
             nodes: (1..=scenario.nodes).map(Address::Node).collect(),
             protocol: scenario.characteristics(is_custom),
             configurations: Configurations::default(),
+            has_roles: scenario.services().is_none(),
             active_primitives: BTreeMap::new(),
             dormant_primitives: BTreeMap::new(),
             activated: BTreeSet::new(),
@@ -90,7 +85,7 @@ impl Cluster {
             roles: SmallMap::new(),
             leader: None,
             overloaded: BTreeSet::new(),
-            triggers: SmallMap::new(),
+
             has_changed: false,
             last_fault: None,
         }
@@ -124,14 +119,7 @@ impl Cluster {
                 }
                 self.update_impairments();
             }
-            (EventKind::Fired { timer }, Some(who)) => {
-                self.triggers.insert(who, (Trigger::Timer(timer), record.id));
-            }
-            (EventKind::Delivered { from, detail }, Some(who)) => {
-                let trigger = Trigger::Message { from: *from, name: detail.kind.name };
-                self.triggers.insert(who, (trigger, record.id));
-            }
-            (EventKind::Booted, Some(who)) => drop(self.triggers.remove(&who)),
+
             (EventKind::Noted(note), Some(who)) => self.observe_event(who, note),
             _ => {}
         }
@@ -155,12 +143,6 @@ impl Cluster {
     /// Iterates over the primitives of the faults that have had an effect and are not healed.
     pub fn primitives(&self) -> impl Iterator<Item = (EventId, FaultId, &FaultPrimitive)> {
         self.active_primitives.iter().map(|(id, (fault, it))| (*id, *fault, &**it))
-    }
-
-    /// Returns the purpose of the timer whose expiry produced `record`, if any.
-    pub fn expired_timer(&self, record: &Record) -> Option<TimerPurpose> {
-        let Trigger::Timer(timer) = self.trigger(record)? else { return None };
-        self.protocol.facts.timer(timer)
     }
 
     fn observe_event(&mut self, who: Address, note: &ProtocolEvent) {
@@ -197,6 +179,7 @@ impl Cluster {
                 targets.extend(to.members().iter().filter(|who| who.is_node()));
             }
             if let Some(impairment) = impairment_of(primitive) {
+                let held = client_link(primitive).unwrap_or(held);
                 all.extend(held.iter().map(|who| (*who, impairment)));
             }
         }
@@ -252,12 +235,6 @@ impl Cluster {
         self.roles.get(&node).copied()
     }
 
-    /// Returns the timer or message whose handling produced `record`.
-    pub fn trigger(&self, record: &Record) -> Option<Trigger> {
-        let (trigger, event) = self.triggers.get(&record.who?)?;
-        record.because.iter().any(|cause| cause.id() == *event).then_some(*trigger)
-    }
-
     /// Returns the fault primitive that trace record `record` applied, if it is still active.
     pub fn primitive(&self, record: EventId) -> Option<&FaultPrimitive> {
         self.active_primitives.get(&record).map(|(_, primitive)| &**primitive)
@@ -269,7 +246,8 @@ impl Cluster {
         let impairment = self.impairment(node)?;
         let mut own =
             self.active_primitives.values().filter(|(_, it)| impairment_of(it) == Some(impairment));
-        own.find(|(_, it)| it.held().is_some_and(|held| held.contains(&node))).map(|it| it.0)
+        own.find(|(_, it)| client_link(it).or(it.held()).is_some_and(|held| held.contains(&node)))
+            .map(|it| it.0)
     }
 
     /// Returns the fault that trace record `record` applied, if it is still active.
@@ -323,6 +301,12 @@ fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
         }
         FaultPrimitive::Lie { .. } => Impairment::Byzantine,
         FaultPrimitive::Omit { rate, .. } if *rate != Rate::ALWAYS => Impairment::LosesMessages,
+        FaultPrimitive::Link { fate, .. }
+            if client_link(primitive).is_some()
+                && (fate.loss > Rate::NEVER || fate.delay.is_some()) =>
+        {
+            Impairment::Gray
+        }
         // A link fault lies between two groups, `from` and `to`. Blame no node if the groups are
         // the same size, or if one has no cluster nodes (only clients, for example).
         FaultPrimitive::Link { from, to, .. }
@@ -337,4 +321,15 @@ fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
         FaultPrimitive::Link { fate, .. } if fate.delay.is_some() => Impairment::SlowLinks,
         _ => return None,
     })
+}
+
+/// Returns the nodes at one end of a link fault, if its other end has only clients.
+fn client_link(primitive: &FaultPrimitive) -> Option<&[Address]> {
+    let FaultPrimitive::Link { from, to, .. } = primitive else { return None };
+    let is_clients =
+        |end: &NodeSelector| end.members().iter().all(|it| matches!(it, Address::Client(_)));
+    [(from, to), (to, from)]
+        .iter()
+        .find(|it| is_clients(it.1) && !is_clients(it.0))
+        .map(|it| it.0.members())
 }

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use super::cluster_state::{Impairment, Trigger};
-use super::request_fates::{Fate, FateCount};
-use crate::oracles::client_harm::Harm;
+use super::cluster_state::Impairment;
+use super::request_fates::Fate;
 use crate::oracles::finding_facts::Request;
 use crate::sim::{
-    Address, CallFailure, CorruptionSite, DropReason, FaultId, InstanceEvent, Instant, LieKind,
+    Address, CallFailure, CorruptionSite, DropReason, FaultId, InstanceEvent, LieKind,
     ProbeFailure, Role, Span,
 };
+use crate::sim::{Awaited, DecisionKind, Refusal};
 
 /// A kind of abnormal cluster condition, with its details. In the variants' docs, "the node" is the
 /// `node` of the `Fact` that holds this value; any other node mentioned is its `peer`.
@@ -74,29 +74,18 @@ pub(crate) enum ConditionKind {
         epoch: u64,
         voters: Vec<Address>,
     },
-    SteppedDown {
-        role: Role,
-        trigger: Trigger,
-    },
-    LeaseExpired,
+
     /// The node still serves requests as leader, although another node has replaced it.
     DeposedLeader {
         role: Role,
         epoch: u64,
         successor_epoch: u64,
     },
-    SplitVote {
-        epoch: u64,
-        candidates: Vec<Address>,
-    },
-    /// The node's election or proposal is preempted by another node's with a higher epoch.
-    Preempted,
-    /// The peer gives up on a view or round that the node leads. Others may have decided in it.
-    RoundFailed {
-        is_view: bool,
-        role: Role,
-        impairment: Option<Impairment>,
-        timeout: Span,
+    /// The node records a decision. `is_own` means that it concerns the violation being explained.
+    Decided {
+        kind: DecisionKind,
+        is_own: bool,
+        has_request: bool,
     },
 
     /// Messages from the node to a peer are dropped for this reason.
@@ -110,36 +99,26 @@ pub(crate) enum ConditionKind {
         request: Request,
         reason: DropReason,
     },
-    /// The node's failure-detector pings to a peer time out.
-    ProbeTimeouts {
-        timeout: Span,
-    },
+
     /// The node sends a peer a message whose content a fault has altered.
     Falsified(Option<LieKind>),
     /// The node sends two peers conflicting messages about the same consensus instance, such as one
     /// view and sequence number.
     Equivocation {
-        role: Option<Role>,
         position: Vec<(&'static str, u64)>,
         recipients: [Address; 2],
     },
     BitFlip(CorruptionSite),
 
-    /// What became of the attempts of the requests that suffered one of `harm`.
-    /// The size of each event is the index of its fate.
-    Attempts {
-        harm: BTreeSet<Harm>,
-        fates: Vec<FateCount>,
-    },
-    /// A read returns the value of a write whose client had given up.
-    FailedWriteRead {
-        write: Request,
-        read: Request,
-        key: u64,
-    },
-    /// The node's queue fills up. The size of each event is the length of the queue.
+    /// What became of the attempts of the harmed requests. The size of each event is the index of its
+    /// fate.
+    Attempts(Vec<(Fate, BTreeSet<Address>)>),
+    /// A read returns the value of a write whose client gives up.
+    FailedWriteRead,
+    /// The node's queue has filled up, and has not drained yet.
     QueueFull,
-    /// Requests to the node from a client or another service time out. `is_final` means that the
+    /// Requests to the node from a client or another service time out. A client's `timeout` is zero,
+    /// because its deadline can cut an attempt short. `is_final` means that the
     /// service graph allows no retry.
     Timeouts {
         impairment: Option<Impairment>,
@@ -225,29 +204,14 @@ pub(crate) enum ConditionKind {
         write: Request,
         is_restamped: bool,
     },
-    /// The node has no tombstone for a key that it deleted, and so accepts an old value of that key
-    /// from a peer.
-    TombstoneMissing {
-        key: u64,
-        deleted: Instant,
-        lifetime: Option<Span>,
-    },
 
-    /// The coordinator aborts transactions because this participant's vote does not arrive in time.
-    VoteMissing,
-    /// A participant votes to abort a transaction.
-    VotesNo,
     /// The node is the first to commit, or the first to abort, a transaction involved in the
     /// failure.
     TransactionOutcome {
         transaction: Request,
         commit: bool,
     },
-    /// The node stops waiting for the coordinator, and either guesses the outcome or takes over.
-    WithoutCoordinator {
-        transaction: Request,
-        is_guess: bool,
-    },
+
     /// The node reports a protocol-specific event that no other variant covers. Holds the event's
     /// two numeric arguments.
     OtherEvent([u64; 2]),
@@ -265,8 +229,9 @@ pub(crate) enum ExplainedFailures {
 /// The priority with which a contributing condition is listed in an explanation, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Importance {
-    /// The decisive condition: it names the protocol rule or the broken assumption behind the
-    /// failure.
+    /// The condition can be the step at which the system stopped tolerating the fault.
+    Deciding,
+    /// The condition names a protocol rule or a broken assumption behind the failure.
     Key,
     /// The condition shows how the fault's effects propagated.
     Supporting,
@@ -289,18 +254,72 @@ const fn failure_id(why: CallFailure) -> &'static str {
     }
 }
 
-const fn attempts_id(fates: &[FateCount]) -> &'static str {
+const fn attempts_id(fates: &[(Fate, BTreeSet<Address>)]) -> &'static str {
     match fates {
-        [FateCount { fate: Fate::TimedOut(_), .. }, ..] => "asked in vain",
-        [FateCount { fate: Fate::Unharmed, .. }] => "slow answer",
+        [(Fate::TimedOut(_), _), ..] => "asked in vain",
+        [(Fate::Unharmed, _)] => "slow answer",
         _ => "failed attempts",
     }
 }
 
+#[rustfmt::skip]
+const fn describe_decision(kind: DecisionKind) -> (&'static str, Relevance) {
+    use ExplainedFailures::{Both, Liveness, Safety};
+    use Importance::{Deciding, Key, Minor, Supporting};
+    use {Awaited as A, DecisionKind as D};
+    match kind {
+        D::TimesOut(A::Leader, _) => ("leader timeout", (Liveness, Key)),
+        D::TimesOut(A::Votes | A::Promises | A::Acceptances, _) =>
+            ("election timeout", (Liveness, Supporting)),
+        D::TimesOut(A::TransactionVotes, _) => ("missing vote", (Liveness, Deciding)),
+        D::TimesOut(A::PreCommitAcks, _) => ("missing ack", (Both, Key)),
+        D::TimesOut(A::Replies, _) => ("too few replies", (Liveness, Key)),
+        D::TooFewReplies { .. } => ("too few replies", (Liveness, Supporting)),
+        D::TimesOut(A::View, _) => ("view timeout", (Liveness, Deciding)),
+        D::TimesOut(A::Execution | A::NewView, _) => ("view timeout", (Liveness, Key)),
+        D::TimesOut(A::Proposal, _) => ("round timeout", (Liveness, Deciding)),
+        D::TimesOut(A::Precommits, _) => ("round timeout", (Liveness, Key)),
+        D::TimesOut(A::Ack, _) => ("probe timeout", (Both, Key)),
+        D::TimesOut(A::Refutation | A::Heartbeat, _) | D::PhiExceeded(_) =>
+            ("detector timeout", (Both, Deciding)),
+        D::TimesOut(A::LeaseRenewal, _) => ("lease freed", (Both, Supporting)),
+        D::LeaseExpires => ("lease expired", (Both, Key)),
+        D::RefusesVote(_, Refusal::LogBehind) => ("vote refused", (Liveness, Supporting)),
+        D::SplitsVote(_) => ("split vote", (Liveness, Deciding)),
+        D::LosesQuorum | D::StepsDown(_) => ("gave up the lead", (Liveness, Key)),
+        D::Preempted(_) => ("duel", (Liveness, Key)),
+        D::Discards { was_committed: true, .. } => ("entries discarded", (Safety, Key)),
+        D::Discards { .. } => ("entries discarded", (Both, Supporting)),
+        D::Adopts { .. } => ("value adopted", (Both, Key)),
+        D::ProposesOwn { .. } => ("value proposed", (Safety, Deciding)),
+        D::RecoversLog { .. } | D::SkipsCatchUp => ("log recovered", (Safety, Key)),
+        D::CountsOldEntry { commits: true } | D::LowBallot { accepts: true, .. }
+        | D::LearnsWithoutQuorum(_) | D::AcceptsStalePrimary(_) => ("rule off", (Safety, Deciding)),
+        D::ReadsLocally { .. } => ("local read", (Safety, Deciding)),
+        D::AcknowledgesEarly => ("early acknowledgement", (Safety, Deciding)),
+        D::SloppyAnswer { .. } => ("sloppy answer", (Both, Deciding)),
+        D::KeyLocked(_) => ("votes no", (Liveness, Supporting)),
+        D::ReadWaitsForLock(_) => ("read blocked", (Liveness, Supporting)),
+        D::StaysInDoubt(_) => ("stays in doubt", (Liveness, Key)),
+        D::DecidesHeuristically(_) | D::Terminates { commit: false } =>
+            ("decided alone", (Safety, Deciding)),
+        D::Terminates { .. } => ("committed alone", (Safety, Deciding)),
+        D::PresumesAbort(_) => ("presumed abort", (Safety, Key)),
+        D::StartsTermination(_) => ("termination", (Both, Supporting)),
+        D::ForwardsRequest(_) => ("request forwarded", (Liveness, Deciding)),
+        D::SeesConflictingVote(_) | D::KeepsLock(_) => ("conflicting vote", (Liveness, Supporting)),
+        D::Retreats { .. } | D::SeesTwoOrders(_) => ("retreat", (Safety, Deciding)),
+        D::DropsRumour(_) => ("rumour dropped", (Liveness, Deciding)),
+        D::ForgetsDelete { .. } => ("forgotten delete", (Safety, Deciding)),
+        D::CacheExpires => ("cache expired", (Liveness, Deciding)),
+        _ => ("protocol decision", (Liveness, Minor)),
+    }
+}
+
 const fn describe_drop(reason: DropReason) -> (&'static str, Relevance) {
-    use ExplainedFailures::{Both, Safety};
+    use ExplainedFailures::Both;
     match reason {
-        DropReason::Down => ("away", (Safety, Importance::Supporting)),
+        DropReason::Down => ("away", (Both, Importance::Supporting)),
         DropReason::Network => ("background loss", (Both, Importance::Minor)),
         DropReason::Fault(_) => ("dropped messages", (Both, Importance::Supporting)),
         _ => ("discarded messages", (Both, Importance::Supporting)),
@@ -309,8 +328,12 @@ const fn describe_drop(reason: DropReason) -> (&'static str, Relevance) {
 
 const fn describe_instance(event: InstanceEvent) -> (&'static str, Relevance) {
     match event {
-        InstanceEvent::Restarted(ProbeFailure::Starting) => ("crash loop", OUTAGE_RELEVANCE),
-        InstanceEvent::Restarted(_) => ("liveness restart", OUTAGE_RELEVANCE),
+        InstanceEvent::Restarted(ProbeFailure::Starting) => {
+            ("crash loop", (ExplainedFailures::Liveness, Importance::Deciding))
+        }
+        InstanceEvent::Restarted(_) => {
+            ("liveness restart", (ExplainedFailures::Liveness, Importance::Deciding))
+        }
         InstanceEvent::Starting => {
             ("start-up", (ExplainedFailures::Liveness, Importance::Supporting))
         }
@@ -325,71 +348,64 @@ impl ConditionKind {
     #[rustfmt::skip]
     pub const fn id_and_relevance(&self) -> (&'static str, Relevance) {
         use ExplainedFailures::{Both, Liveness, Safety};
-        use Importance::{Key, Minor, Supporting};
+        use Importance::{Deciding, Key, Supporting};
         match self {
+            Self::Decided { kind, .. } => describe_decision(*kind),
             Self::Reported(property, profile) => (property, *profile),
             Self::QuorumLost { total, needed, .. } if *total == *needed =>
-                ("missing node", OUTAGE_RELEVANCE),
-            Self::QuorumLost { .. } => ("no quorum", OUTAGE_RELEVANCE),
-            Self::ImpairedQuorum { .. } => ("impaired quorum", OUTAGE_RELEVANCE),
+                ("missing node", (Liveness, Deciding)),
+            Self::QuorumLost { .. } => ("no quorum", (Liveness, Deciding)),
+            Self::ImpairedQuorum { impaired, .. }
+                if matches!(impaired.as_slice(), [(Impairment::Byzantine, _), ..]) =>
+                ("impaired quorum", OUTAGE_RELEVANCE),
+            Self::ImpairedQuorum { .. } => ("impaired quorum", (Liveness, Deciding)),
             Self::Minority { .. } => ("cut apart", (Both, Key)),
             Self::TooManyFaulty { .. } => ("too many faulty", (Both, Key)),
-            Self::DisjointConfigurations { .. } => ("two lists of members", (Safety, Key)),
-            Self::RemovedCandidate => ("old list of members", OUTAGE_RELEVANCE),
+            Self::DisjointConfigurations { .. } => ("two lists of members", (Safety, Deciding)),
+            Self::RemovedCandidate => ("old list of members", (Liveness, Deciding)),
             Self::RoleImpaired { .. } => ("impaired role", (Both, Key)),
-            Self::HeartbeatsArrive => ("still heard", OUTAGE_RELEVANCE),
-            Self::AwaitingDetection => ("detection delay", OUTAGE_RELEVANCE),
+            Self::HeartbeatsArrive => ("still heard", (Liveness, Deciding)),
+            Self::AwaitingDetection => ("detection delay", (Liveness, Deciding)),
             Self::LateCrash => ("crash", (Both, Key)),
             Self::Elected { .. } => ("elected", (Both, Supporting)),
-            Self::SteppedDown { .. } => ("gave up the lead", (Liveness, Supporting)),
-            Self::LeaseExpired => ("lease expired", (Both, Key)),
-            Self::DeposedLeader { .. } => ("deposed leader", (Safety, Key)),
-            Self::SplitVote { .. } => ("split vote", OUTAGE_RELEVANCE),
-            Self::Preempted => ("duel", (Liveness, Supporting)),
-            Self::RoundFailed { is_view: true, .. } => ("view timeout", OUTAGE_RELEVANCE),
-            Self::RoundFailed { .. } => ("round timeout", OUTAGE_RELEVANCE),
+            Self::DeposedLeader { .. } => ("deposed leader", (Safety, Deciding)),
             Self::Dropped(reason) => describe_drop(*reason),
             Self::Delayed { .. } => ("overdue message", (Both, Supporting)),
             Self::RequestMessageLost { .. } => ("missed write", (Both, Key)),
-            Self::ProbeTimeouts { .. } => ("probe timeout", (Both, Key)),
-            Self::Falsified(_) => ("false word", (Both, Key)),
-            Self::Equivocation { .. } => ("disagreement", (Both, Key)),
-            Self::BitFlip(_) => ("bit flip", (Both, Key)),
-            Self::Attempts { fates, .. } => (attempts_id(fates.as_slice()), OUTAGE_RELEVANCE),
-            Self::FailedWriteRead { .. } => ("failed write is read", OUTAGE_RELEVANCE),
+            Self::Falsified(_) => ("false word", (Both, Deciding)),
+            Self::Equivocation { .. } => ("disagreement", (Both, Deciding)),
+            Self::BitFlip(_) => ("bit flip", (Both, Deciding)),
+            Self::Attempts(fates) => (attempts_id(fates.as_slice()), OUTAGE_RELEVANCE),
+            Self::FailedWriteRead => ("failed write is read", OUTAGE_RELEVANCE),
             Self::QueueFull => ("overloaded", OUTAGE_RELEVANCE),
             Self::Timeouts { impairment: None, is_cut: false, .. }
             | Self::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
             Self::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
             Self::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
             Self::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),
-            Self::CallsFail { is_origin: false, .. } => ("error responses", (Liveness, Minor)),
+            Self::CallsFail { is_origin: false, .. } => ("error responses", OUTAGE_RELEVANCE),
             Self::CallsFail { reason, .. } => (failure_id(*reason), OUTAGE_RELEVANCE),
             Self::Queueing => ("queueing", OUTAGE_RELEVANCE),
-            Self::AttractsTraffic => ("traffic black hole", OUTAGE_RELEVANCE),
+            Self::AttractsTraffic => ("traffic black hole", (Liveness, Deciding)),
             Self::DependencySkipped { .. } => ("missing dependency", OUTAGE_RELEVANCE),
             Self::InstanceChange(event) => describe_instance(*event),
             Self::LoadRise { .. } => ("load rise", OUTAGE_RELEVANCE),
-            Self::Retries => ("retries", OUTAGE_RELEVANCE),
+            Self::Retries => ("retries", (Liveness, Deciding)),
             Self::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
             Self::WastedWork => ("wasted work", OUTAGE_RELEVANCE),
             Self::BreakerOpens => ("breaker open", (Liveness, Supporting)),
-            Self::WorkersBlocked { .. } => ("workers wait", OUTAGE_RELEVANCE),
-            Self::InRotation(_) => ("in rotation", OUTAGE_RELEVANCE),
-            Self::OutOfRotation(_) => ("out of rotation", OUTAGE_RELEVANCE),
-            Self::DiskFull => ("disk full", OUTAGE_RELEVANCE),
-            Self::DiskLoss => ("forgotten writes", (Safety, Key)),
-            Self::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Key)),
+            Self::WorkersBlocked { .. } => ("workers wait", (Liveness, Deciding)),
+            Self::InRotation(_) => ("in rotation", (Liveness, Deciding)),
+            Self::OutOfRotation(_) => ("out of rotation", (Liveness, Deciding)),
+            Self::DiskFull => ("disk full", (Liveness, Deciding)),
+            Self::DiskLoss => ("forgotten writes", (Both, Key)),
+            Self::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Deciding)),
             Self::ClockJump(_) | Self::ClockDrift(_) => ("wrong clock", (Both, Supporting)),
             Self::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
             Self::BadRead { .. } => ("old copy", (Safety, Key)),
-            Self::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Key)),
-            Self::AppliedTwice { .. } => ("applied twice", (Safety, Key)),
-            Self::TombstoneMissing { .. } => ("forgotten delete", (Safety, Key)),
-            Self::VoteMissing => ("missing vote", OUTAGE_RELEVANCE),
-            Self::VotesNo => ("votes no", (Liveness, Minor)),
+            Self::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Deciding)),
+            Self::AppliedTwice { .. } => ("applied twice", (Safety, Deciding)),
             Self::TransactionOutcome { .. } => ("transaction outcome", (Both, Key)),
-            Self::WithoutCoordinator { .. } => ("decided alone", (Safety, Key)),
             Self::OtherEvent(..) => ("protocol event", (Both, Supporting)),
         }
     }
@@ -407,6 +423,7 @@ impl ConditionKind {
             | Self::StillWaiting { .. }
             | Self::WastedWork => 3,
             Self::Dropped(DropReason::Down) => 5,
+            Self::Decided { kind: DecisionKind::Preempted(_), .. } => 2,
             _ => 0,
         }
     }
@@ -448,6 +465,17 @@ impl ConditionKind {
         }
     }
 
+    /// Returns whether the condition mostly repeats what the fault or an outage already says.
+    pub fn is_obvious(&self) -> bool {
+        matches!(
+            self,
+            Self::Dropped(_)
+                | Self::Delayed { .. }
+                | Self::CallsFail { is_origin: false, .. }
+                | Self::Reported("no leader", _)
+        )
+    }
+
     /// Returns whether one sentence can cover this kind of event at several nodes. Other sentences
     /// name one node and one peer.
     pub const fn merges_nodes(&self) -> bool {
@@ -459,8 +487,8 @@ impl ConditionKind {
                 | Self::Elected { .. }
                 | Self::Equivocation { .. }
                 | Self::AttractsTraffic
-                | Self::VoteMissing
                 | Self::OtherEvent(_)
+                | Self::Decided { .. }
         ) && !self.is_evidence()
     }
 
@@ -469,13 +497,12 @@ impl ConditionKind {
     pub const fn is_evidence(&self) -> bool {
         matches!(
             self,
-            Self::RequestMessageLost { .. }
+            Self::Decided { is_own: true, .. }
+                | Self::RequestMessageLost { .. }
                 | ConditionKind::BadRead { .. }
                 | ConditionKind::TimestampsReversed { .. }
                 | ConditionKind::AppliedTwice { .. }
-                | ConditionKind::TombstoneMissing { .. }
                 | ConditionKind::TransactionOutcome { .. }
-                | ConditionKind::WithoutCoordinator { .. }
         )
     }
 }

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use super::condition_kind::ConditionKind;
 use crate::oracles::Finding;
+use crate::oracles::finding_facts::Request;
+use crate::sim::CallId;
 use crate::sim::{Address, EventId, FaultId, Instant, Record, Span};
 
 /// Occurrences of the same event that are at most this far apart belong to one series.
@@ -74,7 +76,7 @@ pub(crate) struct State {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Occurrence {
     pub record: Citation,
-    /// A measurement, such as a delay in microseconds, or 0.
+    /// A measurement, such as a delay in microseconds, or the `request_key` of a decision, or 0.
     pub size: u64,
 }
 
@@ -233,4 +235,8 @@ impl ConditionLog {
             self.latest.insert(fact, index);
         }
     }
+}
+
+pub(crate) const fn request_key((client, serial): Request) -> u64 {
+    CallId { client, serial, attempt: 0 }.key()
 }

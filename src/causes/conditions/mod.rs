@@ -7,6 +7,7 @@
 pub(crate) mod cluster_state;
 pub(crate) mod condition_kind;
 pub(crate) mod condition_log;
+pub(crate) mod ending;
 pub(crate) mod request_fates;
 mod rules;
 pub(crate) mod select_relevant;
@@ -16,11 +17,13 @@ use std::collections::BTreeSet;
 
 use cluster_state::Cluster;
 use condition_log::ConditionLog;
+use ending::Totals;
 use request_fates::RequestFates;
 use rules::Rule;
 pub(super) use rules::membership_change_errors::changes_configuration as changes_membership;
 
 use crate::lab::Scenario;
+use crate::lab::text::values::ValueNames;
 use crate::oracles::finding_facts::{self, Evidence, Request};
 use crate::oracles::{Signal, Subject};
 use crate::sim::{Address, ClientReport, EventId, EventKind, Record};
@@ -38,6 +41,9 @@ pub(crate) struct Focus {
     pub victim: Option<Address>,
     /// The trace records that the oracle cited as evidence of the failure.
     pub evidence: BTreeSet<EventId>,
+    /// The events whose handling produced that evidence.
+    pub handlers: BTreeSet<EventId>,
+    pub key: Option<u64>,
 }
 
 impl Focus {
@@ -56,6 +62,12 @@ impl Focus {
                 _ => None,
             },
             evidence: finding.evidence.iter().copied().chain([finding.event]).collect(),
+            handlers: evidence
+                .records
+                .iter()
+                .filter_map(|it| Some(it.because.first()?.id()))
+                .collect(),
+            key: if let Subject::Key(key) = finding.subject { Some(key) } else { None },
         }
     }
 }
@@ -79,6 +91,10 @@ pub(crate) struct ConditionDetector {
     rules: Vec<Box<dyn Rule>>,
     pub log: ConditionLog,
     pub fates: RequestFates,
+    pub totals: Totals,
+    /// Letters for the values of the failure, or for all values if the run has only a few.
+    pub values: ValueNames,
+    has_few_values: bool,
 }
 
 impl ConditionDetector {
@@ -92,6 +108,9 @@ impl ConditionDetector {
             rules: rules::rules_for(scenario),
             log: ConditionLog::default(),
             fates: RequestFates::new(scenario),
+            totals: Totals::default(),
+            values: ValueNames::default(),
+            has_few_values: scenario.protocol.facts().decides_once || scenario.is_scripted(),
         }
     }
 
@@ -103,6 +122,12 @@ impl ConditionDetector {
         {
             self.focus.requests.extend(finding_facts::request(record));
         }
+        if self.has_few_values
+            || finding_facts::request(record).is_some_and(|it| self.focus.requests.contains(&it))
+        {
+            self.values.add(record);
+        }
+        self.totals.observe(record);
         let seen = Observation { record, signals, cluster: &self.cluster, focus: &self.focus };
         for rule in &mut self.rules {
             rule.observe(&seen, &mut self.log);

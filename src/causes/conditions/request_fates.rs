@@ -7,7 +7,7 @@ use super::condition_kind::ConditionKind;
 use super::condition_log::{Citation, Condition, Fact, Occurrence, Series, Support};
 use crate::lab::Scenario;
 use crate::lab::scenario::facts::TimerPurpose;
-use crate::oracles::client_harm::Harm;
+
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL, DELETED};
 use crate::sim::collections::{SmallMap, Sort};
@@ -33,13 +33,11 @@ pub(crate) enum Fate {
     Unharmed,
 }
 
-/// The attempts that had one fate.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FateCount {
-    pub fate: Fate,
-    pub attempts: u64,
-    /// The nodes that they were sent to.
-    pub nodes: BTreeSet<Address>,
+impl Fate {
+    pub const fn has_reason(self) -> bool {
+        matches!(self, Fate::TimedOut(Some(_)) | Fate::Shed | Fate::Failed(_))
+            && !matches!(self, Fate::Failed(CallFailure::Error))
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -86,10 +84,10 @@ pub(crate) struct RequestFates {
     handlers: BTreeMap<EventId, Vec<Request>>,
     /// The request and the index of the attempt that each message belongs to.
     in_flight: BTreeMap<EventId, (Request, usize)>,
-    /// The writes whose clients gave up, by value, until a read returns that value.
+    /// The writes whose clients gave up, by value.
     abandoned_writes: BTreeMap<u64, Request>,
-    /// Each abandoned write that a later read returned, with that read.
-    read_later: Vec<(Request, Condition)>,
+    /// The first read of each value. It can come before the writer gives up.
+    first_reads: BTreeMap<u64, Citation>,
 }
 
 impl RequestFates {
@@ -225,7 +223,7 @@ impl RequestFates {
                     .insert(request, History { called: record.at, attempts: vec![], events });
                 self.link(handler, request);
             }
-            ClientReport::Returned { call, op, outcome } => {
+            ClientReport::Returned { call, outcome, .. } => {
                 let request = (call.client, call.serial);
                 let is_rejected = matches!(outcome, Outcome::Refused | Outcome::Busy);
                 if let Some(attempt) = self.latest(request)
@@ -235,13 +233,8 @@ impl RequestFates {
                         .end(if is_rejected { Fate::Rejected } else { Fate::Unharmed }, record.at);
                 }
                 self.finish(request, record.at, is_rejected || outcome == Outcome::IN_PART);
-                if let Outcome::Read(Some(value)) = outcome
-                    && let Some(write) = self.abandoned_writes.remove(&value)
-                {
-                    let kind =
-                        ConditionKind::FailedWriteRead { write, read: request, key: op.key() };
-                    let events = vec![Occurrence { record: Citation::of(record), size: 0 }];
-                    self.read_later.push((write, series(kind, record.at, events)));
+                if let Outcome::Read(Some(value)) = outcome {
+                    self.first_reads.entry(value).or_insert(Citation::of(record));
                 }
             }
             ClientReport::GaveUp { call, op } => {
@@ -282,42 +275,45 @@ impl RequestFates {
         }
     }
 
-    /// Returns the conditions that say what became of the `harmed` requests: the fates of their
-    /// attempts, and the writes among them that took effect although they failed.
-    pub fn of(&self, harm: BTreeSet<Harm>, harmed: &BTreeSet<Request>) -> Vec<Condition> {
+    /// Returns the conditions that say what became of the `harmed` requests: the main fates of their
+    /// attempts, and whether writes took effect although they failed.
+    pub fn of(&self, harmed: &BTreeSet<Request>) -> Vec<Condition> {
         let histories = harmed.iter().filter_map(|request| self.requests.get(request));
         let mut by_fate: SmallMap<Fate, Vec<&Attempt>> = SmallMap::new();
         for attempt in histories.flat_map(|history| &history.attempts) {
             by_fate.entry(attempt.fate.unwrap_or(Fate::Unharmed)).or_default().push(attempt);
         }
         let mut by_fate = Vec::from_iter(by_fate);
-        if by_fate.len() > 1 {
-            by_fate.retain(|(fate, _)| *fate != Fate::Unharmed);
-        }
-        // The timeouts stay together, those with a known reason first. Redirects are routine.
-        let is_timeout = |fate: &Fate| matches!(fate, Fate::TimedOut(_));
-        let timeouts: usize =
-            by_fate.iter().filter(|it| is_timeout(&it.0)).map(|it| it.1.len()).sum();
-        by_fate.order_by_key(|(fate, attempts)| {
-            let group = if is_timeout(fate) { timeouts } else { attempts.len() };
-            let is_unexplained = *fate == Fate::TimedOut(None);
-            (*fate == Fate::TurnedAway, Reverse(group), is_unexplained, Reverse(attempts.len()))
+        // Redirects are routine, and a timeout without a known reason says little.
+        let rank = |fate| {
+            [Fate::TimedOut(None), Fate::TurnedAway, Fate::Unharmed]
+                .iter()
+                .position(|it| *it == fate)
+        };
+        let most = by_fate.iter().filter(|it| rank(it.0) < Some(1)).map(|it| it.1.len()).max();
+        by_fate.retain(|(fate, all)| {
+            most.is_none_or(|most| rank(*fate) < Some(1) && all.len() * 3 >= most)
         });
+        by_fate.order_by_key(|(fate, attempts)| (rank(*fate), Reverse(attempts.len())));
+        by_fate.truncate(if most.is_some() { 2 } else { 1 });
         let (mut fates, mut events) = (Vec::new(), Vec::new());
         for (size, (fate, attempts)) in (0..).zip(&by_fate) {
-            let nodes = attempts.iter().flat_map(|it| it.nodes.iter().copied()).collect();
-            fates.push(FateCount { fate: *fate, attempts: attempts.len() as u64, nodes });
+            fates.push((*fate, attempts.iter().flat_map(|it| it.nodes.iter().copied()).collect()));
             events.extend(attempts.iter().map(|it| Occurrence { record: it.start, size }));
         }
-        events.order_by_key(|event| event.record);
         let first_end = by_fate.first().and_then(|(_, all)| all.iter().map(|it| it.ended).min());
-        let attempts =
-            first_end.map(|at| series(ConditionKind::Attempts { harm, fates }, at, events));
-        let read = self.read_later.iter().filter(|(write, _)| harmed.contains(write));
-        attempts.into_iter().chain(read.map(|(_, condition)| condition.clone())).collect()
+        let attempts = first_end.map(|at| series(ConditionKind::Attempts(fates), at, events));
+        let read = self.abandoned_writes.iter().filter_map(|(value, write)| {
+            Some((write, Occurrence { record: *self.first_reads.get(value)?, size: *value }))
+        });
+        let first = read.clone().filter(|it| harmed.contains(it.0)).map(|it| it.1.record.at).min();
+        let read = first
+            .map(|at| series(ConditionKind::FailedWriteRead, at, read.map(|it| it.1).collect()));
+        attempts.into_iter().chain(read).collect()
     }
 }
 
-fn series(kind: ConditionKind, began: Instant, events: Vec<Occurrence>) -> Condition {
+fn series(kind: ConditionKind, began: Instant, mut events: Vec<Occurrence>) -> Condition {
+    events.order_by_key(|event| event.record);
     Condition { fact: Fact::of_cluster(kind), support: Support::Series(Series { began, events }) }
 }

@@ -11,6 +11,7 @@ use super::Focus;
 use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
 use super::condition_log::{Condition, ConditionLog, Fact, Support};
 use super::step::Step;
+use crate::sim::DecisionKind;
 use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, EventId, FaultId, Instant, Span};
 
@@ -19,7 +20,7 @@ use crate::sim::{Address, EventId, FaultId, Instant, Span};
 /// short explanations.
 const fn steps_max(importance: Importance) -> usize {
     match importance {
-        Importance::Key => 6,
+        Importance::Deciding | Importance::Key => 6,
         Importance::Supporting => 5,
         Importance::Minor => 1,
     }
@@ -48,6 +49,8 @@ pub(crate) struct Failure<'a> {
     pub period: (Instant, Instant),
     /// The start and end of each harmed request. Empty unless the failure consists of requests.
     pub harmed: Vec<(Instant, Instant)>,
+    /// The `request_key` of each.
+    pub requests: BTreeSet<u64>,
     /// What became of the harmed requests. The explanation always includes this.
     pub outcomes: &'a [Condition],
     /// Whether the failure is one violation, as opposed to a number of failed requests.
@@ -98,14 +101,16 @@ pub(crate) fn explanation_steps<'a>(
         let units = (fact.node.and_then(group), fact.peer.and_then(group));
         let is_alone = condition.state().is_none() && !fact.kind.merges_nodes();
         let ends = is_alone.then_some((fact.node, fact.peer));
-        let key = (&fact.kind, is_named.then_some(fact.label), units, ends);
+        // A quorum that is lost in stages is one error, which begins with the first.
+        let kind = Some(&fact.kind).filter(|it| !matches!(it, ConditionKind::QuorumLost { .. }));
+        let key = (kind, is_named.then_some(fact.label), units, ends);
         groups.entry(key).or_default().push(condition);
     }
     let mut all: Vec<Candidate> = groups.into_values().map(|it| failure.candidate(it)).collect();
     all.retain(|it| it.step.count() >= it.step.main().fact.kind.occurrences_min());
     all.order_by_key(|candidate| failure.rank(candidate));
-    let outcomes = failure.outcomes.chunk_by(|a, b| a.fact.kind.id() == b.fact.kind.id());
-    let outcomes = outcomes.map(|same| Step { conditions: same.iter().collect() }).collect();
+    let outcomes =
+        failure.outcomes.iter().map(|it| Step { conditions: vec![it], rank: usize::MAX }).collect();
     let mut chosen = choose_steps(outcomes, all);
     chosen.order_by_key(|step| (step.first().began(), step.first().first()));
     chosen
@@ -115,17 +120,20 @@ pub(crate) fn explanation_steps<'a>(
 fn choose_steps<'a>(mut chosen: Vec<Step<'a>>, ranked: Vec<Candidate<'a>>) -> Vec<Step<'a>> {
     let mut seen: SmallMap<(&str, &str), (usize, u64)> = SmallMap::new();
     let mut candidates = Vec::new();
-    for candidate in ranked {
+    for (place, mut candidate) in ranked.into_iter().enumerate() {
+        candidate.step.rank = place;
         let fact = &candidate.step.main().fact;
         let label = if matches!(fact.kind, ConditionKind::Reported(..)) { fact.label } else { "" };
         let (count, best) = seen.entry((fact.kind.id(), label)).or_insert((0, candidate.weight));
         let is_dwarfed = candidate.weight * DOMINANCE_FACTOR < *best && !fact.kind.is_evidence();
-        if *count < STEPS_PER_KIND_MAX && !is_dwarfed {
+        // Other nodes' decisions of the same kind would repeat the sentence.
+        let is_decision = matches!(fact.kind, ConditionKind::Decided { .. });
+        if *count < STEPS_PER_KIND_MAX - usize::from(is_decision) && !is_dwarfed {
             // Rank a step lower if the same kind of condition already has a step, so that the
             // explanation covers different kinds first.
             let rank = match candidate.importance {
                 Importance::Minor => 3,
-                Importance::Key => *count,
+                Importance::Deciding | Importance::Key => *count,
                 Importance::Supporting => 1 + *count,
             };
             candidates.push((rank, candidate));
@@ -138,7 +146,8 @@ fn choose_steps<'a>(mut chosen: Vec<Step<'a>>, ranked: Vec<Candidate<'a>>) -> Ve
         let is_repeat = rank > 1 && importance == Importance::Supporting;
         let room = steps_max(importance) - 2 * usize::from(is_repeat);
         let is_new = chosen.iter().all(|it| !says_the_same(&it.main().fact, &step.main().fact));
-        if is_new && chosen.len() < room.max(outcomes + 1) {
+        let is_needed = step.main().fact.kind == ConditionKind::QueueFull && rank == 0;
+        if is_new && (is_needed || chosen.len() < room.max(outcomes + 1)) {
             chosen.push(step);
         }
     }
@@ -147,14 +156,29 @@ fn choose_steps<'a>(mut chosen: Vec<Step<'a>>, ranked: Vec<Candidate<'a>>) -> Ve
 
 /// Returns whether the sentences about two facts would tell a reader the same thing.
 fn says_the_same(one: &Fact, other: &Fact) -> bool {
-    use ConditionKind::{ImpairedQuorum, RoleImpaired, VoteMissing};
+    use ConditionKind::{
+        Decided, Elected, ImpairedQuorum, Minority, QueueFull, Queueing, Reported, RoleImpaired,
+    };
     let covers = |quorum: &Fact, role: &Fact| match (&quorum.kind, &role.kind, role.node) {
         (ImpairedQuorum { impaired, .. }, RoleImpaired { impairment, .. }, Some(node)) => {
             impaired[..] == [(*impairment, node)]
         }
+        (Minority { .. }, RoleImpaired { .. }, node)
+        | (QueueFull, Queueing, node)
+        | (
+            Decided { kind: DecisionKind::RecoversLog { .. } | DecisionKind::SkipsCatchUp, .. },
+            Elected { .. },
+            node,
+        ) => node == quorum.node,
+        (Decided { kind: DecisionKind::PhiExceeded(_), .. }, Reported(..), node) => {
+            node == quorum.peer
+        }
+        (Decided { kind: DecisionKind::StaysInDoubt(_), .. }, Reported(..), node) => {
+            node == quorum.node
+        }
         _ => false,
     };
-    covers(one, other) || covers(other, one) || [&one.kind, &other.kind] == [&VoteMissing; 2]
+    covers(one, other) || covers(other, one)
 }
 
 /// Returns the periods in which a condition is tied to the `harmed` requests, in order and without
@@ -199,9 +223,14 @@ impl Failure<'_> {
         let (_, (explains, _)) = kind.id_and_relevance();
         let fits =
             explains == self.class || [explains, self.class].contains(&ExplainedFailures::Both);
-        // Skip a condition that concerns one request if the failure consists of many failed
-        // requests. Also skip a state that had zero duration.
-        let is_one_of_many = kind.is_evidence() && !self.is_single_violation;
+        // Skip a decision about other requests, and what concerns one request of many. Also skip a state that had zero duration.
+        let is_one_of_many = match kind {
+            ConditionKind::Decided { is_own, has_request: true, .. } => {
+                !(*is_own && self.is_single_violation
+                    || condition.events().iter().any(|it| self.requests.contains(&it.size)))
+            }
+            _ => kind.is_evidence() && !self.is_single_violation,
+        };
         let is_empty =
             condition.state().is_some_and(|it| it.to.is_some_and(|to| to.at == it.from.at));
         let place = (condition.fact.node, condition.fact.peer);
@@ -228,7 +257,9 @@ impl Failure<'_> {
     /// Returns whether `outcomes` already says the same about the clients' attempts.
     fn is_told_by_outcomes(&self, Condition { fact, .. }: &Condition) -> bool {
         let is_about_attempts = match fact.kind {
-            ConditionKind::Timeouts { by_client, .. } => by_client,
+            ConditionKind::Timeouts { by_client, .. } => {
+by_client && self.outcomes.iter().any(|it| matches!(&it.fact.kind, ConditionKind::Attempts(fates) if fates[0].0.has_reason()))
+}
             ConditionKind::CallsFail { is_origin, .. } => {
                 !is_origin && fact.peer.is_some_and(|caller| !caller.is_node())
             }
@@ -272,12 +303,14 @@ impl Failure<'_> {
         });
         // Of the repeats of a state in an outage, describe the first.
         let main = &conditions[0].fact;
-        let repeats = (0..conditions.len()).filter(|index| conditions[*index].fact == *main);
+        let repeats = (0..conditions.len()).filter(|index| {
+            conditions[*index].fact.node == main.node && conditions[*index].fact.peer == main.peer
+        });
         let first = repeats.min_by_key(|index| conditions[*index].first());
         conditions.swap(0, first.filter(|_| !self.is_single_violation).unwrap_or(0));
         let weight = conditions.iter().map(|condition| condition.extent(self.period)).sum();
         let (_, (_, importance)) = conditions[0].fact.kind.id_and_relevance();
-        Candidate { step: Step { conditions }, weight, importance }
+        Candidate { step: Step { conditions, rank: 0 }, weight, importance }
     }
 
     /// Returns a sort key that puts the most relevant explanation steps first. Among equally
@@ -286,20 +319,28 @@ impl Failure<'_> {
     fn rank(&self, Candidate { step, weight, importance }: &Candidate<'_>) -> impl Ord + use<> {
         let since = step.first().began().0;
         let time = if self.is_single_violation { u64::MAX - since } else { since };
-        // When explaining an outage, rank steps about dropped or delayed messages lower. They
-        // mostly repeat what the description of the network fault already says.
-        let restates_fault = !self.is_single_violation
-            && matches!(
-                step.main().fact.kind,
-                ConditionKind::Dropped(_) | ConditionKind::Delayed { .. }
-            );
+
+        let restates_fault = !self.is_single_violation && step.main().fact.kind.is_obvious();
+        let fact = &step.main().fact;
+        let is_about_target =
+            self.causes.zip(fact.peer).is_some_and(|(it, peer)| it.1.contains(&peer));
+        let is_aside = matches!(fact.kind, ConditionKind::Decided { is_own: false, .. })
+            && (self.is_single_violation || !is_about_target);
+        // The size of what led to one violation does not matter.
+        let weight = if self.is_single_violation && *importance == Importance::Deciding {
+            (*weight).min(1)
+        } else {
+            *weight
+        };
+        let is_state = step.main().state().is_some();
         (
-            !self.requires(step.main()),
             *importance,
+            !self.requires(step.main()),
             restates_fault,
-            *weight == 0,
-            step.main().state().is_none(),
-            Reverse(*weight),
+            weight == 0,
+            is_aside,
+            !is_state,
+            Reverse(weight),
             time,
         )
     }

@@ -2,22 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::condition_log::{Citation, Condition, Occurrence, State};
-use crate::sim::{Address, Instant};
+use super::condition_kind::Importance;
+use super::condition_log::Condition;
+use crate::sim::Address;
 
 /// Conditions of one kind that are reported together.
 #[derive(Debug)]
 pub(crate) struct Step<'a> {
     /// Never empty. The first is the one that the sentence describes, if it describes only one.
     pub conditions: Vec<&'a Condition>,
-}
-
-/// What a step says about time.
-pub(crate) enum Timing<'a> {
-    /// The sentence is true throughout `state`. It does not describe the `others`.
-    State { state: &'a State, others: &'a [&'a Condition] },
-    /// The sentence covers all events of all the step's conditions.
-    Series { last: Citation },
+    /// The step's place when the most relevant comes first.
+    pub rank: usize,
 }
 
 impl<'a> Step<'a> {
@@ -25,12 +20,8 @@ impl<'a> Step<'a> {
         self.conditions[0]
     }
 
-    pub fn timing(&self) -> Timing<'_> {
-        let last = || self.events().map(|it| it.record).max().unwrap_or(self.main().first());
-        match self.main().state() {
-            Some(state) => Timing::State { state, others: &self.conditions[1..] },
-            None => Timing::Series { last: last() },
-        }
+    pub fn importance(&self) -> Importance {
+        self.main().fact.kind.id_and_relevance().1.1
     }
 
     /// Returns the earliest of the conditions that the sentence describes.
@@ -39,26 +30,8 @@ impl<'a> Step<'a> {
         series.min_by_key(|it| (it.began(), it.first())).unwrap_or(self.main())
     }
 
-    /// Returns when the state ended or the last event occurred, or `None` if the state still holds.
-    pub fn end(&self) -> Option<Instant> {
-        match self.timing() {
-            Timing::State { state, .. } => state.to.map(|to| to.at),
-            Timing::Series { last } => Some(last.at),
-        }
-    }
-
-    fn events(&self) -> impl Iterator<Item = &'a Occurrence> {
-        self.conditions.iter().flat_map(|condition| condition.events())
-    }
-
     pub fn count(&self) -> u64 {
         self.conditions.iter().map(|condition| condition.events().len() as u64).sum()
-    }
-
-    /// Returns the event with the largest measurement.
-    pub fn peak(&self) -> Occurrence {
-        let none = Occurrence { record: self.main().first(), size: 0 };
-        self.events().copied().max_by_key(|event| event.size).unwrap_or(none)
     }
 
     pub fn nodes(&self) -> BTreeSet<Address> {

@@ -1,6 +1,7 @@
 //! Renders the results of cause analysis (causal chains, abnormal conditions and fixes) as English,
 //! for the `faultlab run` report, the UI's explanation panel (key `w`) and JSON output.
 
+pub(crate) mod brief;
 pub(crate) mod conditions;
 pub(crate) mod confirmation;
 pub(crate) mod fixes;
@@ -86,15 +87,21 @@ impl Chain {
         self.errors.iter().any(|error| LOOPS.contains(&error.property))
     }
 
-    /// Admits that no error was found between the first fault and the failure, if that is so.
+    /// Returns whether a fault is blamed for harm, but no error leads from the one to the other.
+    pub(crate) fn has_gap(&self) -> bool {
+        let harm = Harm::of(&self.finding).filter(|_| !explain_pending_request::is_of_one(self));
+        let Some(harm) = harm.filter(|_| !self.faults.is_empty()) else { return false };
+        !self.errors.iter().any(|error| *error != self.finding && conditions::is_link(error, harm))
+    }
+
+    /// Admits a gap between the first fault and the failure, if there is one.
     pub(crate) fn gap_sentence(&self, session: &Session) -> Option<String> {
-        Harm::of(&self.finding).filter(|_| !explain_pending_request::is_of_one(self))?;
         let starts = session.faults().into_iter().map(|(fault, _)| fault);
         let starts = starts.filter(|fault| self.faults.iter().any(|named| named.fault == fault.id));
         let (from, to) = (starts.map(|fault| fault.at).min()?, self.finding.at);
-        let is_found = self.errors.iter().any(|error| error.at <= to && *error != self.finding);
-        (!is_found && from < to)
-            .then(|| format!("The analysis cannot tell what happened between {from} and {to}."))
+        self.has_gap().then(|| {
+            format!("The analysis cannot tell how the fault at {from} led to this at {to}.")
+        })
     }
 
     fn fault_line(&self, session: &Session) -> Option<String> {

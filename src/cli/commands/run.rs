@@ -76,6 +76,9 @@ pub struct Args {
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
+    /// Print the whole report after the short explanation: times, counts, fixes and checks
+    #[arg(long)]
+    full: bool,
     /// Print the verdicts only, without the reruns that find causes and fixes
     #[arg(long)]
     no_explain: bool,
@@ -265,17 +268,21 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let reruns = session.faults().len() as u64 + RERUNS_MIN;
     let is_slow = !args.no_explain && session.position().moves * reruns > QUICK_EVENTS_MAX;
     if is_slow {
-        print(Report::new(unexplained).verdict_and_totals())?;
+        print(Report::new(unexplained).verdict())?;
     }
     let chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
     let remedies = explain_run::remedies(session, &chains);
     let report =
         Report::new(&Source { chains: &chains, remedies: remedies.as_ref(), ..*unexplained });
-    let head = if is_slow { String::new() } else { report.verdict_and_totals() };
-    let internals = Internals::of(session);
+    let verdict = if is_slow { String::new() } else { report.verdict() };
+    let short = report.short_explanation();
+    let is_full = args.full || short.is_none();
     let defaults: String = defaults(args, unexplained).iter().map(ToString::to_string).collect();
+    let rest =
+        if is_full { format!("{report}{}", Internals::of(session)) } else { report.short_ending() };
+    let (short, totals) = (short.unwrap_or_default(), report.totals(is_full));
     print(format_args!(
-        "{head}{defaults}{report}{internals}\n{}\n",
+        "{verdict}{short}{totals}{defaults}{rest}\n{}\n",
         format_replay_token(session, args.share)
     ))
 }
@@ -317,7 +324,7 @@ fn print_unfinished(name: &str, session: &Session) -> Result<()> {
     let source =
         Source { name, session, chains, remedies: None, what_if: &[], spellings, is_replay: false };
     let report = Report::new(&source);
-    print(format_args!("{}{report}\n", report.verdict_and_totals()))
+    print(format_args!("{}{}{report}\n", report.verdict(), report.totals(true)))
 }
 
 /// Prints validation warnings for the scenario with the `--set` overrides applied.

@@ -12,7 +12,9 @@ use serde_json::{Map, Value, json};
 use super::control_characters::escaped_json;
 use crate::cli::files;
 use crate::cli::{CliError, Result};
+use crate::lab::text::trace_record;
 use crate::lab::{Session, Trial};
+use crate::sim::Decision;
 use crate::sim::{
     Address, CallEvent, CallFailure, CallId, CausalParent, ClientReport, DropReason, EventKind,
     InstanceEvent, MessageSummary, Op, Outcome, ProbeFailure, ProbeKind, ProtocolEvent, Record,
@@ -24,7 +26,14 @@ pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) ->
     let (mut records, mut calls) = (String::new(), String::new());
     let mut take = |record: &Record| {
         if trace.is_some() {
-            write_json_line(&mut records, &record_json(record));
+            let mut json = record_json(record);
+            if record.decision().is_some() {
+                json["text"] = json!(trace_record::describe(
+                    record,
+                    &session.scenario().protocol.entry().words
+                ));
+            }
+            write_json_line(&mut records, &json);
         }
         if let (Some(_), EventKind::Client(note)) = (history, &record.what)
             && let Some(entry) = history_entry(record, note)
@@ -234,6 +243,10 @@ fn of_call_event(event: CallEvent) -> (&'static str, Map<String, Value>) {
             ("acknowledged", fields([("backlog", json!(backlog)), ("age_us", json!(age.0))]))
         }
         CallEvent::DeadLettered => ("dead_lettered", Map::new()),
+        CallEvent::Decision(Decision { request, .. }) => {
+            let request = request.map(|(client, serial)| format!("{client}#{serial}"));
+            ("decision", fields([("request", json!(request))]))
+        }
     }
 }
 

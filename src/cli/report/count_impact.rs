@@ -9,6 +9,7 @@ use super::collect_run_data::{Measured, Request};
 use crate::cli::output::text_layout::{capitalised, count, format_thousands};
 use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
+use crate::oracles::client_harm::Harm;
 use crate::oracles::display_names::{Category, FailureClass, PropertyNames};
 use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
 use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
@@ -184,6 +185,17 @@ impl Impact<'_> {
         display_names::for_property(self.first.property)
     }
 
+    /// Returns what the counted requests suffered, if the short explanation has a sentence for that.
+    pub fn harm(&self) -> Option<Harm> {
+        match self.unit {
+            ImpactUnit::FailedRequest if self.timed_out == self.count => Some(Harm::Unanswered),
+            ImpactUnit::FailedRequest => Some(Harm::Failed),
+            ImpactUnit::PartialResponse => Some(Harm::Partial),
+            ImpactUnit::SlowRequest => Some(Harm::Slow),
+            _ => None,
+        }
+    }
+
     pub fn is_no_progress(&self) -> bool {
         self.first.property == consensus_progress::KIND.property
     }
@@ -253,12 +265,7 @@ impl Impact<'_> {
             ImpactUnit::PartialResponse => format!("{} {were} incomplete", share("response")),
             ImpactUnit::SlowRequest => format!("{} {were} slow", share("request")),
             ImpactUnit::OverdueRequest => format!("{} {were} overdue at the end", share("request")),
-            ImpactUnit::SafetyViolation | ImpactUnit::Stall => match self.count {
-                1 => capitalised(&self.title()),
-                times => {
-                    format!("{}, {} times", capitalised(&self.title()), format_thousands(times))
-                }
-            },
+            ImpactUnit::SafetyViolation | ImpactUnit::Stall => capitalised(&self.title()),
         }
     }
 }

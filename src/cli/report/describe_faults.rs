@@ -93,10 +93,9 @@ impl<'a> Injected<'a> {
     /// Names the affected nodes, or their service if all its instances are affected.
     fn target(&self) -> Option<String> {
         let (nodes, names) = (self.nodes(), Names::of(self.session.scenario()));
-        let instance = names.name(*nodes.first().filter(|node| node.is_node())?);
-        let service = instance.and_then(|name| name.split('.').next());
-        if let Some(service) = service.filter(|service| names.find(service) == nodes) {
-            return Some(service.to_owned());
+        nodes.first().filter(|node| node.is_node())?;
+        if let Some(service) = names.service_of(nodes) {
+            return Some(service);
         }
         Some(match nodes.len() {
             1 => self.leader().unwrap_or_else(|| nodes[0].to_string()),

@@ -15,6 +15,7 @@ use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::{capitalised, join_with_and, percent};
 use crate::lab::Session;
 use crate::lab::scenario::build_simulation::judged;
+use crate::lab::text::{statements, values::ValueNames};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::failures::linearizable;
 use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
@@ -23,7 +24,7 @@ use crate::oracles::progress::{convergence, eventual_delivery, metastable};
 use crate::oracles::{Finding, Severity, Signal};
 use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::format_value;
-use crate::sim::{FaultId, Op, Outcome};
+use crate::sim::{FaultId, Instant, Op, Outcome};
 
 /// Limit on the errors in an incident's timeline. The errors that led to the worst violation are
 /// always listed, even beyond it.
@@ -66,6 +67,15 @@ impl ReportContext<'_> {
                 .filter(is_new)
                 .map(|it| self.violation_entry(it, &title(incident, it))),
         );
+        let successes =
+            statements::conflicting_successes(self.session).filter(|_| incident.is_safety());
+        steps.extend(successes.map(|both| {
+            TimelineEntry::new(
+                Stage::Failure,
+                both[1].at,
+                statements::describe_successes(both, &ValueNames::default()),
+            )
+        }));
         steps.order_by_key(|step| (step.at, step.stage));
         let mut notes = Vec::new();
         if steps.iter().all(|step| step.stage != Stage::Failure) {
@@ -112,6 +122,7 @@ impl ReportContext<'_> {
         let is_seen = findings.any(|it| {
             it.grade == Severity::Failure && matches!(Harm::of(it), Some(Harm::Unsafe(_)))
         });
+        let is_seen = is_seen || self.run.requests.iter().any(|it| it.read.is_some());
         (is_checked && !is_seen).then_some("no client observed this violation during the run")
     }
 
@@ -142,11 +153,12 @@ impl ReportContext<'_> {
                 Stage::Error => title.to_owned(),
                 _ => format!("{}, {title}", impact.class()),
             };
-            if impact.count > 1 {
-                let _ = write!(text, " ({} times)", impact.count);
-            } else if let Some(at) =
-                self.run.recovered_at(first).filter(|_| stage == Stage::Failure)
-            {
+            // Other stalls can end without the recovery that a reader would take the time for.
+            let succeeds = |at: &Instant| {
+                self.run.requests.iter().any(|it| it.ended == *at && it.success().is_some())
+            };
+            let end = self.run.recovered_at(first).filter(succeeds);
+            if let Some(at) = end.filter(|_| impact.is_no_progress() && impact.count == 1) {
                 let _ = write!(text, " until {at}");
             }
             return TimelineEntry::new(stage, first.at, format!("{text}: {}", first.text));
@@ -211,7 +223,7 @@ impl ReportContext<'_> {
     }
 
     /// Reports whether reruns without the faults confirmed the cause.
-    fn confirmation(&self, incident: &ViolationGroup) -> Note {
+    pub fn confirmation(&self, incident: &ViolationGroup) -> Note {
         let Some(chain) = incident.chains.first() else {
             return Note::new("cause", "not analysed");
         };
@@ -221,7 +233,7 @@ impl ReportContext<'_> {
             Some(Confirmed::Proposed | Confirmed::Unconfirmed) => "unconfirmed",
         };
         let explained = self.explained.iter().find(|it| std::ptr::eq(&raw const it.chain, *chain));
-        let reruns = explained.and_then(|it| it.reruns.as_ref());
+        let reruns = explained.and_then(|it| it.brief.reruns.as_ref());
         Note::new(label, chain.confirmation_sentence(self.session, reruns))
     }
 }

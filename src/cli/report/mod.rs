@@ -13,6 +13,7 @@ mod incident_section;
 mod passed_checks;
 mod render;
 mod service_summary;
+mod short_form;
 mod suggest_fixes;
 mod summary_line;
 #[cfg(test)]
@@ -24,11 +25,12 @@ use collect_run_data::{Measured, Request};
 use describe_faults::Injected;
 use incident_section::ReportContext;
 use service_summary::Services;
+use short_form::ShortForm;
 use suggest_fixes::FixSelector;
 
 use super::explain_run::ExplainedChain;
 use super::output::text_layout::count;
-use crate::causes::{Chain, Remedies, explain_pending_request};
+use crate::causes::{Brief, Chain, Remedies, Stage, explain_pending_request};
 use crate::lab::assessment::{Assessment, Grade};
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
@@ -52,6 +54,8 @@ pub struct Report {
     services: Option<Services>,
     /// One report section per incident (a group of violations with a common cause), worst first.
     incident_sections: Vec<IncidentSection>,
+    /// `None` if no cause was analysed.
+    short_form: Option<ShortForm>,
     notes: Vec<Note>,
     expect: Expectations,
     what_if: Expectations,
@@ -92,13 +96,6 @@ struct IncidentSection {
     steps: Vec<TimelineEntry>,
     notes: Vec<Note>,
     fixes: Vec<Fix>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
-    Fault,
-    Error,
-    Failure,
 }
 
 /// One entry in the timeline of an incident.
@@ -156,7 +153,8 @@ impl Report {
         };
         let pending = overdue_request_chain(source, &run);
         let explained: Vec<&Chain> = source.chains.iter().map(|it| &it.chain).collect();
-        let chains: Vec<&Chain> = explained.iter().copied().chain(&pending).collect();
+        let chains: Vec<&Chain> =
+            explained.iter().copied().chain(pending.as_ref().map(|it| &it.0)).collect();
         let incidents = group_violations::incidents(&run, &chains);
         let mut fixer =
             source.remedies.map(|remedies| FixSelector::new(remedies, !source.is_replay));
@@ -187,6 +185,7 @@ impl Report {
             heading: heading(source),
             requests: Requests::of(&assessment, &run),
             incident_sections: blocks.collect(),
+            short_form: context.short_form(&incidents, pending.as_ref().map(|it| &it.1)),
             notes: context.notes(&incidents, &explained),
             expect,
             what_if,
@@ -198,12 +197,12 @@ impl Report {
 
 /// Builds a causal chain for the oldest overdue request (still in flight, past the SLO). Returns
 /// `None` if the run already has a chain for a liveness violation.
-fn overdue_request_chain(source: &Source, run: &Measured) -> Option<Chain> {
+fn overdue_request_chain(source: &Source, run: &Measured) -> Option<(Chain, Brief)> {
     let is_liveness = |ExplainedChain { chain, .. }: &ExplainedChain| {
         chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)
     };
     run.overdue().next().filter(|_| !source.chains.iter().any(is_liveness))?;
-    explain_pending_request::waiting(source.session).filter(|chain| !chain.faults.is_empty())
+    explain_pending_request::explain(source.session).filter(|(chain, _)| !chain.faults.is_empty())
 }
 
 fn heading(Source { name, session, .. }: &Source) -> String {

@@ -7,25 +7,28 @@ use unicode_width::UnicodeWidthStr;
 use super::format_times_and_ids::reformat_times_and_ids;
 use super::service_summary::Services;
 use super::summary_line::grade_word;
-use super::{Expectations, IncidentSection, Report, Requests, Stage, TimelineEntry};
+use super::{Expectations, Fix, IncidentSection, Report, Requests, Stage, TimelineEntry};
 use crate::cli::output::service_metrics::{levels_chart, service_level_tables};
 use crate::cli::output::text_layout::{WIDTH, format_thousands, paragraph, wrap_hanging};
 use crate::lab::assessment::Grade;
 use crate::oracles::finding::format_over_bound;
 
 impl Report {
-    /// Formats the verdict and the totals, which precede the rest of the report.
-    pub fn verdict_and_totals(&self) -> String {
+    pub fn verdict(&self) -> String {
         let is_unjudged = self.grade == Grade::Ok
             && self.services.as_ref().is_some_and(Services::has_unjudged_slo);
         let status =
             format!("{}  ", if is_unjudged { "NOT JUDGED" } else { grade_word(self.grade) });
         let indent = " ".repeat(status.len());
         let details: String = self.details.iter().map(|it| wrap_hanging(&indent, it)).collect();
-        let (summary, heading) = (wrap_hanging(&status, &self.summary), paragraph(&self.heading));
-        let mut head = format!("{summary}{details}\n{heading}{}", self.requests);
+        wrap_hanging(&status, &self.summary) + &details
+    }
+
+    /// Formats the name of the run, its requests and its SLOs, and if `is_full` its service levels.
+    pub fn totals(&self, is_full: bool) -> String {
+        let mut head = format!("\n{}{}", paragraph(&self.heading), self.requests);
         if let Some(Services { levels, slo, .. }) = &self.services {
-            if levels.overall().whole_run.requests > 0 && !self.names.is_empty() {
+            if is_full && levels.overall().whole_run.requests > 0 && !self.names.is_empty() {
                 head.extend([
                     service_level_tables::phases_table(levels),
                     levels_chart::chart(levels),
@@ -53,14 +56,27 @@ impl Display for Report {
         for note in &self.notes {
             self.write_wrapped(f, &format!("{:width$}  ", note.label), &note.text)?;
         }
-        self.write_expectations(f, width)
+        f.write_str(&self.expectation_lines(width))
     }
 }
 
 impl Report {
     /// Writes wrapped text after a prefix, with service names in place of node ids.
     fn write_wrapped(&self, f: &mut Formatter<'_>, prefix: &str, text: &str) -> fmt::Result {
-        f.write_str(&wrap_hanging(prefix, &reformat_times_and_ids(&self.names.tell(text))))
+        f.write_str(&wrap_hanging(prefix, &self.tell(text)))
+    }
+
+    pub(super) fn tell(&self, text: &str) -> String {
+        reformat_times_and_ids(&self.names.tell(text))
+    }
+
+    pub(super) fn fix_line(&self, fix: &Fix, width: usize) -> String {
+        // The setting is never wrapped, so that it can be pasted into a shell.
+        let setting = format!("  {:width$}  {}", fix.label, fix.setting);
+        if setting.width() + 3 + fix.effect.width() <= WIDTH {
+            return format!("{setting}   {}\n", fix.effect);
+        }
+        format!("{setting}\n{}", wrap_hanging(&" ".repeat(width + 6), &self.tell(&fix.effect)))
     }
 
     fn write_incident(&self, f: &mut Formatter<'_>, block: &IncidentSection) -> fmt::Result {
@@ -78,17 +94,7 @@ impl Report {
         for note in &block.notes {
             self.write_wrapped(f, &format!("  {:width$}  ", note.label), &note.text)?;
         }
-        for fix in &block.fixes {
-            // Print the fix's setting without wrapping, so that it can be pasted into a shell.
-            let setting = format!("  {:width$}  {}", fix.label, fix.setting);
-            if setting.width() + 3 + fix.effect.width() <= WIDTH {
-                writeln!(f, "{setting}   {}", fix.effect)?;
-            } else {
-                writeln!(f, "{setting}")?;
-                self.write_wrapped(f, &" ".repeat(width + 6), &fix.effect)?;
-            }
-        }
-        Ok(())
+        block.fixes.iter().try_for_each(|fix| f.write_str(&self.fix_line(fix, width)))
     }
 
     fn write_timeline_entry(
@@ -121,7 +127,7 @@ impl Report {
         Ok(())
     }
 
-    fn write_expectations(&self, f: &mut Formatter<'_>, width: usize) -> fmt::Result {
+    pub(super) fn expectation_lines(&self, width: usize) -> String {
         let met = |these: &Expectations| {
             format!("{} of {} met", these.total - these.unmet.len(), these.total)
         };
@@ -129,11 +135,13 @@ impl Report {
         let counts = counts.iter().filter(|(_, these)| these.total > 0);
         let counts: Vec<String> =
             counts.map(|(name, these)| format!("{name}{}", met(these))).collect();
-        if !counts.is_empty() {
-            writeln!(f, "{:width$}  {}", "expect", counts.join("; "))?;
-        }
-        let mut unmet = self.expect.unmet.iter().chain(&self.what_if.unmet);
-        unmet.try_for_each(|text| self.write_wrapped(f, "  not met  ", text))
+        let total =
+            (!counts.is_empty()).then(|| format!("{:width$}  {}\n", "expect", counts.join("; ")));
+        let unmet = self.expect.unmet.iter().chain(&self.what_if.unmet);
+        total
+            .into_iter()
+            .chain(unmet.map(|text| wrap_hanging("  not met  ", &self.tell(text))))
+            .collect()
     }
 }
 

@@ -199,6 +199,14 @@ impl<'a> Assessment<'a> {
             .or_else(|| self.current.errors.iter().find_map(Error::finding))
     }
 
+    /// Returns the finding that a replaced leader still acts as one, if that is the state of the run.
+    pub(crate) fn stale_leader_finding(&self) -> Option<&'a Finding> {
+        matches!(self.state, State::StaleLeader { .. } | State::SplitBrain(..)).then_some(())?;
+        let open = self.findings.episodes.iter().filter(|it| it.ended.is_none());
+        open.map(|it| it.finding)
+            .rfind(|it| properties::is(it, &[&crate::oracles::errors::stale_leader::KIND]))
+    }
+
     /// Iterates over the findings of the whole run, oldest first. Those about a single slow or
     /// failed request are left out.
     pub(crate) fn all_findings(&self) -> impl Iterator<Item = &'a Finding> {

@@ -54,6 +54,12 @@ impl Names {
         self.iter().find(|(known, _)| *known == who).map(|(_, name)| name)
     }
 
+    /// Returns the service whose instances are exactly `nodes`.
+    pub(crate) fn service_of(&self, nodes: &[Address]) -> Option<String> {
+        let service = self.name(*nodes.first()?)?.split('.').next()?;
+        (self.find(service) == nodes).then(|| service.to_owned())
+    }
+
     /// Resolves a name to one instance, or to all instances of a service.
     pub fn find(&self, name: &str) -> Vec<Address> {
         let is_copy =

@@ -11,6 +11,7 @@ use crate::lab::session::command::{Fault, FaultStatus};
 use crate::oracles::finding::{format_count, format_exact};
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
+use crate::sim::{FaultId, Instant, collections::Sort};
 use crate::{faults, mechanisms};
 
 /// Describes what a fault did: `n1 crashed`. For a fault that targets the leader, it names the node
@@ -255,12 +256,16 @@ fn effect(spec: &FaultSpec, (who, several): (&str, bool), targets: &[Address]) -
         F::Correlated { domain, name, effect, .. } => {
             describe_correlated((domain.word(), name.as_deref()), *effect, targets)
         }
-        F::Config { change, .. } => match change {
-            Change::DropPeers => format!("{who} {has} an empty peer list"),
-            Change::NoSync => format!("fsync is disabled on {who}"),
-            Change::SlowTimers(factor) => format!("timeouts on {who} are {factor} times too long"),
-            Change::BadVersion => format!("{who} run{s} a release that crashes"),
-        },
+        F::Config { change, every, .. } => {
+            (match change {
+                Change::DropPeers => format!("{who} {has} an empty peer list"),
+                Change::NoSync => format!("fsync is disabled on {who}"),
+                Change::SlowTimers(factor) => {
+                    format!("timeouts on {who} are {factor} times too long")
+                }
+                Change::BadVersion => format!("{who} run{s} a release that crashes"),
+            }) + if every.is_some() { ", rolled out in stages" } else { "" }
+        }
         F::OwnSetting { .. } => format!("{who} {has} different settings"),
         F::SoftwareBug { .. } => format!("{who} {has} a software bug"),
         F::Surge { factor } => format!("clients send {factor} times as many requests"),
@@ -408,6 +413,65 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
 pub fn remark(who: &str, name: &str, numbers: [u64; 2]) -> Option<String> {
     let (does, rest) = name.split_once('#')?;
     Some(format!("{who} {does}{}{rest}", numbers[0]))
+}
+
+/// Like `broke`, but always in the present tense.
+fn happens(session: &Session, fault: &Fault) -> String {
+    use FaultSpec as F;
+    let targets = session.targets_of(fault.id).unwrap_or_default();
+    let service = crate::lab::Names::of(session.scenario()).service_of(targets);
+    let who = service.clone().unwrap_or_else(|| names(targets, 5));
+    let is_one = targets.len() == 1 || service.is_some();
+    let pick = |one: &str, many: &str| format!("{who} {}", if is_one { one } else { many });
+    match fault.spec.inner() {
+        _ if fault.spec.sentence().is_some() || targets.is_empty() => broke(session, fault),
+        F::CrashStop { .. } | F::CrashRecovery { disk: CrashDurability::Durable, .. } => {
+            pick("crashes", "crash")
+        }
+        F::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. } => {
+            pick("loses power", "lose power")
+        }
+        F::CrashRecovery { .. } => pick("crashes and loses its disk", "crash and lose their disks"),
+        F::Kill { .. } => pick("exits and refuses connections", "exit and refuse connections"),
+        F::Pause { .. } => pick("pauses", "pause"),
+        F::ClockStep { by, .. } => format!("the clock on {who} jumps by {by}"),
+        F::FrozenDisk { .. } => format!("the disk on {who} stalls"),
+        F::FlipBit { place, .. } if is_sudden(&fault.spec) => {
+            format!("a bit flips {} {who}", place.words())
+        }
+        F::ChannelOmission { .. } => format!("{} of the messages", broke(session, fault)),
+        F::Burst { .. } => "a burst of requests arrives".to_owned(),
+        F::Correlated { domain, effect: Effect::PowerLoss, .. } => {
+            format!("the {} of {who} loses power", domain.word())
+        }
+        _ => broke(session, fault),
+    }
+}
+
+/// Describes some faults in one sentence, in the order in which they took effect. Returns it with
+/// the time of the first.
+pub(crate) fn sequence(session: &Session, ids: &[FaultId]) -> Option<(Instant, String)> {
+    const LISTED_MAX: usize = 3;
+    let began = |fault: &Fault| {
+        let first = session.activation_of(fault.id).and_then(|id| session.record(id));
+        first.filter(|_| matches!(fault.spec, FaultSpec::After { .. })).map_or(fault.at, |it| it.at)
+    };
+    let all = session.faults().into_iter().filter(|(it, _)| ids.contains(&it.id));
+    let mut faults: Vec<(Instant, Fault)> = all.map(|(it, _)| (began(&it), it)).collect();
+    faults.order_by_key(|(at, fault)| (*at, fault.id));
+    let mut text = String::new();
+    for (index, (at, fault)) in faults.iter().enumerate().take(LISTED_MAX) {
+        let joint = match index.checked_sub(1) {
+            None => "",
+            Some(before) if faults[before].0 == *at => ", and ",
+            Some(_) => ", then ",
+        };
+        text = format!("{text}{joint}{} ({})", happens(session, fault), fault.id);
+    }
+    if faults.len() > LISTED_MAX {
+        text.push_str(", and more faults follow");
+    }
+    Some((faults.first()?.0, text))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! property, and a fault's `Display` impl prints its parameters.
 
 mod client_reports;
+pub(crate) mod decisions;
 pub(crate) mod diagram_captions;
 pub(crate) mod durations;
 pub mod fault_descriptions;
@@ -14,4 +15,6 @@ pub(crate) mod narration;
 pub(crate) mod service_events;
 pub(crate) mod service_explanations;
 pub(crate) mod service_levels;
+pub(crate) mod statements;
 pub(crate) mod trace_record;
+pub(crate) mod values;

@@ -1,7 +1,9 @@
 //! Says in one sentence what a node was handling, and what it did about it.
 
 use super::trace_record::{self, Tense};
+use super::{decisions, values::ValueNames};
 use super::{fault_descriptions, message_label};
+use crate::lab::Names;
 use crate::lab::Session;
 use crate::lab::session::milestone::MilestoneEvent;
 use crate::oracles::display_names;
@@ -24,7 +26,7 @@ fn cause(record: &Record) -> Option<EventId> {
 fn trigger<'a>(session: &'a Session, record: &'a Record) -> &'a Record {
     let is_effect = matches!(
         record.what,
-        EventKind::Noted(_) | EventKind::Sent { .. } | EventKind::Saved { .. }
+        EventKind::Noted(_) | EventKind::Sent { .. } | EventKind::Saved { .. } | EventKind::Call(_)
     );
     let own = cause(record).filter(|_| is_effect).and_then(|id| session.record(id));
     own.filter(|it| (it.who, it.at) == (record.who, record.at)).unwrap_or(record)
@@ -130,14 +132,79 @@ pub(crate) fn narrate(session: &Session, record: &Record) -> Vec<String> {
     };
     let deeds: Vec<String> =
         deed(who, &effects, terms).into_iter().chain(sending(&effects)).collect();
+    // A decision has its reason, which says more than the event that prompted it.
+    let decisions = effects.iter().filter_map(|it| it.decision());
+    let decided = decisions.filter(|(_, it)| !it.kind.is_routine() || deeds.len() < 2).next_back();
+    let decided = decided.map(|(who, it)| {
+        as_sentence(
+            &decisions::sentence(who, it.kind, terms, &ValueNames::of_run(session)),
+            &Names::of(session.scenario()),
+        )
+    });
     let told = (1..=deeds.len()).rev().map(|count| join_with_and(&deeds[..count], "and"));
     let short = deeds.first().map(|deed| format!("{who} {deed}."));
-    match opening {
+    let others = match opening {
         Some(opening) => {
             let full = told.map(|deeds| format!("{opening}; it {deeds}."));
             full.chain(short).chain([format!("{opening}.")]).collect()
         }
         None if deeds.is_empty() || matches!(record.what, EventKind::Life(_)) => alone(),
         None => told.map(|deeds| format!("{who} {deeds}.")).collect(),
+    };
+    decided.into_iter().chain(others).collect()
+}
+
+/// Adds a full stop, and a capital unless the text starts with the name of a node or service.
+pub(crate) fn as_sentence(text: &str, names: &Names) -> String {
+    let word = text.split([' ', ',', ':', '\'']).next().unwrap_or_default();
+    let is_name = word.contains(char::is_numeric) || !names.find(word).is_empty();
+    let mut letters = text.chars();
+    match letters.next().filter(|_| !is_name) {
+        Some(first) => format!("{}{}.", first.to_uppercase(), letters.as_str()),
+        None => format!("{text}."),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lab::read_scenario;
+    use crate::lab::trace_queries::key_events;
+    use crate::sim::Instant;
+
+    /// Steps through a run as the step key does, and returns what each step says.
+    fn steps(text: &str) -> Vec<String> {
+        let scenario = read_scenario("t", text).unwrap_or_else(|report| panic!("{report}"));
+        let (end, mut session, mut said) =
+            (Instant(scenario.until.0), Session::new(scenario, 1), Vec::new());
+        let mut first = session.next_record();
+        while !session.advance_to(end, 1) {
+            said.extend(
+                key_events::newest_since(&session, first).map(|it| narrate(&session, it).remove(0)),
+            );
+            first = session.next_record();
+        }
+        said
+    }
+
+    #[test]
+    fn the_step_that_adopts_a_value_says_why() {
+        let said = steps(
+            r#"Scenario(title: "t", protocol: Paxos(), nodes: 3, network: (latency: Fixed("10ms")),
+            workload: Register(clients: 2, rate_per_second: 2, keys: 1, reads_percent: 0, retry: Never),
+            faults: [(id: "a", at: "910ms", fault: ChannelOmission(from: Node("n2"), to: Node("n3"), rate: 1.0)),
+                     (id: "b", at: "930ms", fault: CrashStop(node: Node("n2")))], until: "2s")"#,
+        );
+        let adopts = "n1 has accepted A, so n3 must propose A instead of B.";
+        assert!(said.iter().any(|it| it == adopts), "{said:#?}");
+    }
+
+    #[test]
+    fn the_step_that_truncates_a_log_names_the_entries() {
+        let said = steps(
+            r#"Scenario(title: "t", protocol: Raft(), nodes: 3, until: "2500ms", faults: [
+            (id: "a", at: "1s", until: "2s", fault: Partition(kind: Complete, isolate: Leader))])"#,
+        );
+        assert!(said.iter().any(|it| it.contains("discards its uncommitted entr")), "{said:#?}");
     }
 }

@@ -55,6 +55,7 @@ pub(crate) fn describe_call(who: &str, event: CallEvent) -> String {
         CallEvent::Requeued => format!("{who} requeued an unacknowledged message"),
         CallEvent::Acknowledged { .. } => format!("{who} deleted an acknowledged message"),
         CallEvent::DeadLettered => format!("{who} dead-lettered a message"),
+        CallEvent::Decision(_) => format!("{who} made a decision"),
     }
 }
 

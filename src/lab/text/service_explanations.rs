@@ -86,13 +86,12 @@ impl<'a> Edge<'a> {
         Some(format!(". Each request keeps its connection {meanwhile}{second}"))
     }
 
-    /// Describes how the caller coped without the callee `count` times: it either used a fallback
-    /// service or responded without the callee.
-    pub fn describe_fallback(self, count: u64, has_fallback: bool) -> String {
-        let (caller, callee, times) = (&self.caller.name, &self.callee.name, format_times(count));
+    /// Says that the caller uses its fallback, or does without the callee.
+    pub fn describe_fallback(self, has_fallback: bool) -> String {
+        let (caller, callee) = (&self.caller.name, &self.callee.name);
         match self.caller.need(self.dependency_index).fallback.as_ref().filter(|_| has_fallback) {
-            Some(other) => format!("{caller} falls back from {callee} to {other} {times}"),
-            None => format!("{caller} responds without {callee} {times}"),
+            Some(other) => format!("{caller} falls back from {callee} to {other}"),
+            None => format!("{caller} responds without {callee}"),
         }
     }
 
@@ -100,12 +99,6 @@ impl<'a> Edge<'a> {
     /// `timeout`. It gives either the cause of the timeouts or their consequence. Returns `None` if
     /// the scenario's settings imply neither.
     pub fn explain_timeouts(self, timeout: Span) -> Option<String> {
-        if let Some(ttl) = self.caller.strict_cache_ttl() {
-            return Some(format!(
-                "Its cached entries expire after {}, and it then refuses them",
-                format_exact(ttl)
-            ));
-        }
         if self.caller.spec.message_queue.is_some() {
             let text = "That is the visibility timeout, so each of these messages is delivered \
                         again, even if the consumer goes on to finish it";
@@ -151,10 +144,6 @@ impl<'a> Edge<'a> {
     }
 }
 
-fn format_times(count: u64) -> String {
-    if count == 1 { "once".to_owned() } else { format!("{} times", format_thousands(count)) }
-}
-
 /// Returns the reason for a probe failure, as a clause that completes "its health check …" or "its
 /// liveness probe …".
 pub(crate) fn why_probe_fails(layout: &ServiceGraph, why: ProbeFailure) -> String {
@@ -180,7 +169,6 @@ pub(crate) fn describe_instance_starts(
     layout: &ServiceGraph,
     service: &ResolvedService,
     event: InstanceEvent,
-    (count, replicas): (u64, u64),
 ) -> String {
     let (name, startup) = (&service.name, service.spec.startup);
     let starting = match startup {
@@ -190,13 +178,11 @@ pub(crate) fn describe_instance_starts(
     let InstanceEvent::Restarted(why) = event else {
         let delay = service.spec.autoscale.as_ref().map_or(startup, |it| it.delay + startup);
         return format!(
-            "the autoscaler takes {name} from {} to {replicas} instances; each serves requests {} \
-             after it is added",
-            service.min_instances,
+            "the autoscaler adds instances of {name}, but each serves requests only {} later",
             format_exact(delay)
         );
     };
-    let times = format_times(count);
+
     let why = why_probe_fails(layout, why);
-    format!("instances of {name} are restarted {times}: the liveness probe {why}{starting}")
+    format!("instances of {name} are restarted: the liveness probe {why}{starting}")
 }

@@ -3,9 +3,11 @@
 use super::durations::span;
 use super::fault_descriptions::{asked_for, contained, remark};
 use super::{client_reports, fault_primitives, message_label, service_events};
+use super::{decisions, values::ValueNames};
 use crate::mechanisms;
 use crate::oracles::finding::format_count;
 use crate::protocols::message_facts::MessageFacts;
+use crate::sim::CallEvent;
 use crate::sim::client::{JUDGEMENT, REPORT};
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::event_and_timer_text::{format_transaction, note_text, timer_title};
@@ -80,6 +82,9 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         EventKind::Corrupted { spot } => {
             format!("a bit {} {} {who}", tense.pick("flips", "flipped"), spot.words())
         }
+        EventKind::Call(CallEvent::Decision(it)) => record.who.map_or_else(String::new, |who| {
+            decisions::sentence(who, it.kind, terms, &ValueNames::default())
+        }),
         EventKind::Call(event) => service_events::describe_call(&who, *event),
         EventKind::Noted(event) => protocol_event(&who, event, terms, tense),
         EventKind::Client(report) if is_past => client_reports::describe_in_prose(report),

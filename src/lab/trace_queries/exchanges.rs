@@ -1,15 +1,14 @@
-//! What has happened since the clock was stopped, as the rows of a message chart.
+//! Trace records as the rows of a message chart.
 
 use crate::lab::Session;
 use crate::lab::text::message_label;
-use crate::protocols::common::diagram::Letters;
+use crate::lab::text::values::ValueNames;
 use crate::protocols::facts::TimerPurpose;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::script::Sentence;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, MessageSummary, Op, Outcome, ProcessState,
-    ProtocolEvent, Record,
+    Address, EventId, EventKind, MessageSummary, Op, Outcome, ProcessState, ProtocolEvent, Record,
 };
 
 /// The number of records that are read, which is more than any screen shows.
@@ -33,29 +32,50 @@ pub(crate) struct Exchange {
     pub life: Option<ProcessState>,
 }
 
-fn labels(message: &MessageSummary, letters: &Letters<u64>) -> Vec<String> {
-    let (name, value) = match (message.asks(), message.answers()) {
-        (Some(Op::Write { value, .. }), _) => ("write".to_owned(), Some(value)),
-        (Some(_), _) => ("read".to_owned(), None),
-        (_, Some(Outcome::Read(Some(value)))) if !letters.name(&value).is_alphabetic() => {
-            ("other value".to_owned(), None)
+impl Exchange {
+    /// Takes over the receivers of `next`, if it is the same message to other nodes.
+    pub fn absorb(&mut self, next: &mut Exchange) -> bool {
+        let is_new = |(to, _): &(Address, End)| self.ends.iter().all(|end| end.0 != *to);
+        let joins = (next.who, &next.labels) == (self.who, &self.labels)
+            && !self.ends.is_empty()
+            && next.ends.iter().any(is_new);
+        if joins {
+            self.ends.append(&mut next.ends);
         }
-        (_, Some(Outcome::Read(Some(value)))) => ("value".to_owned(), Some(value)),
-        _ => (message_label::word(message, None), MessageFacts::of(message, None).value()),
-    };
-    let letter = value.map(|it| letters.name(&it)).filter(char::is_ascii_alphabetic);
-    letter
-        .map(|it| format!("{name} {it}"))
-        .into_iter()
-        .chain([name, message_label::short_name(message, None)])
-        .collect()
+        joins
+    }
 }
 
-fn exchange(session: &Session, record: &Record, letters: &Letters<u64>) -> Option<Exchange> {
+fn labels(session: &Session, message: &MessageSummary, values: &ValueNames) -> Vec<String> {
+    let is_graph = session.scenario().services().is_some();
+    let (name, value) = match (message.asks(), message.answers()) {
+        (Some(_), _) if is_graph => ("request".to_owned(), None),
+        (_, Some(it @ Outcome::Read(Some(_))))
+            if is_graph && ![Outcome::IN_PART, Outcome::OLD].contains(&it) =>
+        {
+            ("ok".to_owned(), None)
+        }
+        (Some(Op::Write { value, .. }), _) => ("write".to_owned(), Some(value)),
+        (Some(_), _) => ("read".to_owned(), None),
+        (_, Some(Outcome::Read(Some(value)))) if !is_graph => {
+            let is_other = values.has_letters() && values.letter(value).is_none();
+            (if is_other { "other value" } else { "value" }.to_owned(), Some(value))
+        }
+        _ => (message_label::word(message, None), MessageFacts::of(message, None).value()),
+    };
+    let lettered = value.and_then(|it| values.letter(it)).map(|it| format!("{name} {it}"));
+    lettered.into_iter().chain([name, message_label::short_name(message, None)]).collect()
+}
+
+pub(super) fn exchange(
+    session: &Session,
+    record: &Record,
+    letters: &ValueNames,
+) -> Option<Exchange> {
     let who = record.who?;
     let message = |from, detail, end| Exchange {
         who: from,
-        labels: labels(detail, letters),
+        labels: labels(session, detail, letters),
         ends: vec![(who, end)],
         life: None,
     };
@@ -89,28 +109,15 @@ pub(crate) fn read(session: &Session) -> Vec<Exchange> {
     let stop = begun.iter().rfind(|(cue, _)| cue.sentence == Sentence::Stop).or(begun.first());
     let first = stop.map_or(session.next_record(), |(_, first)| *first);
     // The table of a protocol with one value names the values of the whole run.
-    let named = if session.facts().decides_once { 0 } else { first.0 };
-    let records = (named..).map_while(|id| session.record(EventId(id))).take(RECORDS_MAX);
-    let letters = Letters::of(records.filter_map(|record| match record.what {
-        EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) => Some(value),
-        _ => None,
-    }));
+    let letters =
+        ValueNames::since(session, if session.facts().decides_once { EventId(0) } else { first });
     let recent = session.newest_records().take_while(|it| it.id >= first).take(RECORDS_MAX);
     let mut rows: Vec<Exchange> = recent.filter_map(|it| exchange(session, it, &letters)).collect();
     rows.reverse();
-    rows.dedup_by(|next, last| {
-        let is_new = |(to, _): &(Address, End)| last.ends.iter().all(|end| end.0 != *to);
-        let joins = (next.who, &next.labels) == (last.who, &last.labels)
-            && !last.ends.is_empty()
-            && next.ends.iter().any(is_new);
-        if joins {
-            last.ends.append(&mut next.ends);
-        }
-        joins
-    });
+    rows.dedup_by(|next, last| last.absorb(next));
     rows.extend(session.waiting().iter().map(|it| Exchange {
         who: it.from,
-        labels: labels(&it.detail, &letters),
+        labels: labels(session, &it.detail, &letters),
         ends: vec![(it.to, if it.is_held { End::Held } else { End::InFlight })],
         life: None,
     }));

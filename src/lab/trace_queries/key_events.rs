@@ -24,6 +24,9 @@ fn matters(session: &Session, record: &Record) -> bool {
         }),
         EventKind::Delivered { detail, .. } => (facts.is_granted_vote)(detail),
         EventKind::Client(ClientReport::GaveUp { .. }) | EventKind::Life(_) => true,
+        EventKind::Call(_) => {
+            record.decision().is_some_and(|(who, it)| who.is_node() && !it.kind.is_routine())
+        }
         _ => false,
     }
 }

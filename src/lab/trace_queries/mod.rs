@@ -1,5 +1,6 @@
 //! Read-only queries over a session's trace.
 
+pub(crate) mod excerpt;
 pub(crate) mod exchanges;
 pub(crate) mod in_flight_calls;
 pub(crate) mod key_events;

@@ -160,7 +160,8 @@ impl ConsensusProgress {
                 demand.record_progress(record);
                 return true;
             }
-            _ if truth.first_decided().is_some() => {
+            // A commit may be for a client that has given up, so only a response ends a stall.
+            _ if truth.first_decided().is_some() && !self.is_stalled => {
                 self.writes.record_progress(record);
                 self.reads.record_progress(record);
                 return true;
@@ -254,7 +255,7 @@ mod tests {
             [
                 "2.100s + the cluster: writes are pending, and none has succeeded since 0.100s, \
                  with 2 of 3 nodes not running (n2, n3)",
-                "3.000s - the cluster",
+                "3.001s - the cluster",
             ]
         );
         assert_eq!(verdict("progress", 3, script, 4_000), State::Held);
@@ -269,7 +270,7 @@ mod tests {
             [
                 "2.100s + the cluster: writes are pending, and none has succeeded since 0.100s, \
                  although there has been no fault for 2.1 s",
-                "2.101s - the cluster",
+                "2.102s - the cluster",
             ]
         );
         assert_eq!(verdict("progress", 3, script, 4_000), State::Stalled);

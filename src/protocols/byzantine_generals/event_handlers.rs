@@ -9,6 +9,7 @@ use super::{
     Timer, WAITING_MAX,
 };
 use crate::sim::{Address, CallId, Event, Op, Outbox, Outcome, ProtocolEvent, Span};
+use crate::sim::{DecisionKind, Peers};
 
 /// Number of recently decided orders that a general keeps for display in the UI's node inspector.
 const LOG_ROWS_MAX: usize = 64;
@@ -283,12 +284,16 @@ impl Step<'_> {
             if received.proves_treason() {
                 let from = Address::Node(commander);
                 self.out.note(ProtocolEvent::Contained { by: "signed orders", from });
+                self.out.decide(DecisionKind::SeesTwoOrders(from));
             }
             received.choice()
         } else {
             let shape = (me, generals.nodes, generals.depth());
             let root = Path::from_slice(&[commander]);
             let order = received.majority_order(&root, shape);
+            if order.is_none() {
+                self.explain_retreat(&received);
+            }
             if received.oral_order(&root) != order {
                 self.report_outvoted(commander);
             }
@@ -306,6 +311,21 @@ impl Step<'_> {
         self.state.mark_done(slot);
         self.report_decision(slot, order);
         self.obey(slot, order);
+    }
+
+    /// Records which generals sent nothing about an order, and which said retreat.
+    fn explain_retreat(&mut self, received: &ReceivedOrders) {
+        let (commander, me) = (self.generals.commander(), self.state.me);
+        let relays = self.generals.depth() > 0;
+        let senders =
+            (1..=self.generals.nodes).filter(|it| *it == commander || relays && *it != me);
+        let said = |general: &u16| {
+            let path = &[commander, *general][..=usize::from(*general != commander)];
+            received.has_path(path).then(|| received.oral_order(path))
+        };
+        let silent = Peers::of(senders.clone().filter(|it| said(it).is_none()));
+        let opposed = Peers::of(senders.filter(|it| said(it) == Some(None)));
+        self.out.decide(DecisionKind::Retreats { silent, opposed });
     }
 
     fn report_outvoted(&mut self, general: u16) {

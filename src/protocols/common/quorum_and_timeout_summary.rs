@@ -2,7 +2,7 @@
 //! analysis uses it to explain failures without depending on individual protocols.
 
 use super::fault_bounds::bound;
-use super::leader_rotation;
+
 use crate::protocols::ProtocolSpec;
 use crate::protocols::facts::Facts;
 use crate::protocols::phi_accrual::{Detector, Level, PhiSpec};
@@ -19,24 +19,15 @@ pub(crate) enum QuorumRule {
     ReadWrite {
         read: u16,
         write: u16,
-        /// Whether the quorum is sloppy: nodes that do not normally store a key may stand in for
-        /// its unreachable replicas.
-        is_sloppy: bool,
     },
 }
 
-/// The leader schedule of a rotating-leader protocol, and the timeout after which a leader is
+/// The leader's role in a rotating-leader protocol, and the timeout after which a leader is
 /// replaced.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LeaderRotation {
-    /// Function that returns the leader's node number, given the protocol's position and the
-    /// cluster size. The position is `(height, round)` for Tendermint. For PBFT and `HotStuff` it
-    /// is the view and an unused second value.
-    pub leader: fn((u64, u64), u16) -> u16,
     pub role: Role,
-    /// Whether the protocol calls a leader's tenure a "view" (PBFT, `HotStuff`) rather than a
-    /// "round" (Tendermint).
-    pub uses_views: bool,
+
     pub timeout: Span,
 }
 
@@ -44,16 +35,13 @@ pub(crate) struct LeaderRotation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimeoutReaction {
     /// Byzantine generals: if an order does not arrive within its round, the lieutenant uses the
-    /// default order, "retreat". Holds the round's duration.
-    Retreat(Span),
+    /// default order, "retreat".
+    Retreat,
     /// Gossip without anti-entropy: a node that misses an update never receives it.
     NoRepair,
     /// Phi accrual failure detector: a silent node is suspected once its suspicion level (phi)
-    /// exceeds this threshold.
-    Phi(Level),
-    /// SWIM: a node that does not answer a ping is suspected, and is declared dead unless it
-    /// refutes the suspicion in time. Holds the ping timeout.
-    PingTimeout(Span),
+    /// exceeds a threshold.
+    Phi,
 }
 
 /// The condition under which a protocol considers a node to have failed.
@@ -102,8 +90,6 @@ pub(crate) struct Characteristics {
     pub rotation: Option<LeaderRotation>,
     pub on_silence: Option<TimeoutReaction>,
     pub detection: Option<FailureDetection>,
-    /// How long a tombstone is kept; `None` if deletes leave none.
-    pub tombstone_lifetime: Option<Span>,
 }
 
 impl Characteristics {
@@ -115,29 +101,14 @@ impl Characteristics {
             byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
             ..Characteristics::default()
         };
-        let rotates = |leader, role, uses_views, timeout| {
-            Some(LeaderRotation { leader, role, uses_views, timeout })
-        };
+        let rotates = |role, timeout| Some(LeaderRotation { role, timeout });
         match spec {
             ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => {}
             ProtocolSpec::Paxos(_) => it.is_leaderless = true,
-            ProtocolSpec::Pbft(spec) => {
-                let leader = |(view, _), nodes| leader_rotation::pbft_primary(view, nodes);
-                it.rotation = rotates(leader, Role::Primary, true, spec.view_timeout);
-            }
-            ProtocolSpec::HotStuff(spec) => {
-                let leader = |(view, _), nodes| leader_rotation::hotstuff_leader(view, nodes);
-                it.rotation = rotates(leader, Role::Proposer, true, spec.timeout);
-            }
-            ProtocolSpec::Tendermint(spec) => {
-                let leader = |(height, round), nodes| {
-                    leader_rotation::tendermint_proposer(height, round, nodes)
-                };
-                it.rotation = rotates(leader, Role::Proposer, false, spec.timeout);
-            }
-            ProtocolSpec::Generals(spec) => {
-                it.on_silence = Some(TimeoutReaction::Retreat(*spec.round.0.end()));
-            }
+            ProtocolSpec::Pbft(spec) => it.rotation = rotates(Role::Primary, spec.view_timeout),
+            ProtocolSpec::HotStuff(spec) => it.rotation = rotates(Role::Proposer, spec.timeout),
+            ProtocolSpec::Tendermint(spec) => it.rotation = rotates(Role::Proposer, spec.timeout),
+            ProtocolSpec::Generals(_) => it.on_silence = Some(TimeoutReaction::Retreat),
             // Two-phase and three-phase commit need every node's vote to commit a transaction. If a
             // vote is missing, three-phase commit can still finish, but only by aborting.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
@@ -153,20 +124,18 @@ impl Characteristics {
                 let strict = usize::from(read.max(write));
                 it.quorum =
                     (strict > 1).then(|| ((1..=nodes).map(Address::Node).collect(), strict));
-                it.quorum_rule = QuorumRule::ReadWrite { read, write, is_sloppy: spec.sloppy };
+                it.quorum_rule = QuorumRule::ReadWrite { read, write };
                 it.is_leaderless = true;
             }
             ProtocolSpec::Gossip(spec) => {
                 it.on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
-                it.tombstone_lifetime = spec.death_certificates.then_some(spec.certificate_life);
             }
             ProtocolSpec::Swim(spec) => {
-                it.on_silence = Some(TimeoutReaction::PingTimeout(spec.ping_timeout));
                 it.detection = Some(FailureDetection::Probe(spec.period));
             }
             ProtocolSpec::PhiAccrual(spec) => {
                 let is_phi = !matches!(spec.detector, Detector::Fixed { .. });
-                it.on_silence = is_phi.then_some(TimeoutReaction::Phi(spec.threshold));
+                it.on_silence = is_phi.then_some(TimeoutReaction::Phi);
                 it.detection = Some(FailureDetection::of_phi(spec));
             }
         }

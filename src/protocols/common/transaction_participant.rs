@@ -19,6 +19,7 @@ use imbl::OrdMap;
 use super::kv_store::{Command, Store};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_common_transactions::*;
+use crate::sim::DecisionKind;
 use crate::sim::collections::ChunkedList;
 use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
 
@@ -317,6 +318,7 @@ impl Locks {
         if !self.held.contains_key(&key) {
             out.answer(call, Outcome::Read(store.read(key)));
         } else if self.waiting.len() < READS_MAX {
+            out.decide_on(call, DecisionKind::ReadWaitsForLock(key));
             self.waiting.push_back((call, key));
         }
     }

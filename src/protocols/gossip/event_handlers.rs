@@ -3,6 +3,7 @@
 use super::message::{Batch, Claim, Message, Update, Version};
 use super::state::{Delta, Hot, Item, State};
 use super::{Gossip, HOT_MAX, Timer, UPDATES_MAX};
+use crate::sim::DecisionKind;
 use crate::sim::client::DELETED;
 use crate::sim::{Address, CallId, Event, Instant, Op, Outbox, Outcome, ProtocolEvent, Role, Span};
 
@@ -87,6 +88,7 @@ impl<'a> Step<'a> {
                 let by = Address::Node(version.by);
                 let held = crate::sim::StoredVersion { key, version: (version.stamp, by), value };
                 self.out.note(ProtocolEvent::Holds(held));
+                self.out.decide(DecisionKind::ForgetsDelete { key, had_tombstone: false });
             }
             return;
         }
@@ -180,6 +182,7 @@ impl<'a> Step<'a> {
             self.state.certificates.remove(&(version, key));
             let item = self.state.items.get(&key).map(|item| item.claim);
             if item.is_some_and(|claim| claim.is_certificate() && claim.version == version) {
+                self.out.decide(DecisionKind::ForgetsDelete { key, had_tombstone: true });
                 self.remove(key);
             }
         }

@@ -8,6 +8,7 @@ use super::event_handlers::{MergeResult, Step};
 use super::message::{Message, RumourFeedback, Update};
 use super::state::Hot;
 use crate::sim::Address;
+use crate::sim::DecisionKind;
 
 impl Step<'_> {
     /// Arms the rumour timer if the node has rumours to spread or is configured to pull them from
@@ -73,11 +74,16 @@ impl Step<'_> {
             if !useless {
                 return true;
             }
-            if !counter {
-                return out.draw(&(1..=u64::from(k))) > 1;
+            let stays = if counter {
+                hot.vain += 1;
+                hot.vain < k
+            } else {
+                out.draw(&(1..=u64::from(k))) > 1
+            };
+            if !stays {
+                out.decide(DecisionKind::DropsRumour(hot.key));
             }
-            hot.vain += 1;
-            hot.vain < k
+            stays
         };
         self.state.hot.retain_mut(stays);
         self.report_if_done_spreading(count_before);

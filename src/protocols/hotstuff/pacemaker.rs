@@ -19,6 +19,7 @@ use super::message::{Certificate, Entry, Message, Phase, TimeoutVote, is_replica
 use super::state::DecidedBlock;
 use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
 use crate::protocols::common::blocks_and_mempool::Block;
+use crate::sim::{Awaited, DecisionKind, Peers};
 use crate::sim::{Signed, Span};
 
 /// Target number of decided blocks per catch-up message. A message must end with a block that has a
@@ -46,6 +47,8 @@ impl Step<'_> {
     }
 
     pub(super) fn on_view_timeout(&mut self) {
+        let leader = self.hotstuff.leader(self.state.view);
+        self.out.decide(DecisionKind::TimesOut(Awaited::View, Peers::of([leader])));
         self.state.times = false;
         self.send_timeout_vote();
     }

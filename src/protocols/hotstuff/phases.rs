@@ -6,6 +6,7 @@ use super::event_handlers::Step;
 use super::message::{Branch, Certificate, Entry, Message, Phase, Vote, is_replica};
 use super::state::view_of;
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
+use crate::sim::DecisionKind;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 // Leader rules.
@@ -161,6 +162,7 @@ impl Step<'_> {
         }
         if !self.is_safe(&path, high) {
             self.out.note(ProtocolEvent::Contained { by: "lock", from: by });
+            self.out.decide(DecisionKind::KeepsLock(by));
             return;
         }
         self.store_block(block);
@@ -210,6 +212,7 @@ impl Step<'_> {
             }
             Phase::PreCommit if certificate.view > view_of(self.state.promise.locked.as_ref()) => {
                 self.state.promise.locked = Some(Arc::clone(certificate));
+                self.out.decide(DecisionKind::Locks);
             }
             _ => return,
         }

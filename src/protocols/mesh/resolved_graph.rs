@@ -44,13 +44,6 @@ impl ResolvedService {
         self.spec.calls.is_some()
     }
 
-    /// Returns the cache's TTL if the service never serves expired entries. Returns `None` if it
-    /// serves them or has no cache.
-    pub(crate) fn strict_cache_ttl(&self) -> Option<Span> {
-        let cache = self.spec.keeps.as_ref().filter(|cache| cache.stale == super::Stale::Refuse);
-        cache.map(|cache| cache.fresh)
-    }
-
     /// Iterates over the addresses of the service's instances.
     pub fn copies(&self) -> impl Iterator<Item = Address> + use<> {
         let outside = self.is_outside();

@@ -8,6 +8,7 @@ use super::event_handlers::Step;
 use super::message::{Digest, Message, Order, Phase, Request, Statement};
 use super::state::{Delta, Slot, Waiting};
 use crate::protocols::common::kv_store::{Applied, Command};
+use crate::sim::DecisionKind;
 use crate::sim::collections::Sort;
 use crate::sim::{Address, CallId, Outcome, ProtocolEvent, Signed, Slot as Entry};
 
@@ -35,6 +36,7 @@ impl Step<'_> {
         } else if self.state.active
             && self.state.waiting.get(&call.key()).is_some_and(|w| !w.ordered)
         {
+            self.out.decide_on(call, DecisionKind::ForwardsRequest(Address::Node(primary)));
             self.send(primary, Message::Request(request));
         }
     }
@@ -55,7 +57,7 @@ impl Step<'_> {
 
     /// Responds to a duplicate request without executing it again (§4.1).
     fn answer_duplicate(&mut self, call: CallId, before: Applied) {
-        self.report_containment("request id", call.client);
+        self.out.ignore_duplicate(call);
         if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
             self.out.answer(call, outcome);
         }
@@ -202,6 +204,7 @@ impl Step<'_> {
             // The prepare and the pre-prepare name different requests, so either the primary
             // equivocated or the sender is Byzantine. Report this once per sequence number.
             self.report_containment("prepare quorum", from);
+            self.out.decide(DecisionKind::SeesConflictingVote(Address::Node(by)));
         }
         self.advance(seq);
     }

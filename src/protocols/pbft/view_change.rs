@@ -7,6 +7,7 @@ use super::event_handlers::Step;
 use super::message::{Message, Phase};
 use super::state::{Delta, Watch};
 use crate::sim::{Address, ProtocolEvent, Signed};
+use crate::sim::{Awaited, DecisionKind};
 
 impl Step<'_> {
     /// Handles the view timeout: a request was not executed, or a new view did not start, in time.
@@ -14,6 +15,8 @@ impl Step<'_> {
     pub(super) fn on_view_timeout(&mut self) {
         self.state.watch = Watch::Nothing;
         let primary = Address::Node(self.pbft.primary(self.state.view));
+        let awaited = if self.state.active { Awaited::Execution } else { Awaited::NewView };
+        self.out.decide(DecisionKind::timeout(awaited, primary));
         if self.state.suspected.insert(primary) {
             self.out.note(ProtocolEvent::Suspects(primary));
         }

@@ -77,6 +77,7 @@ use crate::sim::{
     MessageSummary, NodeStatus, Outbox, Protocol, ProtocolEvent, Report, Role, Span, Terminology,
     TimerKind,
 };
+use crate::sim::{Awaited, DecisionKind};
 
 /// Maximum number of intervals in a window.
 pub const WINDOW_MAX: u16 = 10_000;
@@ -379,6 +380,10 @@ impl PhiAccrual {
         match (was, suspected) {
             (false, true) => {
                 out.note(ProtocolEvent::Suspects(about));
+                out.decide(match self.spec.detector {
+                    Detector::Fixed(_) => DecisionKind::timeout(Awaited::Heartbeat, about),
+                    _ => DecisionKind::PhiExceeded(about),
+                });
                 out.disarm(Timer::Silence(node));
             }
             (true, false) => out.note(ProtocolEvent::Trusts(about)),

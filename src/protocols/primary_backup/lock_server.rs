@@ -3,6 +3,7 @@
 use super::message::Message;
 use super::{Delta, Step, Timer};
 use crate::sim::{Address, Instant};
+use crate::sim::{Awaited, DecisionKind};
 
 impl Step<'_> {
     /// Boots the lock server. After a restart, an earlier lease may still be valid, so the server
@@ -52,6 +53,9 @@ impl Step<'_> {
 
     /// Frees a lease that expired without renewal.
     pub(super) fn release_expired_lease(&mut self) {
+        if let Some(holder) = self.state.holder {
+            self.out.decide(DecisionKind::timeout(Awaited::LeaseRenewal, holder));
+        }
         (self.state.holder, self.state.waits) = (None, false);
     }
 }

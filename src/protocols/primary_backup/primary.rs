@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::message::{Message, Version};
 use super::{Delta, PENDING_MAX, READS_MAX, Step, Timer};
 use crate::protocols::common::kv_store::{Applied, Command, Store};
+use crate::sim::DecisionKind;
 use crate::sim::{
     Address, CallId, Instant, Op, Outcome, ProtocolEvent, Role, StoredVersion, WriteId,
 };
@@ -106,6 +107,7 @@ impl Step<'_> {
         } else {
             // Catch-up is disabled, so the new primary serves its own data, which may be stale.
             self.begin_epoch(self.state.store.clone(), true);
+            self.out.decide(DecisionKind::SkipsCatchUp);
         }
     }
 
@@ -122,6 +124,7 @@ impl Step<'_> {
         if self.protocol.spec.check_lease && self.out.now() < lead.until {
             return self.arm_lease_timer();
         }
+        self.out.decide(DecisionKind::LeaseExpires);
         self.step_down();
     }
 
@@ -208,6 +211,7 @@ impl Step<'_> {
         let Some(lead) = &self.state.lead else { return };
         if self.protocol.spec.check_lease && self.out.now() >= lead.until {
             self.out.note(ProtocolEvent::Contained { by: "lease", from: call.client });
+            self.out.decide(DecisionKind::LeaseExpires);
             self.step_down();
             return self.out.answer(call, Outcome::Redirect(None));
         }
@@ -231,7 +235,7 @@ impl Step<'_> {
         match store.apply(&Command { call, op, once: deduplicate }) {
             Applied::Fresh(_) => self.replicate(Some(call), store),
             Applied::Duplicate(outcome) => {
-                self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+                self.out.ignore_duplicate(call);
                 self.out.answer(call, outcome);
             }
             Applied::Forgotten => {}
@@ -242,6 +246,7 @@ impl Step<'_> {
         let Some(lead) = &mut self.state.lead else { return };
         if self.protocol.spec.lease_reads {
             let value = lead.committed.read(key);
+            self.out.decide_on(call, DecisionKind::ReadsLocally { has_lease: true });
             return self.out.answer(call, Outcome::Read(value));
         }
         if lead.reads.len() >= READS_MAX {
@@ -313,6 +318,11 @@ impl Step<'_> {
             lead.committed = done.store;
             lead.serves = true;
             if let Some(call) = done.call {
+                if !spec.copy_first
+                    && nth_highest(lead.acked.values().copied(), majority, 0) < done.number
+                {
+                    self.out.decide_on(call, DecisionKind::AcknowledgesEarly);
+                }
                 self.out.answer(call, Outcome::Written);
             }
         }

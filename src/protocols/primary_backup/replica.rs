@@ -3,6 +3,7 @@
 use super::message::{Message, Version};
 use super::{Delta, Step, Timer};
 use crate::protocols::common::kv_store::Store;
+use crate::sim::DecisionKind;
 use crate::sim::{Address, ProtocolEvent};
 
 impl Step<'_> {
@@ -47,6 +48,7 @@ impl Step<'_> {
         let closed = epoch < self.state.fence;
         if closed {
             self.out.note(ProtocolEvent::Contained { by: "fencing token", from });
+            self.out.decide(DecisionKind::RejectsStaleLeader(from));
             self.out.send(from, Message::Closed { epoch: self.state.fence });
         }
         closed
@@ -76,6 +78,9 @@ impl Step<'_> {
         };
         self.state.primary = Some(from);
         if newer {
+            if version.epoch < self.state.version.epoch {
+                self.out.decide(DecisionKind::AcceptsStalePrimary(from));
+            }
             self.install_snapshot(version, store);
         }
         // Acknowledge the version that this replica now holds, even if it is newer than the update.

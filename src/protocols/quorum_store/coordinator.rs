@@ -7,6 +7,7 @@ use super::replica_store::{Version, VersionedValue};
 use super::{Delta, PENDING_MAX, Pending, Phase, QuorumStore, State, Timer, TimestampSource};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CallId, Op, Outbox, Outcome, ProtocolEvent};
+use crate::sim::{Awaited, DecisionKind, Peers};
 
 /// Context for handling one event.
 pub(super) struct Step<'a> {
@@ -315,7 +316,7 @@ impl Step<'_> {
     pub(super) fn on_quorum_timeout(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
         let (op, phase) = (pending.op, pending.phase);
-        if !self.store.spec.sloppy || phase == Phase::Repairing {
+        if phase == Phase::Repairing {
             self.state.pending.remove(&call);
             return;
         }
@@ -323,6 +324,16 @@ impl Step<'_> {
             Phase::Querying => pending.replies.contains_key(node),
             _ => pending.acked.contains(node),
         };
+        if !self.store.spec.sloppy {
+            let silent = Peers::of(self.other_replicas().filter(|node| !answered(node)));
+            self.out.decide_on(call, DecisionKind::TimesOut(Awaited::Replies, silent));
+            self.state.pending.remove(&call);
+            return;
+        }
+        self.out.decide_on(
+            call,
+            DecisionKind::SloppyAnswer { is_write: matches!(op, Op::Write { .. }) },
+        );
         let silent = self.other_replicas().find(|node| !answered(node));
         self.masked_faults.extend(silent.map(|node| ("sloppy quorum", Address::Node(node))));
         self.state.sloppy_responses += 1;

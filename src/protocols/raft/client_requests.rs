@@ -5,6 +5,7 @@ use super::event_handlers::Step;
 use super::log::{Entries, Entry};
 use super::state::WaitingRead;
 use crate::protocols::common::kv_store::{Applied, Command};
+use crate::sim::DecisionKind;
 use crate::sim::{CallId, Op, Outcome, Role};
 
 impl Step<'_> {
@@ -19,7 +20,10 @@ impl Step<'_> {
             Op::Read { key } if self.raft.spec.read_index => self.on_read(call, key),
             // With `read_index` off, answer from local state without confirming leadership. A
             // leader that does not know it has been deposed then serves stale reads.
-            Op::Read { key } => self.out.answer(call, Outcome::Read(self.state.store.read(key))),
+            Op::Read { key } => {
+                self.out.decide_on(call, DecisionKind::ReadsLocally { has_lease: false });
+                self.out.answer(call, Outcome::Read(self.state.store.read(key)));
+            }
             Op::Write { .. } => self.on_write(call, op),
         }
     }
@@ -28,7 +32,7 @@ impl Step<'_> {
     fn on_write(&mut self, call: CallId, op: Op) {
         let once = self.raft.spec.idempotency;
         if once && let Some(before) = self.state.store.known(call) {
-            self.report_containment("request id", call.client);
+            self.out.ignore_duplicate(call);
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
                 self.out.answer(call, outcome);
             }

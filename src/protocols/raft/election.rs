@@ -8,6 +8,7 @@ use super::message::{LogEnd, Message};
 use super::state::Peer;
 use crate::mechanisms::rules;
 use crate::sim::{Address, Outcome, ProtocolEvent, Role, Span};
+use crate::sim::{Awaited, DecisionKind, Peers, Refusal};
 
 impl Step<'_> {
     /// Handles the election timeout by starting a pre-vote or an election (§5.2).
@@ -15,8 +16,15 @@ impl Step<'_> {
         if self.state.role == Role::Leader || !self.may_campaign() {
             return;
         }
+        if self.state.role != Role::Follower {
+            let is_silent =
+                |node: &u16| self.should_request_vote(*node) && !self.state.voters.contains(*node);
+            let silent = Peers::of((1..=self.raft.nodes).filter(is_silent));
+            self.out.decide(DecisionKind::TimesOut(Awaited::Votes, silent));
+        }
         if let Some(leader) = self.state.leader.take() {
             let leader = Address::Node(leader);
+            self.out.decide(DecisionKind::timeout(Awaited::Leader, leader));
             if self.state.suspected.insert(leader) {
                 self.out.note(ProtocolEvent::Suspects(leader));
             }
@@ -90,9 +98,11 @@ impl Step<'_> {
         let granted =
             asked >= self.state.term && log >= self.state.log_end() && !self.has_recent_leader();
         if asked < self.state.term {
-            self.report_containment("term check", Address::Node(from));
+            self.refuse_vote(from, "term check", Refusal::OldEpoch);
+        } else if log < self.state.log_end() {
+            self.refuse_vote(from, "pre-vote", Refusal::LogBehind);
         } else if !granted {
-            self.report_containment("pre-vote", Address::Node(from));
+            self.refuse_vote(from, "pre-vote", Refusal::LeaderAlive);
         }
         self.reply(from, Message::PreVoteReply { term: self.state.term, asked, granted });
     }
@@ -110,19 +120,18 @@ impl Step<'_> {
 
     /// Handles a `RequestVote` (§5.2, §5.4.1).
     pub(super) fn on_request_vote(&mut self, from: u16, term: u64, log: LogEnd) {
-        let candidate = Address::Node(from);
         let granted = if term < self.state.term {
-            self.report_containment("term check", candidate);
+            self.refuse_vote(from, "term check", Refusal::OldEpoch);
             false
-        } else if self.state.vote.is_some_and(|vote| vote != from) {
+        } else if let Some(vote) = self.state.vote.filter(|vote| *vote != from) {
             // Refuse a second candidate in the same term. Any two majorities share a voter, so one
             // vote per term allows at most one leader (§5.2).
-            self.report_containment("one vote a term", candidate);
+            self.refuse_vote(from, "one vote a term", Refusal::VotedFor(Address::Node(vote)));
             false
         } else if log < self.state.log_end() {
             // Refuse a candidate whose log is less up to date than this node's. This keeps a
             // candidate that lacks a committed entry from winning a majority (§5.4.1).
-            self.report_containment("election restriction", candidate);
+            self.refuse_vote(from, "election restriction", Refusal::LogBehind);
             false
         } else {
             if self.state.vote.is_none() {
@@ -133,6 +142,17 @@ impl Step<'_> {
             true
         };
         self.reply(from, Message::Vote { term: self.state.term, granted });
+    }
+
+    fn refuse_vote(&mut self, candidate: u16, rule: &'static str, why: Refusal) {
+        let candidate = Address::Node(candidate);
+        self.report_containment(rule, candidate);
+        self.out.decide(match why {
+            Refusal::VotedFor(_) if self.state.role == Role::Candidate => {
+                DecisionKind::SplitsVote(candidate)
+            }
+            _ => DecisionKind::RefusesVote(candidate, why),
+        });
     }
 
     /// Counts a vote from a peer, or the node's own vote once it is durable (§5.2).
@@ -202,6 +222,7 @@ impl Step<'_> {
         if !self.has_majority(true, |peer| peer.heard) {
             let me = Address::Node(self.state.me);
             self.report_containment("check quorum", me);
+            self.out.decide(DecisionKind::LosesQuorum);
             self.become_follower(self.state.term, None);
             return;
         }

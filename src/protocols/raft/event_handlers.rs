@@ -13,6 +13,7 @@ use super::{Raft, Timer};
 use crate::protocols::common::kv_store::Applied;
 use crate::protocols::common::vote_set::majority;
 use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, Span, WriteId};
+use crate::sim::{DecisionKind, Refusal};
 
 /// A node's configuration, state and outbox, borrowed while it handles one event. Also collects the
 /// changes to write to disk.
@@ -69,6 +70,7 @@ impl<'a> Step<'a> {
                 if term > self.state.term && self.ignores_candidates() =>
             {
                 self.out.note(ProtocolEvent::Other("leader stickiness", [term, u64::from(node)]));
+                self.out.decide(DecisionKind::RefusesVote(from, Refusal::LeaderAlive));
                 return;
             }
             _ => msg.term() > self.state.term,
@@ -77,6 +79,9 @@ impl<'a> Step<'a> {
             // The message has a newer term, so adopt that term and become a follower (§5.1). If the
             // message is an `AppendEntries`, its sender is the new leader.
             let leader = matches!(msg, Message::AppendEntries { .. }).then_some(node);
+            if self.state.role == Role::Leader {
+                self.out.decide(DecisionKind::StepsDown(from));
+            }
             self.become_follower(msg.term(), leader);
         }
         match msg {
@@ -252,7 +257,7 @@ impl<'a> Step<'a> {
             return;
         }
         if !matches!(applied, Applied::Fresh(_)) {
-            self.report_containment("request id", command.call.client);
+            self.out.ignore_duplicate(command.call);
         }
         // Respond to the client only if the entry was created in the current term. Clients whose
         // requests went to an earlier leader will retry.

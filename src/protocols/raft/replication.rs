@@ -5,6 +5,7 @@ use super::log::Entries;
 use super::message::{Check, Message};
 use super::{ENTRIES_MAX, Timer, UNANSWERED_MAX};
 use crate::mechanisms::rules;
+use crate::sim::DecisionKind;
 use crate::sim::{Address, ProtocolEvent, Role};
 
 /// The log entries most recently sent to a follower, cached so that followers at the same index can
@@ -167,10 +168,12 @@ impl Step<'_> {
         let index = self.majority_value(own, |peer| peer.matched);
         // Commit only if the entry at `index` is from the current term. A later leader may still
         // overwrite an entry from an older term, even one stored on a majority (§5.4.2, figure 8).
-        if index > self.state.commit
-            && (self.state.log.term_at(index) == Some(self.state.term)
-                || !self.out.follows(rules::COMMIT_OWN_TERM))
-        {
+        let is_own = self.state.log.term_at(index) == Some(self.state.term);
+        let commits = is_own || !self.out.follows(rules::COMMIT_OWN_TERM);
+        if index > commit && !is_own {
+            self.out.decide(DecisionKind::CountsOldEntry { commits });
+        }
+        if index > commit && commits {
             self.commit_to(index);
             self.serve_reads();
         }
@@ -182,6 +185,7 @@ impl Step<'_> {
     pub(super) fn reject_stale_append(&mut self, from: u16, msg: &Message) {
         let Message::AppendEntries { previous_index, round, .. } = *msg else { return };
         self.report_containment("term check", Address::Node(from));
+        self.out.decide(DecisionKind::RejectsStaleLeader(Address::Node(from)));
         let first = self.state.log.last_index() + 1;
         let check = Check::Conflict { at: previous_index, term: 0, first };
         self.reply(from, Message::AppendReply { term: self.state.term, round, check });
@@ -241,6 +245,13 @@ impl Step<'_> {
             let keep = at + known as u64;
             if keep < last {
                 self.report_containment("log repair", Address::Node(from));
+                let (leader, was_committed) = (Address::Node(from), keep < self.state.commit);
+                self.out.decide(DecisionKind::Discards {
+                    first: keep + 1,
+                    last,
+                    leader,
+                    was_committed,
+                });
                 self.truncate(keep);
             }
             self.append(entries.skip(known));

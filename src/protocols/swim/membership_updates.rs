@@ -7,6 +7,7 @@ use super::message::{Claim, Health, MembershipUpdate};
 use super::probing::Step;
 use super::state::{Delta, Member};
 use crate::sim::{Address, ProtocolEvent, Signed};
+use crate::sim::{Awaited, DecisionKind};
 
 impl Step<'_> {
     /// Applies the membership updates piggybacked on a message.
@@ -115,6 +116,7 @@ impl Step<'_> {
             // update and leave it there. The loop would then never end.
             self.state.suspects.remove(&(over, of));
             let Member { claim, seal, .. } = self.state.member(of);
+            self.out.decide(DecisionKind::timeout(Awaited::Refutation, Address::Node(of)));
             self.update_member(of, Claim { health: Health::Dead, ..claim }, seal);
         }
     }
@@ -122,6 +124,7 @@ impl Step<'_> {
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
     pub fn on_probe_failed(&mut self, of: u16) {
         let Member { claim, seal, .. } = self.state.member(of);
+        self.out.decide(DecisionKind::timeout(Awaited::Ack, Address::Node(of)));
         let suspicion = self.swim.spec.suspicion;
         let health = if suspicion { Health::Suspect } else { Health::Dead };
         self.update_member(of, Claim { health, ..claim }, seal);

@@ -10,6 +10,7 @@ use super::state::{DecidedBlock, Delta, Phase, Promise, reached};
 use crate::protocols::common::blocks_and_mempool::{Block, bears};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, ProtocolEvent};
+use crate::sim::{Awaited, DecisionKind, Peers};
 
 impl Step<'_> {
     /// Applies the consensus rules repeatedly until none can make progress.
@@ -106,6 +107,9 @@ impl Step<'_> {
                 self.out.note(ProtocolEvent::Contained { by: by_rule, from: by });
             }
         }
+        if !free {
+            self.out.decide(DecisionKind::KeepsLock(by));
+        }
         let choice = if valid && free { (Some(block.id()), reason) } else { (None, None) };
         self.cast_vote(VoteKind::Prevote, choice);
         true
@@ -131,6 +135,7 @@ impl Step<'_> {
         let locks = self.state.phase == Phase::Prevote;
         if locks {
             self.state.promise.locked = Some((round, block));
+            self.out.decide(DecisionKind::Locks);
         }
         let locked = self.state.locked().map_or(id, |(_, locked)| locked);
         self.state.promise.grounds = self.state.rounds.prevotes_for(&[id, locked]);
@@ -260,14 +265,19 @@ impl Step<'_> {
     /// timer starts the next round (algorithm 1, lines 57 to 67). The resend timer retransmits
     /// messages.
     pub(super) fn timeout(&mut self, timer: Timer) {
+        let proposer = Peers::of([self.config.proposer(self.state.height(), self.state.round)]);
         match timer {
             Timer::Propose if self.state.phase == Phase::Propose => {
+                self.out.decide(DecisionKind::TimesOut(Awaited::Proposal, proposer));
                 self.cast_vote(VoteKind::Prevote, (None, None));
             }
             Timer::Prevote if self.state.phase == Phase::Prevote => {
                 self.cast_vote(VoteKind::Precommit, (None, None));
             }
-            Timer::Precommit => self.start_round(self.state.round.saturating_add(1)),
+            Timer::Precommit => {
+                self.out.decide(DecisionKind::TimesOut(Awaited::Precommits, proposer));
+                self.start_round(self.state.round.saturating_add(1));
+            }
             Timer::Resend => self.resend(),
             _ => {}
         }

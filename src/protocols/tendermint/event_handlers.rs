@@ -47,7 +47,7 @@ impl Step<'_> {
     fn on_request(&mut self, call: CallId) {
         match self.state.store.known(call) {
             Some(Applied::Fresh(outcome) | Applied::Duplicate(outcome)) => {
-                self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+                self.out.ignore_duplicate(call);
                 return self.out.answer(call, outcome);
             }
             Some(Applied::Forgotten) => return,

@@ -1,6 +1,6 @@
 //! The facts that Tendermint declares to the rest of the program.
 
-use super::message::{PREVOTE, PROPOSAL};
+use super::message::PROPOSAL;
 use crate::protocols::common::blocks_and_mempool;
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
@@ -69,10 +69,6 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         "Status" | "Known" => facts.purpose = Purpose::Background,
         _ => {}
     }
-    // A validator enters a round only after the previous one has ended without a decision.
-    let [height, round, ..] = message.values;
-    if is(message, &PREVOTE) && round > 0 {
-        facts.failed_round = Some((height, round - 1));
-    }
+
     facts
 }

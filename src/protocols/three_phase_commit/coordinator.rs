@@ -8,6 +8,7 @@ use crate::protocols::common::transaction_participant::{
     ACTIVE_MAX, KnownOutcome, Write, is_served, turn,
 };
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
+use crate::sim::{Awaited, DecisionKind, Peers};
 
 impl Step<'_> {
     /// Handles a client request. A write starts a transaction, and a read is redirected to a
@@ -19,7 +20,7 @@ impl Step<'_> {
         };
         let known = self.state.told.of(CallId { attempt: 0, ..call });
         if known != KnownOutcome::Nothing && (self.config.spec.idempotency || call.attempt <= 1) {
-            self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+            self.out.ignore_duplicate(call);
             return match known {
                 KnownOutcome::Committed => self.out.answer(call, Outcome::Written),
                 KnownOutcome::Aborted => self.out.answer(call, Outcome::Refused),
@@ -81,7 +82,7 @@ impl Step<'_> {
         let Some(CoordinatorState::Voting(voters)) = self.state.drives.get(&t).cloned() else {
             return;
         };
-        self.suspect_all_but(&voters);
+        self.time_out(t, Awaited::TransactionVotes, &voters);
         self.decide(t, false, None);
     }
 
@@ -103,12 +104,14 @@ impl Step<'_> {
         else {
             return;
         };
-        self.suspect_all_but(&known);
+        self.time_out(t, Awaited::PreCommitAcks, &known);
         self.decide(t, true, None);
     }
 
-    fn suspect_all_but(&mut self, responded: &BTreeSet<u16>) {
-        for node in self.config.participants().filter(|node| !responded.contains(node)) {
+    fn time_out(&mut self, t: CallId, awaited: Awaited, responded: &BTreeSet<u16>) {
+        let silent = || self.config.participants().filter(|node| !responded.contains(node));
+        self.out.decide_on(t, DecisionKind::TimesOut(awaited, Peers::of(silent())));
+        for node in silent() {
             if self.state.suspected.insert(Address::Node(node)) {
                 self.out.note(ProtocolEvent::Suspects(Address::Node(node)));
             }

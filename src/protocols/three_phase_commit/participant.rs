@@ -5,6 +5,7 @@ use super::{Ballot, Delta, Step, Timer};
 use crate::protocols::common::transaction_participant::{
     Change, KnownOutcome, PREPARED_MAX, Phase, Write, is_served,
 };
+use crate::sim::DecisionKind;
 use crate::sim::{CallId, ProtocolEvent, Span, WriteId};
 
 impl Step<'_> {
@@ -26,6 +27,9 @@ impl Step<'_> {
         }
         let full = self.state.records.prepared.len() >= PREPARED_MAX;
         if full || self.state.locks.holder(write.key).is_some() {
+            if !full {
+                self.out.decide_on(t, DecisionKind::KeyLocked(write.key));
+            }
             let write_id = self.persist_change(Change::Settle(t, false, false));
             self.state
                 .unsaid

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::message::{Condition, Message};
 use super::{BackupCoordinator, Ballot, Step, Timer};
 use crate::protocols::common::transaction_participant::{Change, KnownOutcome, Phase, is_served};
+use crate::sim::DecisionKind;
 use crate::sim::{Address, CallId, ProtocolEvent};
 
 impl Step<'_> {
@@ -31,6 +32,7 @@ impl Step<'_> {
             ballot = ballot.saturating_add(count);
         }
         self.out.note(ProtocolEvent::Other("takes over", [t.key(), u64::from(ballot)]));
+        self.out.decide_on(t, DecisionKind::StartsTermination(self.config.spec.coordinator));
         self.state.obeyed.insert(t, ballot);
         self.state
             .leads
@@ -139,6 +141,7 @@ impl Step<'_> {
     }
 
     fn finish_termination(&mut self, t: CallId, commit: bool) {
+        self.out.decide_on(t, DecisionKind::Terminates { commit });
         self.state.leads.remove(&t);
         self.apply_outcome(t, commit);
         self.broadcast_outcome(t, commit);

@@ -6,6 +6,7 @@ use super::atomic::{ACTIVE_MAX, KnownOutcome, Write, is_served, turn};
 use super::message::Message;
 use super::{Active, Delta, Step, Timer};
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
+use crate::sim::{Awaited, DecisionKind, Peers};
 
 impl Step<'_> {
     /// Handles a client request. A write starts a transaction, and a read is redirected to a
@@ -20,7 +21,7 @@ impl Step<'_> {
             KnownOutcome::Nothing => {}
             _ if !once && call.attempt > 1 => {}
             known => {
-                self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+                self.out.ignore_duplicate(call);
                 return self.resend_response(call, known);
             }
         }
@@ -87,7 +88,12 @@ impl Step<'_> {
     pub(super) fn on_vote_timeout(&mut self, t: CallId) {
         let Some(active) = self.state.active.get(&t) else { return };
         let silent = self.config.participants().filter(|node| !active.yes.contains(node));
-        for node in silent.collect::<Vec<_>>() {
+        let silent: Vec<u16> = silent.collect();
+        self.out.decide_on(
+            t,
+            DecisionKind::TimesOut(Awaited::TransactionVotes, Peers::of(silent.clone())),
+        );
+        for node in silent {
             if self.state.suspected.insert(Address::Node(node)) {
                 self.out.note(ProtocolEvent::Suspects(Address::Node(node)));
             }
@@ -161,6 +167,9 @@ impl Step<'_> {
             return; // Undecided; the decision will be broadcast.
         }
         let commit = self.state.committed.contains_key(&t);
+        if !commit {
+            self.out.decide_on(t, DecisionKind::PresumesAbort(Address::Node(node)));
+        }
         self.send(node, Message::Outcome(t, commit));
     }
 

@@ -3,6 +3,7 @@
 use super::atomic::{CLIENTS_MAX, Change, KnownOutcome, PREPARED_MAX, Write, is_served};
 use super::message::Message;
 use super::{Delta, Step, Timer};
+use crate::sim::DecisionKind;
 use crate::sim::{Address, CallId, ProtocolEvent};
 
 impl Step<'_> {
@@ -23,10 +24,11 @@ impl Step<'_> {
         if !is_served(t) {
             return;
         }
-        if self.state.locks.holder(write.key).is_some()
-            || self.is_at_prepared_limit()
-            || self.is_forced_to_vote_no(t)
-        {
+        if self.state.locks.holder(write.key).is_some() {
+            self.out.decide_on(t, DecisionKind::KeyLocked(write.key));
+            return self.vote_no(t);
+        }
+        if self.is_at_prepared_limit() || self.is_forced_to_vote_no(t) {
             return self.vote_no(t);
         }
         self.state.locks.lock(write.key, t);
@@ -118,8 +120,10 @@ impl Step<'_> {
         let mine = spec.heuristic_by.is_none_or(|node| node == Address::Node(self.state.me));
         if spec.heuristic && mine && *asked > spec.heuristic_asks {
             self.out.note(ProtocolEvent::Other("commits heuristically", [t.key(), 0]));
+            self.out.decide_on(t, DecisionKind::DecidesHeuristically(spec.coordinator));
             return self.apply_outcome(t, true);
         }
+        self.out.decide_on(t, DecisionKind::StaysInDoubt(spec.coordinator));
         self.request_decision(t);
     }
 

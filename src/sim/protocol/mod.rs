@@ -12,6 +12,7 @@
 //! - Saves reach the disk in order.
 //! - Arming a timer that is already armed reschedules it.
 
+pub(crate) mod decisions;
 pub mod outbox;
 pub mod service_events;
 pub mod signatures;

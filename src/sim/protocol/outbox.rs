@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::decisions::{Decision, DecisionKind};
 use super::service_events::CallEvent;
 use super::signatures::Signed;
 use super::trace_events::ProtocolEvent;
@@ -198,12 +199,29 @@ impl<P: Protocol> Outbox<P> {
         self.call_events.push(event);
     }
 
+    /// Records a decision in the trace, like `trace`.
+    pub(crate) fn decide(&mut self, kind: DecisionKind) {
+        self.trace(CallEvent::Decision(Decision { kind, request: None }));
+    }
+
+    /// Records a decision about one request.
+    pub(crate) fn decide_on(&mut self, call: CallId, kind: DecisionKind) {
+        let request = Some((call.client, call.serial));
+        self.trace(CallEvent::Decision(Decision { kind, request }));
+    }
+
+    /// Reports that a request which the node has seen before is not executed again.
+    pub(crate) fn ignore_duplicate(&mut self, call: CallId) {
+        self.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+        self.decide_on(call, DecisionKind::IgnoresDuplicate);
+    }
+
     /// Moves the collected effects to `effects`, followed by the events that exist only for the
     /// trace. Those events must come last: an effect's random values depend on its position in the
     /// list, and tracing must not change them.
     #[inline]
     pub(crate) fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
-        if P::SERVICES {
+        if !self.call_events.is_empty() {
             self.effects.extend(self.call_events.drain(..).map(HostEffect::Trace));
         }
         std::mem::swap(effects, &mut self.effects);

@@ -3,6 +3,7 @@
 //!
 //! A service is identified by the address of its first instance.
 
+use super::decisions::Decision;
 use crate::sim::address::Address;
 use crate::sim::time::Span;
 
@@ -120,6 +121,8 @@ pub enum CallEvent {
     },
     /// A message queue dead-lettered a message after its last allowed delivery.
     DeadLettered,
+    /// A node or client of any protocol made a decision.
+    Decision(Decision),
 }
 
 /// A change in the life cycle of an instance.

@@ -131,7 +131,10 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
             palette::draw(&state.context(), palette, area, buf, drawn);
         }
         Some(Overlay::Glossary(lookup)) => lookup.draw(&state.theme, area, buf),
-        Some(Overlay::Why) => explanation::draw(&state.context(), area, buf),
+        Some(Overlay::Why) => {
+            *drawn = Drawn::default();
+            explanation::draw(&state.context(), area, buf);
+        }
         Some(Overlay::Share(shared)) => share_token::draw(&state.context(), shared, area, buf),
         Some(Overlay::Prompt(prompt)) => draw_prompt(state, prompt, area, buf, drawn),
     }

@@ -5,6 +5,7 @@ use super::state::{Overlay, State};
 use crate::lessons::{Input, Offer};
 use crate::tui::app::controllers;
 use crate::tui::input::action::Action;
+use crate::tui::input::action::Arrow;
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, action};
@@ -56,7 +57,12 @@ pub fn of(state: &State) -> Vec<Button> {
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => {
             named(&[("pageup", "scroll"), ("pagedown", "scroll")])
         }
-        Some(Overlay::Why) => vec![does(Action::Remedy, "fix")],
+        Some(Overlay::Why) => vec![
+            does(Action::Move(Arrow::Up), "up"),
+            does(Action::Move(Arrow::Down), "down"),
+            does(Action::Details, "counts"),
+            does(Action::Remedy, "fix"),
+        ],
         Some(Overlay::Share(_)) => Vec::new(),
         Some(Overlay::Palette(_)) => named(&LIST_BUTTONS),
         Some(Overlay::Prompt(prompt)) => match prompt {

@@ -6,6 +6,7 @@ pub mod auto_speed;
 pub mod build_control_hints;
 pub(crate) mod choose_overview;
 pub mod comparison_run;
+pub(crate) mod explained;
 mod fault_targeting;
 pub(crate) mod incident_player;
 mod inject_heal_seek;
@@ -31,7 +32,7 @@ use status_line::StatusLine;
 use super::overview::Picture;
 use super::views::view_inputs::{GLOW, Pane, Selection};
 use crate::causes::attribution::Attribution;
-use crate::causes::{CauseAnalysis, Chain, Reruns};
+use crate::causes::{CauseAnalysis, Chain};
 use crate::faults;
 use crate::lab::assessment::Assessment;
 use crate::lab::incidents::Incident;
@@ -42,6 +43,7 @@ use crate::sim::script::directive::Cue;
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
 use crate::tui::lab::incident_player::Player;
 use crate::tui::lab::lesson_controller::LessonController;
+use explained::{Cursor, Explained};
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 256;
@@ -96,8 +98,8 @@ pub struct Lab {
     /// The explanations (causal chains from fault to failure) that the user has requested, newest
     /// first.
     pub chains: Vec<Chain>,
-    /// What the reruns for each finding in `chains` measured.
-    pub(crate) reruns: Vec<(Finding, Reruns)>,
+    /// The short explanation of each of `chains`.
+    pub(crate) explained: Vec<Explained>,
     /// The reruns that mark the causes on the overview.
     pub(super) attribution: Attribution,
     /// The simulated time of the user's latest injection, and the wall-clock microseconds for which
@@ -135,8 +137,7 @@ pub struct Lab {
     pub(super) incident: Option<Box<Player>>,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
-    /// Index of the selected event in the panel that explains a failure, if one is selected.
-    pub(super) selected_chain_event: Option<usize>,
+    pub(super) why: Cursor,
     /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
     /// Holds (destination, origin), both as simulation step counts.
     pub(super) jump_origin: Option<(u64, u64)>,
@@ -159,7 +160,7 @@ impl Lab {
             scene: session.scene(),
             faults: session.faults(),
             first_unlogged: session.next_record(),
-            selected_chain_event: None,
+            why: Cursor::default(),
             jump_origin: None,
             kept: session.commands().len(),
             session,
@@ -175,7 +176,7 @@ impl Lab {
             event: None,
             scroll: 0,
             chains: Vec::new(),
-            reruns: Vec::new(),
+            explained: Vec::new(),
             attribution: Attribution::default(),
             last_injection: None,
             inquiry: None,
@@ -368,6 +369,7 @@ impl Lab {
             while !search.work(&self.session, &self.chains, ANALYSIS_SLICE) && !out_of_time() {}
             return;
         };
+        let before = analysis.progress().done;
         let mut done = analysis.work(ANALYSIS_SLICE).is_complete();
         while !done && !out_of_time() {
             done = analysis.work(ANALYSIS_SLICE).is_complete();
@@ -383,10 +385,17 @@ impl Lab {
         self.chains.retain(|known| !is_superseded(known));
         self.chains.insert(0, chain);
         self.chains.truncate(CACHED_CHAINS_MAX);
-        let is_cached =
-            |finding: &Finding| self.chains[1..].iter().any(|it| it.finding == *finding);
-        self.reruns.retain(|(finding, _)| is_cached(finding));
-        self.reruns.extend(analysis.reruns().filter(|_| done).map(|it| (asked.clone(), it)));
+        let is_known = self.explained.iter().any(|it| it.finding == asked);
+        if done || !is_known || analysis.progress().done != before {
+            let is_cached =
+                |finding: &Finding| self.chains[1..].iter().any(|it| it.finding == *finding);
+            self.explained.retain(|it| is_cached(&it.finding));
+            self.explained.push(Explained::new(
+                &self.session,
+                asked.clone(),
+                analysis.brief(&self.session),
+            ));
+        }
         if done {
             let rest = analysis.rest();
             self.inquiry = None;
@@ -407,6 +416,12 @@ impl Lab {
             self.chains.retain(|chain| !chain.faults.is_empty() || is_reported(chain));
             self.search_for_fix(&asked);
         }
+    }
+
+    /// Returns the short explanation of the chain that the user asked about last.
+    pub(crate) fn explanation(&self) -> Option<&Explained> {
+        let chain = self.chains.first()?;
+        self.explained.iter().rfind(|it| it.finding == chain.finding)
     }
 
     /// Returns how long a message stays on screen after it is delivered or dropped, so that its
@@ -479,7 +494,11 @@ impl Lab {
         let raised = || self.session.signals().filter_map(raised);
         let selected = raised().find(|finding| Some(finding.event) == self.event);
         let run = Assessment::with_scene(&self.session, &self.scene);
-        selected.or(run.main_finding()).or_else(|| raised().last()).cloned()
+        selected
+            .or(run.stale_leader_finding())
+            .or(run.main_finding())
+            .or_else(|| raised().last())
+            .cloned()
     }
 
     /// Writes the run's new milestones (elections, faults, errors and failures) to the program's

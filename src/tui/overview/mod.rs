@@ -13,7 +13,7 @@ pub(crate) mod details;
 pub(crate) mod fault_error_failure_strip;
 pub mod footer;
 pub mod headline;
-mod lane_chart;
+pub(crate) mod lane_chart;
 mod latency_chart;
 pub(crate) mod lesson_figure;
 pub mod observer_view;

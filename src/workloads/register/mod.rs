@@ -18,6 +18,7 @@ use crate::sim::{
     Address, Asks, CallId, Calls, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer,
     Instant, Op, Outcome, Span,
 };
+use crate::sim::{CallEvent, Decision, DecisionKind};
 
 mod health_reports;
 mod spec;
@@ -394,6 +395,12 @@ impl RegisterClient {
         let call = CallId { client: self.me, serial, attempt: open.transmission };
         if !self.is_broadcast(open.attempts_started) {
             self.record_breaker_failure(open.target, call, out);
+        }
+        if self.call_policy.matching > 1 && !self.trusts_first {
+            let kind = DecisionKind::TooFewReplies {
+                is_broadcast: self.is_broadcast(open.attempts_started),
+            };
+            out.trace(CallEvent::Decision(Decision { kind, request: Some((self.me, serial)) }));
         }
     }
 

@@ -38,7 +38,19 @@ const SLOW_DATABASE: &str = r#"Scenario(
 
 fn run(name: &str, scenario: &str, flags: &[&str]) -> String {
     let path = file(name, scenario);
-    fitting(&[&["run", path.to_str().expect("a plain name")], flags].concat())
+    fitting(&[&["run", path.to_str().expect("a plain name"), "--full"], flags].concat())
+}
+
+fn short(name: &str, scenario: &str) -> String {
+    fitting(&["run", file(name, scenario).to_str().expect("a plain name")])
+}
+
+/// Returns the sentence that a short explanation marks as deciding.
+fn deciding(report: &str) -> &str {
+    report
+        .lines()
+        .find_map(|line| Some(line.split_once("► ")?.1))
+        .unwrap_or_else(|| panic!("{report}"))
 }
 
 /// Returns the text after `label` on each line of the report that starts with it.
@@ -386,4 +398,77 @@ fn a_partition_is_named_after_the_side_that_was_isolated() {
         let report = unwrapped(&run("larger-side.ron", &scenario, &[]));
         assert!(report.contains("Cause: partition of n3, n4 and n5."), "{report}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_report_starts_with_the_short_explanation_and_a_flag_prints_the_rest() {
+    let (short, full) = (short("short", LOST_WRITES), run("short", LOST_WRITES, &[]));
+    let (explanation, _) =
+        short.split_once("\n\nshort").or(short.split_once(", digest")).expect("a heading");
+    assert!(full.starts_with(explanation), "{short}\n{full}");
+    assert!(
+        short.lines().count() <= 24 && full.lines().count() > short.lines().count() + 10,
+        "{short}"
+    );
+    let sentences = explanation.split_once("FAULT").expect("a fault").1.split("confirmed").next();
+    assert!(
+        sentences
+            .is_some_and(|it| it.contains("FAILURE") && !it.contains('#') && !it.contains("0 s")),
+        "{short}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_deciding_sentence_is_the_step_inside_the_protocol() {
+    let cases = [
+        (
+            r#"protocol: TwoPhaseCommit(heuristic: true, cooperative: false), nodes: 4,
+            network: (latency: Uniform("20ms..40ms")), workload: Register(rate_per_second: 80, keys: 200),
+            faults: [(id: "f", at: "1s", fault: CrashRecovery(node: Leader, down: "4s"))]"#,
+            "heuristic",
+        ),
+        (
+            r#"protocol: QuorumStore(sloppy: true), nodes: 5, workload: Register(routing: RoundRobin), faults: [
+            (id: "f", at: "1s", fault: Partition(kind: Complete, isolate: Nodes(["n1", "n2"])))]"#,
+            "too few replies",
+        ),
+        (
+            r#"protocol: Raft(), nodes: 3, faults: [(id: "f", at: "1s", fault: GrayLink(node: Leader, rate: 0.7))]"#,
+            "heartbeats",
+        ),
+        (
+            r#"protocol: Mesh({"users": (rate: "40/s", depends_on: ["names"]),
+            "names": (cache: (hit_rate: 1.0, keys: 1, ttl: "2s"), depends_on: {"zone": (timeout: "200ms")}),
+            "zone": ()}), faults: [(id: "f", at: "1s", fault: CrashStop(node: Node("zone")))]"#,
+            "cache of names expires",
+        ),
+    ];
+    for (settings, step) in cases {
+        let report =
+            short("deciding", &format!(r#"Scenario(title: "t", {settings}, until: "6s")"#));
+        assert!(deciding(&report).contains(step), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stall_does_not_end_at_a_commit_for_a_client_that_has_left() {
+    let scenario = r#"Scenario(title: "t", protocol: Pbft(), nodes: 4, service: (time: "8ms", queue: 32),
+        workload: Register(clients: 3, rate_per_second: 20), until: "9s",
+        faults: [(id: "f", at: "3s", until: "5s", fault: Surge(factor: 15))])"#;
+    let report = unwrapped(&run("stall", scenario, &["--no-explain"]));
+    assert!(report.contains("no progress: ") && !report.contains("no progress until"), "{report}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_successes_for_one_value_are_a_failure_that_clients_saw() {
+    let scenario = r#"Scenario(title: "t", nodes: 4, until: "2s",
+        protocol: Paxos(prepare_quorum: 2, accept_quorum: 2, disjoint_quorums: true),
+        workload: Register(clients: 4, keys: 1, reads_percent: 0, start: "100ms"),
+        faults: [(id: "f", at: "0s", fault: Partition(kind: Complete, isolate: Nodes(["n1", "n2"])))])"#;
+    let report = unwrapped(&run("successes", scenario, &[]));
+    assert!(report.contains("is told that") && !report.contains("no client observed"), "{report}");
 }

@@ -25,7 +25,6 @@ pub(super) struct Tampering {
 impl Tampering {
     fn equivocation(
         &mut self,
-        seen: &Observation<'_>,
         (node, to): (Address, Address),
         message: &MessageSummary,
     ) -> Option<Fact> {
@@ -34,9 +33,9 @@ impl Tampering {
         let position: Position = fields.take(instance_fields).collect();
         let key = (node, message.kind.name, position.clone());
         let (before, other) = *self.first_sent.entry(key).or_insert((content, to));
-        let role = seen.cluster.role(node).map(|(role, _)| role).filter(|role| role.leads());
+
         (before != content && other != to).then(|| {
-            let kind = ConditionKind::Equivocation { role, position, recipients: [other, to] };
+            let kind = ConditionKind::Equivocation { position, recipients: [other, to] };
             let fact = Fact::at_node(node, kind).labelled(message.kind.name);
             self.first_equivocation.entry(node).or_insert(fact).clone()
         })
@@ -66,14 +65,14 @@ impl Rule for Tampering {
                         }
                         _ => continue,
                     };
-                    log.add_event(
-                        Fact::between(node, *to, kind).labelled(detail.kind.name),
-                        record,
-                    );
+                    // The label tells a vote that is granted from one that is refused.
+                    let name =
+                        MessageFacts::of(detail, None).label.map_or(detail.kind.name, |it| it.0);
+                    log.add_event(Fact::between(node, *to, kind).labelled(name), record);
                 }
                 if cluster.impairment(node) == Some(Impairment::Byzantine)
                     && cluster.impairment(*to) != Some(Impairment::Byzantine)
-                    && let Some(fact) = self.equivocation(seen, (node, *to), detail)
+                    && let Some(fact) = self.equivocation((node, *to), detail)
                 {
                     log.add_event(fact, record);
                 }

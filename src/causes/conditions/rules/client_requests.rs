@@ -9,6 +9,7 @@ use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::sim::Span;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{Address, ClientReport, ClientTimer, EventId, EventKind, Instant};
@@ -36,6 +37,36 @@ pub(super) struct Requests {
     last_cause: Option<EventId>,
 }
 
+impl Requests {
+    /// Logs a timeout at a node that is impaired, unreachable or overloaded. If a healthy node is
+    /// blocked, another rule logs the reason.
+    fn time_out(
+        &mut self,
+        seen: &Observation<'_>,
+        client: Address,
+        attempt: EventId,
+        log: &mut ConditionLog,
+    ) {
+        let Some(Attempt { node, impairment, .. }) = self.attempts.remove(&attempt) else { return };
+        let cluster = seen.cluster;
+        let (impairment, is_cut) =
+            (impairment.or(cluster.impairment(node)), !cluster.are_linked(client, node));
+        if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
+            let kind = ConditionKind::Timeouts {
+                impairment,
+                is_cut,
+                timeout: Span::ZERO,
+                by_client: true,
+                is_final: false,
+            };
+            log.add_event(
+                Fact::between(node, client, kind).caused_by(cluster.worst_fault_at(node)),
+                seen.record,
+            );
+        }
+    }
+}
+
 impl Rule for Requests {
     fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
         let Observation { record, cluster, .. } = *seen;
@@ -55,26 +86,7 @@ impl Rule for Requests {
                 }
                 self.latest_attempt.insert((client, detail.values[0] as u32), cause);
             }
-            EventKind::Fired { timer: ATTEMPT_TIMER } => {
-                let Some(Attempt { node, sent, impairment }) = self.attempts.remove(&cause) else {
-                    return;
-                };
-                let impairment = impairment.or(cluster.impairment(node));
-                let is_cut = !cluster.are_linked(client, node);
-                // Log the timeout only if the node is impaired, unreachable or overloaded. If a
-                // healthy node is blocked, another rule logs the reason.
-                if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
-                    let kind = ConditionKind::Timeouts {
-                        impairment,
-                        is_cut,
-                        timeout: record.at.since(sent),
-                        by_client: true,
-                        is_final: false,
-                    };
-                    let fact = Fact::between(node, client, kind);
-                    log.add_event(fact.caused_by(cluster.worst_fault_at(node)), record);
-                }
-            }
+            EventKind::Fired { timer: ATTEMPT_TIMER } => self.time_out(seen, client, cause, log),
             EventKind::Delivered { from, detail } if detail.kind == &ANSWER => {
                 let latest = self.latest_attempt.get(&(client, detail.values[0] as u32));
                 let latest =
@@ -93,9 +105,12 @@ impl Rule for Requests {
             EventKind::Client(ClientReport::Circuit { state: Circuit::Open, .. }) => {
                 log.add_event(Fact::at_node(client, ConditionKind::BreakerOpens), record);
             }
-            EventKind::Client(
-                ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },
-            ) => {
+            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+                self.latest_attempt
+                    .remove(&(client, call.serial))
+                    .inspect(|it| self.time_out(seen, client, *it, log));
+            }
+            EventKind::Client(ClientReport::Returned { call, .. }) => {
                 let latest = self.latest_attempt.remove(&(client, call.serial));
                 latest.and_then(|id| self.attempts.remove(&id));
             }

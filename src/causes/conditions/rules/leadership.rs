@@ -1,10 +1,10 @@
-//! Detects leaders that are impaired, deposed or replaced, as well as elections and lease expiries.
+//! Detects leaders that are impaired, deposed or replaced, and elections.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Cluster, Impairment, Trigger};
+use crate::causes::conditions::cluster_state::{Cluster, Impairment};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
@@ -76,18 +76,8 @@ impl Leadership {
             self.unchallenged_since = None;
         }
         if !role.is_alone() {
-            let (before, on) = (self.leaders.remove(&node), seen.cluster.trigger(seen.record));
-            let kind = match before.zip(on) {
-                // Infer an expired lease if a primary with a lock service steps down on a timer or
-                // a client request. Nothing else makes it step down on those events.
-                Some((
-                    _,
-                    Trigger::Timer(_) | Trigger::Message { from: Address::Client(_), .. },
-                )) if seen.cluster.protocol.lock_service.is_some() => ConditionKind::LeaseExpired,
-                Some(((role, _), on)) => ConditionKind::SteppedDown { role, trigger: on },
-                None => return,
-            };
-            return log.add_event(Fact::at_node(node, kind), seen.record);
+            self.leaders.remove(&node);
+            return;
         }
         self.leaders.insert(node, (role, epoch));
         // If a restarted primary resumes the view that it already led, there was no election to

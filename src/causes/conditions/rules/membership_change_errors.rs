@@ -82,12 +82,16 @@ impl Configurations {
         !self.members_by_hash.is_empty() && changes_configuration(note)
     }
 
+    pub fn can_change(&self) -> bool {
+        self.has_non_member || !self.members_by_hash.is_empty()
+    }
+
     /// Returns the configuration that a node uses, or `None` if all nodes are permanent members.
     pub fn used_by(&self, who: Address) -> Option<&Members> {
         let newest = self.logs.get(&who).and_then(|log| log.last());
         let newest =
             newest.and_then(|(_, hash)| self.members_by_hash.get(hash)).unwrap_or(&self.initial);
-        (self.has_non_member || !self.members_by_hash.is_empty()).then_some(newest)
+        self.can_change().then_some(newest)
     }
 }
 

@@ -1,20 +1,16 @@
-//! Detects messages that are dropped or delayed, and failure-detector probes that time out.
+//! Detects messages that are dropped or delayed.
 
 use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::causes::trace::index::noise;
 use crate::lab::Scenario;
-use crate::lab::scenario::TimeoutReaction;
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
+use crate::lab::scenario::message_facts::MessageFacts;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL};
-use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, DropReason, EventId, EventKind, Instant, MessageSummary, Op, Span,
 };
@@ -29,14 +25,12 @@ pub(super) struct Messages {
     in_flight: BTreeMap<EventId, Instant>,
     /// The write requests involved in the failure being explained, by the value that they write.
     writes: BTreeMap<u64, Request>,
-    /// The target of each node's ping in its current failure-detector period.
-    probed: SmallMap<Address, Address>,
 }
 
 impl Messages {
     pub fn new(scenario: &Scenario) -> Messages {
-        let (in_flight, writes, probed) = Default::default();
-        Messages { normal_latency: noise(&scenario.network), in_flight, writes, probed }
+        let (in_flight, writes) = Default::default();
+        Messages { normal_latency: noise(&scenario.network), in_flight, writes }
     }
 
     /// Returns the client request that a message belongs to, if the message's traced fields
@@ -60,31 +54,7 @@ impl Rule for Messages {
                 let request = (call.client, call.serial);
                 self.writes.extend(focus.requests.get(&request).map(|it| (*value, *it)));
             }
-            EventKind::Sent { to, detail } => {
-                self.in_flight.insert(record.id, record.at);
-                if cluster.expired_timer(record) == Some(TimerPurpose::ProbePeriod)
-                    && MessageFacts::of(detail, None).purpose == Purpose::Ping
-                {
-                    self.probed.insert(who, *to);
-                    // An equivocating node has two instances, and the ack may go to the other one.
-                    if cluster.impairment(who) == Some(Impairment::Byzantine) {
-                        self.probed.remove(&who);
-                    }
-                }
-            }
-            EventKind::Fired { timer }
-                if cluster.protocol.facts.timer(timer) == Some(TimerPurpose::PingTimeout)
-                    && cluster.impairment(who) != Some(Impairment::Byzantine) =>
-            {
-                if let (Some(target), Some(TimeoutReaction::PingTimeout(timeout))) =
-                    (self.probed.get(&who), cluster.protocol.on_silence)
-                {
-                    log.add_event(
-                        Fact::between(who, *target, ConditionKind::ProbeTimeouts { timeout }),
-                        record,
-                    );
-                }
-            }
+            EventKind::Sent { .. } => drop(self.in_flight.insert(record.id, record.at)),
             EventKind::Delivered { from, detail } => {
                 let Some(sent) = send.and_then(|send| self.in_flight.remove(&send)) else { return };
                 let latency = record.at.since(sent);

@@ -5,7 +5,7 @@
 
 mod altered_data;
 mod client_requests;
-mod failed_rounds;
+mod decisions;
 mod fault_effects;
 mod leadership;
 pub(super) mod membership_change_errors;
@@ -17,7 +17,6 @@ mod replica_data;
 mod service_calls;
 #[cfg(test)]
 mod tests;
-mod transactions_and_other_events;
 
 use std::fmt::Debug;
 
@@ -39,6 +38,7 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
         Box::new(messages::Messages::new(scenario)),
         Box::<altered_data::Tampering>::default(),
         Box::new(overload::Overload::new(scenario)),
+        Box::<decisions::Decisions>::default(),
     ];
     if let Some(services) = service_calls::Services::new(scenario) {
         rules.push(Box::new(services));
@@ -48,9 +48,9 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     rules.push(Box::<fault_effects::FaultEffects>::default());
     rules.push(Box::new(replica_data::Replicas::new(scenario)));
     rules.push(Box::<leadership::Leadership>::default());
-    rules.push(Box::<transactions_and_other_events::Transactions>::default());
+
     rules.push(Box::<quorum::Quorum>::default());
-    rules.push(Box::<failed_rounds::Rounds>::default());
+
     rules.push(Box::<membership_change_errors::Membership>::default());
     rules
 }

@@ -3,8 +3,9 @@
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::condition_kind::ConditionKind;
-use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::Scenario;
+use crate::sim::ProcessState;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{Address, ClientReport, EventKind, Instant, ProtocolEvent, Record, Span};
 
@@ -101,6 +102,7 @@ pub(super) struct Overload {
     attempts: Option<TrafficMeter>,
     /// Whether requests can queue. If they cannot, retries cost nothing.
     is_capacity_limited: bool,
+    full_queues: OpenStates,
 }
 
 impl Overload {
@@ -108,7 +110,15 @@ impl Overload {
         Overload {
             attempts: scenario.services().is_none().then(TrafficMeter::default),
             is_capacity_limited: !scenario.has_unlimited_capacity(),
+            full_queues: OpenStates::new(),
         }
+    }
+
+    fn set_full(&mut self, node: Address, is_full: bool, record: &Record, log: &mut ConditionLog) {
+        let others = self.full_queues.keys().filter(|it| it.node != Some(node)).cloned();
+        let own = is_full.then(|| Fact::at_node(node, ConditionKind::QueueFull));
+        let all = others.chain(own).collect();
+        log.set_open_states(&mut self.full_queues, all, record);
     }
 }
 
@@ -119,10 +129,18 @@ impl Rule for Overload {
             (EventKind::Switched { switch: CAPACITY_LIMIT, on }, _) => {
                 self.is_capacity_limited |= on;
             }
-            (EventKind::Noted(ProtocolEvent::Overloaded { waiting }), Some(node)) => {
-                self.is_capacity_limited = true;
-                let fact = Fact::at_node(node, ConditionKind::QueueFull);
-                log.add_sample(fact, record, record.at, *waiting);
+            (
+                EventKind::Noted(
+                    note @ (ProtocolEvent::Overloaded { .. } | ProtocolEvent::Relieved),
+                ),
+                Some(node),
+            ) => {
+                let is_full = *note != ProtocolEvent::Relieved;
+                self.is_capacity_limited |= is_full;
+                self.set_full(node, is_full, record, log);
+            }
+            (EventKind::Life(ProcessState::Down), Some(node)) => {
+                self.set_full(node, false, record, log)
             }
             (
                 EventKind::Client(

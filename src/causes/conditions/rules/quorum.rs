@@ -22,7 +22,7 @@ fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
     let mut faulty = cluster.byzantine_nodes();
     // In the Byzantine generals protocol a missing order counts as "retreat", so count crashed,
     // paused and partitioned nodes as faulty too.
-    if matches!(cluster.protocol.on_silence, Some(TimeoutReaction::Retreat(_))) {
+    if matches!(cluster.protocol.on_silence, Some(TimeoutReaction::Retreat)) {
         let is_silent = |node: &&Address| {
             cluster.impairment(**node).is_some_and(|it| it < Impairment::Byzantine)
         };

@@ -1,11 +1,11 @@
 //! Detects anomalies in what replicas store and serve: lost disk state, reversed timestamps,
-//! duplicate writes, expired tombstones, and the incorrect read that exposed them.
+//! duplicate writes, and the incorrect read that exposed them.
 
 use std::collections::BTreeMap;
 
 use super::{Rule, is_switch_off};
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::Trigger;
+
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::Scenario;
@@ -13,9 +13,7 @@ use crate::lab::scenario::message_facts::MessageFacts;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::DELETED;
 use crate::sim::kernel::faults::disk_writes::NO_ROOM;
-use crate::sim::{
-    Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, ProtocolEvent, StoredVersion,
-};
+use crate::sim::{Address, CallId, ClientReport, EventKind, Op, Outcome, ProtocolEvent};
 
 const IDEMPOTENCY: &str = "idempotency";
 
@@ -39,8 +37,8 @@ pub(super) struct Replicas {
     newest: BTreeMap<u64, (u64, Request)>,
     /// For each request involved in the failure, the first log slot in which it was committed.
     slots: BTreeMap<Request, u64>,
-    /// The version and time of each node's latest delete of a key.
-    deletes: BTreeMap<(Address, u64), ((u64, Address), Instant)>,
+    /// The sender of the latest message that was delivered.
+    responder: Option<Address>,
 }
 
 impl Replicas {
@@ -74,32 +72,6 @@ impl Replicas {
         }
     }
 
-    fn on_store(
-        &mut self,
-        seen: &Observation<'_>,
-        node: Address,
-        held: StoredVersion,
-        log: &mut ConditionLog,
-    ) {
-        let StoredVersion { key, version, value } = held;
-        if value == DELETED {
-            self.deletes.insert((node, key), (version, seen.record.at));
-            return;
-        }
-        self.on_timestamp(seen, (value, version.0), log);
-        if let Some((_, deleted)) = self.deletes.get(&(node, key)).filter(|it| it.0 > version)
-            && let Some(Trigger::Message { from, .. }) = seen.cluster.trigger(seen.record)
-            && seen.focus.evidence.contains(&seen.record.id)
-        {
-            let kind = ConditionKind::TombstoneMissing {
-                key,
-                deleted: *deleted,
-                lifetime: seen.cluster.protocol.tombstone_lifetime,
-            };
-            log.add_event(Fact::between(node, from, kind), seen.record);
-        }
-    }
-
     fn on_client_event(
         &mut self,
         seen: &Observation<'_>,
@@ -130,9 +102,7 @@ impl Replicas {
                 op: Op::Read { key },
                 outcome: Outcome::Read(value),
             } if seen.focus.evidence.last() == Some(&seen.record.id) => {
-                let Some(Trigger::Message { from, .. }) = seen.cluster.trigger(seen.record) else {
-                    return;
-                };
+                let Some(from) = self.responder else { return };
                 let write = value.and_then(|value| self.writes.get(&value)).map(|it| it.request);
                 let kind =
                     ConditionKind::BadRead { read: (call.client, call.serial), key, value, write };
@@ -159,6 +129,7 @@ impl Rule for Replicas {
             (EventKind::Noted(ProtocolEvent::Other(NO_ROOM, _)), Some(node)) => {
                 log.add_event(Fact::at_node(node, ConditionKind::DiskFull), record);
             }
+            (EventKind::Delivered { from, .. }, _) => self.responder = Some(*from),
             (EventKind::Client(report), _) => self.on_client_event(seen, report, log),
             (EventKind::Sent { detail, .. }, _) => {
                 let facts = MessageFacts::of(detail, None);
@@ -166,8 +137,8 @@ impl Rule for Replicas {
                     self.on_timestamp(seen, version, log);
                 }
             }
-            (EventKind::Noted(ProtocolEvent::Holds(held)), Some(node)) => {
-                self.on_store(seen, node, *held, log);
+            (EventKind::Noted(ProtocolEvent::Holds(held)), _) => {
+                self.on_timestamp(seen, (held.value, held.version.0), log);
             }
             (EventKind::Noted(ProtocolEvent::Decided { slot, entry }), _) if !self.deduplicates => {
                 let request = CallId::of_key(entry.value);

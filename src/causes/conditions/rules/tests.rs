@@ -64,30 +64,11 @@ fn heartbeats_keep_a_deaf_leader_but_not_a_partitioned_one() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn a_failed_view_or_round_is_charged_to_its_own_leader() {
-    for protocol in ["HotStuff()", "Tendermint()"] {
-        let cluster = format!("protocol: {protocol}, nodes: 4");
-        let conditions = logged(
-            |_| failed_rounds::Rounds::default(),
-            &cluster,
-            r#"CrashStop(node: Node("n3"))"#,
-        );
-        let most = conditions.iter().max_by_key(|it| it.events().len()).expect("views fail");
-        assert_eq!(most.fact.node, Some(Address::Node(3)), "{protocol}");
-        assert!(matches!(
-            most.fact.kind,
-            ConditionKind::RoundFailed { impairment: Some(Impairment::Down), .. }
-        ));
-    }
-}
-
-#[test]
 fn equal_election_timeouts_split_the_vote() {
     let cluster = r#"protocol: Raft(election_timeout: "150ms..152ms"), nodes: 4"#;
     let conditions =
-        logged(|_| failed_rounds::Rounds::default(), cluster, "CrashStop(node: Leader)");
-    assert!(conditions.iter().any(|it| matches!(it.fact.kind, ConditionKind::SplitVote { .. })));
+        logged(|_| decisions::Decisions::default(), cluster, "CrashStop(node: Leader)");
+    assert!(conditions.iter().any(|it| it.fact.kind.id() == "split vote"));
 }
 
 #[test]
@@ -113,15 +94,6 @@ fn only_conflicting_messages_are_equivocation() {
     };
     assert!(equivocates(r#"Equivocate(nodes: Node("n1"))"#));
     assert!(!equivocates(r#"Withhold(nodes: Node("n1"))"#));
-}
-
-#[test]
-fn an_abort_is_charged_to_the_participant_that_did_not_vote() {
-    let rule = |_: &Scenario| transactions_and_other_events::Transactions::default();
-    let cluster = "protocol: TwoPhaseCommit(), nodes: 4";
-    let conditions = logged(rule, cluster, r#"CrashStop(node: Node("n3"))"#);
-    let missing = conditions.iter().filter(|it| it.fact.kind == ConditionKind::VoteMissing);
-    assert_eq!(missing.map(|it| it.fact.node).collect::<Vec<_>>(), [Some(Address::Node(3))]);
 }
 
 #[test]

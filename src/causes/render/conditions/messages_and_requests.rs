@@ -3,17 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{
-    LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase, inflect, number,
-};
+use super::{LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::step::Step;
 use crate::lab::text::{message_label, service_explanations};
 use crate::oracles::finding::{format_exact, format_rounded};
-use crate::sim::client::ANSWER;
-use crate::sim::collections::{SmallMap, Sort};
-use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
-use crate::sim::{Address, CorruptionSite, DropReason, InstanceEvent, Instant, LieKind, Span};
+use crate::sim::client::{ANSWER, CALL};
+use crate::sim::{Address, CorruptionSite, DropReason, InstanceEvent, LieKind};
 
 pub(super) const SENTENCES: &[SentenceWriter] =
     &[network_sentence, call_sentence, load_sentence, routing_sentence];
@@ -32,24 +28,16 @@ pub(super) const fn describe_drop(why: DropReason) -> &'static str {
     }
 }
 
-/// Summarises the messages involved in one step of an explanation, as in `12 messages from n1 to n2
-/// (Accept, Learn)`.
+/// Names the messages of a step, as in `Accept messages from n1 to n2`.
 fn describe_messages(narrator: &Narrator, step: &Step<'_>) -> String {
-    let mut kinds: SmallMap<&str, u64> = SmallMap::new();
-    for condition in &step.conditions {
-        let name = message_label::kind_name(condition.fact.label);
-        *kinds.entry(name).or_default() += condition.events().len() as u64;
-    }
-    let mut kinds = Vec::from_iter(kinds);
-    kinds.order_by_key(|(_, count)| std::cmp::Reverse(*count));
-    let mut names: Vec<&str> = kinds.iter().take(2).map(|(name, _)| *name).collect();
-    names.extend((kinds.len() > 2).then_some("others"));
-    format!(
-        "{} {} ({})",
-        number(step.count(), "message"),
-        describe_route(narrator, step),
-        join_with_and(&names, "and")
-    )
+    let names: BTreeSet<&str> = step.conditions.iter().map(|it| it.fact.label).collect();
+    let name = match Vec::from_iter(names)[..] {
+        [name] if name == ANSWER.name => "responses".to_owned(),
+        [name] if name == CALL.name => "requests".to_owned(),
+        [name] => format!("\"{name}\" messages"),
+        _ => "messages".to_owned(),
+    };
+    format!("{name} {}", describe_route(narrator, step))
 }
 
 fn describe_route(narrator: &Narrator, step: &Step<'_>) -> String {
@@ -93,85 +81,68 @@ fn describe_route(narrator: &Narrator, step: &Step<'_>) -> String {
             format!("to {}", narrator.format_nodes(hubs))
         }
         ..=LISTED_NODES_MAX => format!("to or from {}", narrator.format_nodes(hubs)),
-        _ => format!("among {} nodes", senders.union(&receivers).count()),
+        _ => "among many nodes".to_owned(),
     }
 }
 
 fn network_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let (messages, are) = (describe_messages(narrator, it.step), it.verb("is", "are"));
+    let (messages, node) = (describe_messages(narrator, it.step), &it.node);
     Some(match &it.fact.kind {
-        ConditionKind::Dropped(reason) => format!("{messages} {are} {}", describe_drop(*reason)),
-        ConditionKind::Delayed { normal, .. } => {
-            let (peak, normal) =
-                (format_rounded(Span(it.step.peak().size)), format_rounded(*normal));
-            let take = it.verb("takes", "take");
-            format!("{messages} {take} up to {peak} to arrive and be handled (normally {normal})")
+        ConditionKind::Dropped(reason) => format!("{messages} are {}", describe_drop(*reason)),
+        ConditionKind::Delayed { .. } => {
+            format!("{messages} take far longer than usual to be handled")
         }
-        ConditionKind::RequestMessageLost { request: (client, serial), reason } => {
+        ConditionKind::RequestMessageLost { request, reason } => {
             let first = &it.step.first().fact;
             let (from, to) = (narrator.format_nodes(first.node), narrator.format_nodes(first.peer));
-            let name = if first.label == ANSWER.name { "response" } else { first.label };
-            format!(
-                "the {name} for {client}#{serial} from {from} to {to} is {}",
-                describe_drop(*reason)
-            )
+            let (name, request) =
+                (message_label::kind_name(first.label), narrator.values.request(*request));
+            format!("the {name} from {from} to {to} for {request} is {}", describe_drop(*reason))
         }
-        ConditionKind::ProbeTimeouts { timeout } => {
-            let (pings, route) = (number(it.count, "ping"), describe_route(narrator, it.step));
-            let (get, timeout) = (it.verb("gets", "get"), format_exact(*timeout));
-            format!("{pings} {route} {get} no ack within the ping timeout of {timeout}")
-        }
-        ConditionKind::Falsified(lie) => {
-            let how = match lie {
-                Some(LieKind::Contrary) => "the opposite of what a correct node would send",
-                Some(LieKind::Value) => "falsified to carry a wrong value",
-                Some(LieKind::Denial) => "falsified to misreport the sender's history",
-                None => "given stale or wrong content, although the stored data is correct",
-            };
-            format!("{messages} {are} {how}")
-        }
-        ConditionKind::Equivocation { role, position, recipients: [one, other] } => {
-            let role =
-                role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
-            let place = position.iter().map(|(field, value)| format!("{field} {value}"));
-            let (place, name, node) =
-                (place.collect::<Vec<_>>().join(", "), it.fact.label, &it.node);
-            let more = it.verb("", ", and goes on doing so");
-            format!("{role}{node} sends conflicting {name}s to {one} and {other} for {place}{more}")
+        ConditionKind::Falsified(lie) => match lie {
+            Some(LieKind::Contrary) => {
+                format!("{messages} say the opposite of what a correct node would")
+            }
+            Some(LieKind::Value) => format!("{messages} carry a forged value"),
+            Some(LieKind::Denial) => format!("{messages} misreport the sender's history"),
+            None => format!(
+                "{messages} have stale or wrong content, although the stored data is correct"
+            ),
+        },
+        ConditionKind::Equivocation { recipients: [one, other], .. } => {
+            format!("{node} sends conflicting {}s to {one} and {other}", it.fact.label)
         }
         ConditionKind::BitFlip(site) if it.fact.peer.is_none() => {
             format!("a bit flips {} {}", site.words(), it.all_nodes)
         }
         ConditionKind::BitFlip(CorruptionSite::Core) => {
-            format!("{messages} {are} corrupted by a faulty CPU, before the checksum is computed")
+            format!("{messages} are corrupted by a faulty CPU, before the checksum is computed")
         }
-        ConditionKind::BitFlip(_) => format!("{messages} {are} corrupted in transit"),
+        ConditionKind::BitFlip(_) => format!("{messages} are corrupted in transit"),
         _ => return None,
     })
 }
 
 fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
-    let (is_graph, peak) = (narrator.layout.is_some(), format_rounded(Span(it.step.peak().size)));
-    let calls = |impairment| match (it.nodes_with_impairment(impairment), is_graph) {
-        (callee, true) => format!("{} from {peer} to {callee}", number(it.count, "call")),
-        (callee, false) => format!("{} to reach {callee}", number(it.count, "attempt")),
+    let calls = |impairment| match it.nodes_with_impairment(impairment) {
+        callee if narrator.layout.is_some() => format!("calls from {peer} to {callee}"),
+        callee => format!("attempts to reach {callee}"),
     };
     Some(match &it.fact.kind {
         ConditionKind::Timeouts { impairment, is_cut, timeout, is_final, .. } => {
-            let (calls, time) = (calls(impairment.filter(|_| !is_cut)), it.verb("times", "time"));
+            let calls = calls(impairment.filter(|_| !is_cut));
             let cut = if *is_cut { " while a fault cuts the link" } else { "" };
             let retry = if *is_final { ", with retries off" } else { "" };
-            format!("{calls} {time} out after {}{cut}{retry}", format_rounded(*timeout))
+            let after = (timeout.0 > 0).then(|| format!(" after {}", format_rounded(*timeout)));
+            format!("{calls} time out{}{cut}{retry}", after.unwrap_or_default())
         }
-        ConditionKind::SlowResponses { impairment, normal } => {
-            let (calls, normal) = (calls(*impairment), format_rounded(*normal));
-            format!("{calls} take up to {peak}, instead of about {normal}")
+        ConditionKind::SlowResponses { impairment, .. } => {
+            format!("{} take far longer than usual", calls(*impairment))
         }
-        ConditionKind::WorkersBlocked { workers } => format!(
-            "the workers of {node} ({workers} per instance) are busy, most of them waiting for \
-             {peer}"
-        ),
+        ConditionKind::WorkersBlocked { .. } => {
+            format!("all workers of {node} are busy, most of them waiting for {peer}")
+        }
         ConditionKind::StillWaiting { caller_timeout, callee_timeout } => {
             let (outer, inner) = (format_exact(*caller_timeout), format_exact(*callee_timeout));
             format!(
@@ -179,27 +150,20 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
                  a timeout of {inner}"
             )
         }
-        ConditionKind::WastedWork => {
-            let (answer, requests) =
-                (inflect(it.node_count, "answers", "answer"), number(it.count, "request"));
-            format!(
-                "{} {answer} at least {requests} whose callers have given up, after up to {peak}",
-                it.all_nodes
-            )
-        }
+        ConditionKind::WastedWork => format!(
+            "{} still {} requests whose callers have given up",
+            it.all_nodes,
+            it.verb("serves", "serve")
+        ),
         ConditionKind::CallsFail { reason, .. } => {
             let edge = narrator.edge(it.fact.peer, it.fact.node)?;
             // Name the instances that were called. A call that failed before it was sent has no
             // instance, so name the target service in that case.
             let callee = if reason.is_sent() { &it.all_nodes } else { &node };
-            let (calls, fail) = (number(it.count, "call"), it.verb("fails", "fail"));
-            format!(
-                "{calls} from {peer} to {callee} {fail} because {}",
-                edge.why_calls_fail(*reason)
-            )
+            format!("calls from {peer} to {callee} fail because {}", edge.why_calls_fail(*reason))
         }
         ConditionKind::DependencySkipped { has_fallback } => {
-            narrator.edge(it.fact.node, it.fact.peer)?.describe_fallback(it.count, *has_fallback)
+            narrator.edge(it.fact.node, it.fact.peer)?.describe_fallback(*has_fallback)
         }
         _ => return None,
     })
@@ -207,42 +171,31 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
 
 fn load_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
-    let (is_graph, all, peak) = (narrator.layout.is_some(), &it.all_nodes, it.step.peak());
+    let (is_graph, all) = (narrator.layout.is_some(), &it.all_nodes);
     Some(match &it.fact.kind {
         ConditionKind::QueueFull => {
-            let queues = inflect(it.node_count, "queue", "queues");
-            let (are, waiting) = (inflect(it.node_count, "is", "are"), format_thousands(peak.size));
-            let times = if it.count > 1 { format!(" {} times", it.count) } else { String::new() };
-            format!("the {queues} of {all} {are} full{times}, with {waiting} waiting")
+            format!(
+                "{all} {}",
+                it.verb("is overloaded, with a full queue", "are overloaded, with full queues")
+            )
         }
         ConditionKind::Queueing => format!("all workers of {all} are busy, and requests queue"),
-        ConditionKind::LoadRise { normal } => {
-            let what = if is_graph {
-                format!("calls from {peer} to {node}")
-            } else {
-                "the clients' attempts".to_owned()
-            };
-            // The record is the first after the second that was counted.
-            let by = Instant(peak.record.at.0 / 1_000_000 * 1_000_000);
-            let (normal, peak) = (format_thousands(*normal), format_thousands(peak.size));
-            format!("{what} rise from {normal} a second to a peak of {peak} by {by}")
+        ConditionKind::LoadRise { .. } if is_graph => {
+            format!("{peer} calls {node} far more often than usual")
         }
+        ConditionKind::LoadRise { .. } => "clients make far more attempts than usual".to_owned(),
         ConditionKind::Retries => {
-            let by = if is_graph { &node } else { "clients" };
-            let (count, retries) = (format_thousands(it.count), it.verb("retry", "retries"));
-            format!("{count} {retries} by {by} {} to the load", it.verb("adds", "add"))
+            format!("retries by {} add to the load", if is_graph { &node } else { "clients" })
         }
         _ => return None,
     })
 }
 
 fn routing_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let SentenceContext { node, all_nodes, count, .. } = it;
+    let SentenceContext { node, all_nodes, .. } = it;
     Some(match &it.fact.kind {
         ConditionKind::AttractsTraffic => format!(
-            "{node} fails its calls at once, and the least-request balancer sends it up to {}% of \
-             all calls",
-            it.step.peak().size
+            "{node} fails its calls at once, so the least-request balancer sends it more than its share"
         ),
         ConditionKind::InstanceChange(InstanceEvent::Starting) => {
             format!("{node} is starting, and serves no request")
@@ -252,16 +205,15 @@ fn routing_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
             format!("few workers of {service} are busy, so the autoscaler scales it down")
         }
         ConditionKind::InstanceChange(event) => {
-            let (layout, size) = (narrator.layout.as_ref()?, (*count, it.step.peak().size));
+            let layout = narrator.layout.as_ref()?;
             service_explanations::describe_instance_starts(
                 layout,
                 layout.of(it.fact.node?)?,
                 *event,
-                size,
             )
         }
         ConditionKind::BreakerOpens => {
-            format!("the circuit breakers of {all_nodes} open {}", number(*count, "time"))
+            format!("the circuit breakers of {all_nodes} open")
         }
         ConditionKind::InRotation(impairment) => {
             format!("{node} {}, but is still in rotation", impairment_phrase(*impairment, 1))

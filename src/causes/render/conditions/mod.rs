@@ -6,22 +6,24 @@ mod data_and_clocks;
 mod leaders_and_quorums;
 mod messages_and_requests;
 
-use std::collections::BTreeSet;
-
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::Fact;
-use crate::causes::conditions::step::{Step, Timing};
+use crate::causes::conditions::ending::{Counted, Ending};
+use crate::causes::conditions::step::Step;
 use crate::lab::Scenario;
 use crate::lab::scenario::{Characteristics, QuorumRule, ServiceGraph, TimeoutReaction};
 use crate::lab::text::service_explanations::Edge;
-use crate::oracles::errors::false_suspicion;
-use crate::oracles::finding::format_exact;
+use crate::lab::text::values::ValueNames;
+use crate::oracles::client_harm::Harm;
+use crate::sim::DecisionKind;
+
+use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
+use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Terminology};
 
-/// Maximum number of nodes listed by name. The rest are counted.
+/// Maximum number of nodes listed by name. The rest are "others".
 const LISTED_NODES_MAX: usize = 5;
 
 /// Returns the display name of an error, such as "quorum lost" for the JSON ID "no quorum".
@@ -70,6 +72,27 @@ pub(crate) fn error_name(error: &Finding) -> &'static str {
     }
 }
 
+/// Returns whether an error is a step from a fault to `harm`, and not a symptom or a bystander.
+pub(crate) fn is_link(error: &Finding, harm: Harm) -> bool {
+    match error.property {
+        "elected"
+        | "transaction outcome"
+        | "failed write is read"
+        | "protocol event"
+        | "protocol decision"
+        | "false answer"
+        | "old copy"
+        | "gray failure"
+        | "false alarm"
+        | "breaker open" => false,
+        "asked in vain" | "slow answer" | "failed attempts" => error.subject != Subject::World,
+        // Losing or delaying messages is never enough to break a guarantee.
+        "away" | "dropped messages" | "background loss" | "overdue message" | "cut apart"
+        | "impaired role" => !harm.is_unsafe(),
+        _ => error.grade == Severity::Deviation,
+    }
+}
+
 /// Returns whether an error's name is a term to learn. Other names only repeat their sentences.
 pub(crate) fn is_term(error: &Finding) -> bool {
     const TERMS: [&str; 19] = [
@@ -96,13 +119,30 @@ pub(crate) fn is_term(error: &Finding) -> bool {
     error.is_from_oracle() && error.property != "impaired" || TERMS.contains(&error.property)
 }
 
+fn describe_ending(kind: &ConditionKind, ending: Ending) -> String {
+    let Ending::Total(counted, count, last) = ending else {
+        let is_quorum = matches!(kind, ConditionKind::QuorumLost { .. });
+        return format!(
+            " ({} {})",
+            if is_quorum { "a quorum is back at" } else { "until" },
+            ending.at()
+        );
+    };
+    let total = match counted {
+        Counted::Decisions(..) if count == 1 => return String::new(),
+        Counted::DroppedBy(fault) => format!("{fault} drops {}", format_count(count, "message")),
+        Counted::MissedBy(node) => format!("{node} misses {}", format_count(count, "message")),
+        Counted::Decisions(..) => format_count(count, "time"),
+        Counted::FailedWritesRead => {
+            return format!(" ({} in the run)", format_count(count, "such write"));
+        }
+    };
+    format!(" ({total} in the run, the last at {last})")
+}
+
 /// Picks the form of a verb or noun that agrees with a number.
 const fn inflect(number: usize, one: &'static str, many: &'static str) -> &'static str {
     if number == 1 { one } else { many }
-}
-
-fn number(count: u64, noun: &str) -> String {
-    format!("{} {noun}{}", format_thousands(count), inflect(count as usize, "", "s"))
 }
 
 /// Returns the verb phrase for an impairment, such as "is down" or "are down", to agree with the
@@ -134,8 +174,7 @@ pub(crate) struct Narrator {
     layout: Option<ServiceGraph>,
     /// The number of nodes in the cluster.
     cluster_size: usize,
-    /// The node that the failure happened to, if any.
-    victim: Option<Address>,
+    values: ValueNames,
 }
 
 /// One step of a failure's explanation, with the formatted node names and counts that sentences
@@ -143,7 +182,6 @@ pub(crate) struct Narrator {
 struct SentenceContext<'a> {
     step: &'a Step<'a>,
     fact: &'a Fact,
-    count: u64,
     node: String,
     peer: String,
     /// The formatted names of all nodes involved, such as `n1 and n2`.
@@ -152,10 +190,9 @@ struct SentenceContext<'a> {
 }
 
 impl SentenceContext<'_> {
-    /// Returns the singular verb `one` if the condition occurred once, and otherwise the plural
-    /// `many`.
+    /// Picks the form of a verb that agrees with `all_nodes`.
     const fn verb(&self, one: &'static str, many: &'static str) -> &'static str {
-        inflect(self.count as usize, one, many)
+        inflect(self.node_count, one, many)
     }
 
     /// Returns the names of all nodes involved, followed by a clause such as `, which is down,` if
@@ -168,7 +205,7 @@ impl SentenceContext<'_> {
 }
 
 impl Narrator {
-    pub fn new(scenario: &Scenario, is_custom: bool, victim: Option<Address>) -> Narrator {
+    pub fn new(scenario: &Scenario, is_custom: bool, values: ValueNames) -> Narrator {
         let (protocol, terms) =
             (scenario.characteristics(is_custom), &scenario.protocol.entry().words);
         Narrator {
@@ -176,7 +213,7 @@ impl Narrator {
             terms,
             layout: scenario.service_graph(),
             cluster_size: scenario.nodes.into(),
-            victim,
+            values,
         }
     }
 
@@ -185,68 +222,44 @@ impl Narrator {
         Some(usize::from(self.layout.as_ref()?.of(node)?.first))
     }
 
-    /// Converts one step of a failure's explanation into a `Finding` with a user-facing
-    /// description.
-    pub fn to_finding(&self, step: &Step<'_>) -> Finding {
+    /// Converts a step into a `Finding`, whose text has its count or end time.
+    pub fn to_finding(&self, step: &Step<'_>, ending: Option<Ending>) -> Finding {
         let (main, first) = (step.main(), step.first());
         let text = main.finding().map_or_else(|| self.sentence(step), |it| it.text.clone());
-        let text = format!("{text}{}{}", self.times(step), self.protocol_rule(&main.fact));
-        match main.finding() {
-            Some(finding) => Finding { text, ..finding.clone() },
-            None => Finding {
+        let ending = ending.map(|it| describe_ending(&main.fact.kind, it)).unwrap_or_default();
+        let rule = self.protocol_rule(&main.fact).map(|it| format!(". {it}")).unwrap_or_default();
+        let text = format!("{text}{ending}{rule}");
+        let Some(finding) = main.finding() else {
+            let node = match &main.fact.kind {
+                // Attempts that fail for a known reason are more than a symptom.
+                ConditionKind::Attempts(fates) => fates
+                    .first()
+                    .filter(|it| it.0.has_reason())
+                    .and_then(|it| it.1.first().copied()),
+                _ => main.fact.node,
+            };
+            return Finding {
                 property: main.fact.kind.id(),
                 grade: Severity::Deviation,
-                subject: main.fact.node.map_or(Subject::World, Subject::Node),
+                subject: node.map_or(Subject::World, Subject::Node),
                 at: first.began(),
                 event: first.first().event,
                 evidence: vec![first.first().event],
                 text,
-            },
-        }
-    }
-
-    /// Says when a state ended or the last event of a series occurred.
-    fn times(&self, step: &Step<'_>) -> String {
-        let mut parts = Vec::new();
-        match step.timing() {
-            Timing::State { state, others } => {
-                parts.extend(state.to.map(|to| format!("until {}", to.at)));
-                let main = &step.main().fact;
-                let nodes: BTreeSet<Address> =
-                    others.iter().filter_map(|it| it.fact.node).collect();
-                let is_elsewhere =
-                    main.peer.is_none() && nodes.iter().any(|it| Some(*it) != main.node);
-                let place = is_elsewhere.then(|| format!(" at {}", self.format_nodes(nodes)));
-                let cases = number(others.len() as u64, "similar case");
-                parts.extend((!others.is_empty()).then(|| cases + &place.unwrap_or_default()));
-            }
-            Timing::Series { last } => {
-                let kind = &step.main().fact.kind;
-                let is_dated = !kind.is_evidence()
-                    && !matches!(
-                        kind,
-                        ConditionKind::Attempts { .. }
-                            | ConditionKind::FailedWriteRead { .. }
-                            | ConditionKind::LoadRise { .. }
-                    );
-                let is_spread = last.at > step.first().first().at;
-                parts.extend((is_dated && is_spread).then(|| format!("last at {}", last.at)));
-            }
-        }
-        if parts.is_empty() { String::new() } else { format!(" ({})", parts.join("; ")) }
-    }
-
-    fn sentence(&self, step: &Step<'_>) -> String {
-        let fact = &step.main().fact;
-        let nodes = match step.timing() {
-            Timing::State { .. } => Vec::from_iter(fact.node),
-            Timing::Series { .. } => Vec::from_iter(step.nodes()),
+            };
         };
+        Finding { text, ..finding.clone() }
+    }
+
+    /// Describes a step without counts, times or request ids.
+    pub fn sentence(&self, step: &Step<'_>) -> String {
+        let fact = &step.main().fact;
+        let is_one = step.main().state().is_some() && fact.kind != ConditionKind::QueueFull;
+        let nodes = if is_one { Vec::from_iter(fact.node) } else { Vec::from_iter(step.nodes()) };
         let node_count = if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() };
         let (node, peer, all_nodes) =
             (self.format_nodes(fact.node), self.format_nodes(fact.peer), self.format_nodes(nodes));
-        let subjects =
-            SentenceContext { step, fact, count: step.count(), node, peer, all_nodes, node_count };
+        let subjects = SentenceContext { step, fact, node, peer, all_nodes, node_count };
         let mut families = leaders_and_quorums::SENTENCES
             .iter()
             .chain(messages_and_requests::SENTENCES)
@@ -255,64 +268,40 @@ impl Narrator {
         families.find_map(|describe| describe(self, &subjects)).unwrap_or_default()
     }
 
-    /// Returns a sentence on which rule or setting of the protocol makes a condition harmful, such
-    /// as the timeout that a late message exceeds. Returns an empty string if none applies.
-    fn protocol_rule(&self, Fact { kind, node, peer, .. }: &Fact) -> String {
-        let of_settings = match *kind {
-            ConditionKind::Timeouts { timeout, .. } => {
-                self.edge(*peer, *node).and_then(|edge| edge.explain_timeouts(timeout))
+    /// Returns a sentence on which rule or setting makes a condition harmful, if one applies.
+    pub fn protocol_rule(&self, Fact { kind, node, peer, .. }: &Fact) -> Option<String> {
+        let protocol = &self.protocol;
+        Some(match (kind, protocol.on_silence, protocol.quorum_rule) {
+            (ConditionKind::Timeouts { timeout, .. }, ..) => {
+                self.edge(*peer, *node)?.explain_timeouts(*timeout)?
             }
-            ConditionKind::StillWaiting { caller_timeout, callee_timeout } => self
-                .edge(*node, *peer)
-                .and_then(|edge| edge.explain_waiting(caller_timeout, callee_timeout)),
-            ConditionKind::WorkersBlocked { .. } => {
-                self.edge(*node, *peer).and_then(Edge::about_blocked_workers)
+            (ConditionKind::StillWaiting { caller_timeout, callee_timeout }, ..) => {
+                self.edge(*node, *peer)?.explain_waiting(*caller_timeout, *callee_timeout)?
             }
-            _ => None,
-        };
-        if let Some(sentence) = of_settings {
-            return format!(". {sentence}");
-        }
-        let is_missed = matches!(kind, ConditionKind::Dropped(_) | ConditionKind::Delayed { .. })
-            && [node, peer].into_iter().flatten().all(|it| it.is_node());
-        let is_suspicion = kind.id() == false_suspicion::KIND.property
-            && self.victim.is_none_or(|victim| Some(victim) == *node);
-        let is_read = matches!(kind, ConditionKind::BadRead { .. });
-        if let QuorumRule::ReadWrite { read, write, .. } = self.protocol.quorum_rule
-            && is_read
-            && usize::from(read + write) <= self.cluster_size
-        {
-            return format!(
-                ". With R = {read} and W = {write} of {}, a read can miss a write",
-                self.cluster_size
-            );
-        }
-        match self.protocol.on_silence {
-            None if is_read && self.protocol.rotation.is_some() => {
-                ". A client accepts any f + 1 matching replies".to_owned()
+            (ConditionKind::WorkersBlocked { .. }, ..) => {
+                self.edge(*node, *peer)?.about_blocked_workers()?
             }
-            Some(TimeoutReaction::Retreat(round)) if is_missed => {
+            (ConditionKind::BadRead { .. }, _, QuorumRule::ReadWrite { read, write, .. })
+                if usize::from(read + write) <= self.cluster_size =>
+            {
                 format!(
-                    ". An order that misses its round ({}) counts as retreat",
-                    format_exact(round)
+                    "With R = {read} and W = {write} of {}, a read can miss a write",
+                    self.cluster_size
                 )
             }
-            Some(TimeoutReaction::NoRepair) if matches!(kind, ConditionKind::Dropped(_)) => {
-                ". Anti-entropy, which would repair such losses, is off".to_owned()
+            (ConditionKind::BadRead { .. }, ..) if protocol.rotation.is_some() => {
+                "A client accepts any f + 1 matching replies".to_owned()
             }
-            Some(TimeoutReaction::Phi(threshold)) if is_suspicion => {
-                format!(". A gap in the heartbeats takes phi above the threshold of {threshold}")
+            (ConditionKind::Decided { kind: DecisionKind::DropsRumour(_), .. }, ..) => {
+                "Anti-entropy, which would repair the gap, is off".to_owned()
             }
-            Some(TimeoutReaction::Phi(_))
-                if matches!(kind, ConditionKind::ClockJump(_) | ConditionKind::ClockDrift(_)) =>
-            {
-                ". The detector measures the gaps between heartbeats on this clock".to_owned()
-            }
-            Some(TimeoutReaction::PingTimeout(_)) if is_suspicion => {
-                ". A suspect that does not refute this in time is declared dead".to_owned()
-            }
-            _ => String::new(),
-        }
+            (
+                ConditionKind::ClockJump(_) | ConditionKind::ClockDrift(_),
+                Some(TimeoutReaction::Phi),
+                _,
+            ) => "The detector measures the gaps between heartbeats on this clock".to_owned(),
+            _ => return None,
+        })
     }
 
     fn edge(&self, caller: Option<Address>, callee: Option<Address>) -> Option<Edge<'_>> {
@@ -341,7 +330,7 @@ impl Narrator {
         let mut named: Vec<String> = nodes.iter().map(Address::to_string).collect();
         if named.len() > LISTED_NODES_MAX {
             named.truncate(LISTED_NODES_MAX - 2);
-            named.push(format!("{} others", nodes.len() + 2 - LISTED_NODES_MAX));
+            named.push("others".to_owned());
         }
         join_with_and(&named, conjunction)
     }

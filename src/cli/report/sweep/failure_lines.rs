@@ -12,7 +12,9 @@ use crate::cli::report::incident_section::ReportContext;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::Grade;
 use crate::lab::{Fault, Names, Session};
+use crate::oracles::{Signal, Subject};
 use crate::sim::{Address, EventId, FaultId, NodeSelector, Op, Outcome};
+use crate::sim::{CallId, ProtocolEvent, Role, Slot};
 
 /// Returns whether a read missed a value that was certainly newer than the one that it returned.
 fn is_stale(trace: &Trace, read: &RawRequest) -> bool {
@@ -24,6 +26,35 @@ fn is_stale(trace: &Trace, read: &RawRequest) -> bool {
         same_key.filter(|it| it.precedes(read) && !it.is_rejected() && it.value() != read.value());
     matches!(read.outcome, Some(Outcome::Read(_)))
         && earlier.any(|it| write.is_none_or(|write| !it.precedes(write)))
+}
+
+/// Returns whether a write was acknowledged, and some node that took over later did not have it.
+fn is_lost(trace: &Trace, write: &RawRequest) -> bool {
+    let Some((_, acknowledged)) = write.ended.filter(|_| write.outcome == Some(Outcome::Written))
+    else {
+        return false;
+    };
+    let is_own = |entry: &Slot| CallId::of_key(entry.value) == Some(write.id);
+    let end = EventId(trace.records.len() as u32 - 1);
+    // Without a log or a failover, the oracle reports each write on its own.
+    let is_named = |it: &Signal| {
+        it.raised().is_some_and(|it| {
+            it.subject == Subject::Call(write.id.0, write.id.1) && it.violates_guarantee()
+        })
+    };
+    trace.signals.iter().any(is_named)
+        || trace.all_notes(end).any(|(record, note)| {
+            record.id > acknowledged
+                && match (note, record.who) {
+                    (ProtocolEvent::Found(held), _) => {
+                        held.iter().all(|it| Some(it.value) != write.value())
+                    }
+                    (ProtocolEvent::Role { role: Role::Leader, .. }, Some(who)) => {
+                        !trace.log(who, record.id).values().any(is_own)
+                    }
+                    _ => false,
+                }
+        })
 }
 
 /// Returns whether enough requests suffered as a failure line says, and its first and last did.
@@ -42,7 +73,7 @@ fn is_supported(trace: &Trace, impact: &Impact<'_>) -> bool {
     };
     let sentence = impact.sentence(None);
     match impact.unit {
-        ImpactUnit::LostWrite => count(&|it| it.outcome == Some(Outcome::Written)) >= impact.count,
+        ImpactUnit::LostWrite => count(&|it| is_lost(trace, it)) >= impact.count,
         ImpactUnit::WrongRead => ended(&|read| {
             let written = read.value().map(|value| Op::Write { key: read.op.key(), value });
             trace
@@ -65,11 +96,7 @@ fn is_supported(trace: &Trace, impact: &Impact<'_>) -> bool {
             count(&|it| it.ended.is_none() && it.latency(end) > slo) == impact.count
         }
         // The line is the finding's own sentence, which has its own check.
-        ImpactUnit::SafetyViolation | ImpactUnit::Stall => {
-            let raised = trace.signals.iter().filter_map(|signal| signal.raised());
-            raised.filter(|it| it.property == impact.first.property).count().max(1) as u64
-                >= impact.count
-        }
+        ImpactUnit::SafetyViolation | ImpactUnit::Stall => !sentence.contains(char::is_numeric),
     }
 }
 
@@ -130,6 +157,23 @@ pub(super) fn check(
         let example =
             || format!("{} in {:?}: {}", impact.sentence(None), impact.period, impact.first.text);
         verdicts.judge(&format!("{:?} line", impact.unit), is_supported(trace, impact), example);
+    }
+    // Incidents share the harmed requests of a cluster between them, and leave none out.
+    let slo = trace.scenario.bounds.on_time;
+    let units: [(_, &dyn Fn(&RawRequest) -> bool); 2] = [
+        (ImpactUnit::FailedRequest, &|it| {
+            it.is_unanswered()
+                || it.outcome == Some(Outcome::Busy)
+                || it.is_rejected() && trace.scenario.protocol.facts().runs_transactions
+        }),
+        (ImpactUnit::SlowRequest, &|it| it.outcome.is_some() && it.latency(trace.end) > slo),
+    ];
+    for (unit, is_harmed) in units.into_iter().filter(|_| trace.scenario.services().is_none()) {
+        let said: u64 = impacts.iter().filter(|it| it.unit == unit).map(|it| it.count).sum();
+        let found = trace.client_requests().filter(|it| is_harmed(it)).count() as u64;
+        verdicts.judge("the lines add up to the whole run", said == found || said == 0, || {
+            format!("{unit:?}: {said}, but {found}")
+        });
     }
     let faults = Injected::all(session, &run);
     let context = ReportContext { session, run: &run, faults: &faults, services: None, explained };

@@ -1,6 +1,8 @@
 //! Explains thousands of runs, and searches each run's raw trace for a counterexample to every
 //! sentence. `causes::checks` checks the explanations, and `failure_lines` what the report adds.
 
+mod briefs;
+mod decisions;
 mod failure_lines;
 mod schedules;
 
@@ -19,6 +21,7 @@ fn check(verdicts: &mut Verdicts, name: &str, session: &Session) {
     name.clone_into(&mut verdicts.run);
     let trace = Trace::of(session);
     verdicts.check_log(session, &trace);
+    decisions::check(verdicts, &trace);
     let mut failures = episodes(session);
     failures.retain(|episode| episode.finding.grade != Severity::Deviation);
     let explain = |episode: &crate::causes::Episode| {
@@ -26,7 +29,9 @@ fn check(verdicts: &mut Verdicts, name: &str, session: &Session) {
         let (chain, reruns) = (analysis.finish(), analysis.reruns());
         verdicts.check_lines(&trace, &analysis);
         reruns.iter().for_each(|reruns| verdicts.check_confirmation(session, &chain, reruns));
-        ExplainedChain { chain, cleared_at: analysis.ends(), probability: None, reruns }
+        let brief = analysis.brief(session);
+        briefs::check(verdicts, &trace, &chain, &brief);
+        ExplainedChain { chain, cleared_at: analysis.ends(), probability: None, brief }
     };
     let chains: Vec<ExplainedChain> = failures.iter().take(EPISODES_MAX).map(explain).collect();
     failure_lines::check(verdicts, session, &trace, &chains);

@@ -3,6 +3,7 @@
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Answer, Stale, Timer};
+use crate::sim::DecisionKind;
 use crate::sim::event_and_timer_text::{COLD_CACHE, STALE_CACHE};
 use crate::sim::{Instant, ProtocolEvent, Span};
 
@@ -55,9 +56,11 @@ impl Step<'_> {
         }
         let is_stale = now.since(self.state.kept.refreshed_at) > cache.fresh;
         let full = u64::from(self.state.kept.entry_count) * u64::from(cache.hits.as_ppm());
-        if !self.with_probability(full / u64::from(cache.keys))
-            || is_stale && cache.stale == Stale::Refuse
-        {
+        let has_expired = is_stale && cache.stale == Stale::Refuse;
+        if has_expired {
+            self.out.decide(DecisionKind::CacheExpires);
+        }
+        if !self.with_probability(full / u64::from(cache.keys)) || has_expired {
             return None;
         }
         if is_stale && !std::mem::replace(&mut self.state.kept.is_stale, true) {

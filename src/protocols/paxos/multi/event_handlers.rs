@@ -6,6 +6,7 @@ use super::message::{Entries, Entry, Message};
 use super::state::{Delta, SelfAcceptance, State};
 use super::{AHEAD_MAX, ENTRIES_MAX, MultiPaxos, Timer};
 use crate::protocols::paxos::Ballot;
+use crate::sim::DecisionKind;
 use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, WriteId};
 
 /// A node's configuration, state and outbox, borrowed while it handles one event. Also collects the
@@ -202,6 +203,7 @@ impl<'a> Step<'a> {
 
     pub fn refuse(&mut self, from: u16, ballot: Ballot, slot: u64) {
         self.report_containment("ballot check", from);
+        self.out.decide(DecisionKind::LowBallot { proposer: Address::Node(from), accepts: false });
         let promised = self.state.promised;
         self.send(from, Message::Refusal { ballot, promised, slot });
     }

@@ -11,6 +11,7 @@ use crate::protocols::common::kv_store::{Applied, Command};
 use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent, Role, WriteId};
+use crate::sim::{Awaited, DecisionKind, Peers};
 
 impl Step<'_> {
     // Phase 1: leader election.
@@ -20,8 +21,13 @@ impl Step<'_> {
         if self.state.role == Role::Leader {
             return;
         }
+        if self.state.role == Role::Candidate {
+            let silent = (1..=self.paxos.nodes).filter(|node| !self.state.promises.contains(*node));
+            self.out.decide(DecisionKind::TimesOut(Awaited::Promises, Peers::of(silent)));
+        }
         if let Some(leader) = self.state.leader.take() {
             let leader = Address::Node(leader);
+            self.out.decide(DecisionKind::timeout(Awaited::Leader, leader));
             if self.state.suspected.insert(leader) {
                 self.out.note(ProtocolEvent::Suspects(leader));
             }
@@ -101,6 +107,7 @@ impl Step<'_> {
         let last = reported.last_key_value().map_or(0, |(slot, _)| *slot).max(decided);
         let last = self.state.chosen.last().map_or(last, |slot| last.max(*slot));
         self.state.next = last + 1;
+        self.out.decide(DecisionKind::RecoversLog { last });
         for slot in decided + 1..=last {
             if self.state.chosen.contains(&slot) {
                 continue;
@@ -121,6 +128,13 @@ impl Step<'_> {
             return false;
         }
         let was_leader = self.state.role == Role::Leader;
+        if let Some(rival) = ballot.owner(self.paxos.nodes).map(Address::Node) {
+            self.out.decide(if was_leader {
+                DecisionKind::StepsDown(rival)
+            } else {
+                DecisionKind::Preempted(rival)
+            });
+        }
         self.state.open = BTreeMap::new();
         self.state.reported = BTreeMap::new();
         if self.state.leader == Some(self.state.me) {
@@ -243,7 +257,7 @@ impl Step<'_> {
         }
         let once = self.paxos.spec.idempotency;
         if once && let Some(before) = self.state.store.known(call) {
-            self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
+            self.out.ignore_duplicate(call);
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
                 self.out.answer(call, outcome);
             }

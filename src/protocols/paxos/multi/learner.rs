@@ -26,10 +26,7 @@ impl Step<'_> {
             match applied {
                 Some(Applied::Fresh(outcome)) => self.out.answer(command.call, outcome),
                 Some(Applied::Duplicate(outcome)) => {
-                    self.out.note(ProtocolEvent::Contained {
-                        by: "request id",
-                        from: command.call.client,
-                    });
+                    self.out.ignore_duplicate(command.call);
                     self.out.answer(command.call, outcome);
                 }
                 _ => {}

@@ -7,6 +7,7 @@ use crate::mechanisms::rules;
 use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, CallId, Event, Op, Outbox, Outcome, ProtocolEvent, Role, WriteId};
+use crate::sim::{Awaited, DecisionKind, Peers};
 
 /// The log slot under which the decision is reported. Single-decree Paxos decides only one value.
 const SLOT: u64 = 1;
@@ -127,6 +128,10 @@ impl Step<'_> {
             // the sender is equivocating.
             return self.report_containment("ballot check", from);
         }
+        if proposal.ballot < self.state.promised {
+            self.out
+                .decide(DecisionKind::LowBallot { proposer: Address::Node(from), accepts: true });
+        }
         self.promise(proposal.ballot);
         self.accept(proposal);
         self.save_before_sending();
@@ -154,6 +159,7 @@ impl Step<'_> {
     /// value in a `Learn` instead, so that the proposer need not win a round to learn it (§2.3).
     fn refuse(&mut self, from: u16, ballot: Ballot) {
         self.report_containment("ballot check", from);
+        self.out.decide(DecisionKind::LowBallot { proposer: Address::Node(from), accepts: false });
         let refusal = Message::Refusal { ballot, promised: self.state.promised };
         self.send(from, self.state.decided.map_or(refusal, Message::Learn));
     }
@@ -198,28 +204,47 @@ impl Step<'_> {
         };
         if promises.count() >= quorum {
             let highest = *highest;
-            self.choose_value(ballot, highest);
+            let known = [(from, accepted), (self.state.me, self.state.accepted)];
+            let acceptor = known.iter().find(|it| it.1 == highest).map(|it| Address::Node(it.0));
+            self.choose_value(ballot, highest, acceptor);
         }
     }
 
     /// Picks the value to propose: that of the highest-numbered reported proposal, or the node's
     /// own value if none was reported (P2c, §2.2).
-    fn choose_value(&mut self, ballot: Ballot, highest: Option<Proposal>) {
+    fn choose_value(
+        &mut self,
+        ballot: Ballot,
+        highest: Option<Proposal>,
+        acceptor: Option<Address>,
+    ) {
         let own = self.state.waiting.iter().find_map(|waiting| match waiting.op {
             Op::Write { key, value } => Some(Value { call: waiting.call, key, value }),
             Op::Read { .. } => None,
         });
         let value = match (highest, own) {
-            (Some(_), Some(own)) if !self.out.follows(rules::ADOPT_HIGHEST) => own,
+            (Some(_), Some(own)) if !self.out.follows(rules::ADOPT_HIGHEST) => {
+                self.out.decide(DecisionKind::ProposesOwn { value: own.value, ignores: true });
+                own
+            }
             (Some(bound), own) => {
                 let key = |value: Value| value.call.key();
                 if own.is_some_and(|own| key(own) != key(bound.value)) {
                     let proposer = bound.ballot.owner(self.paxos.nodes).unwrap_or(self.state.me);
                     self.report_containment("adopted value", proposer);
                 }
+                let (value, own) = (bound.value.value, own.map(|own| own.value));
+                self.out.decide(DecisionKind::Adopts {
+                    value,
+                    own: own.filter(|own| *own != value),
+                    acceptor,
+                });
                 bound.value
             }
-            (None, Some(own)) => own,
+            (None, Some(own)) => {
+                self.out.decide(DecisionKind::ProposesOwn { value: own.value, ignores: false });
+                own
+            }
             (None, None) => return self.answer_empty_reads(),
         };
         self.propose(Proposal { ballot, value });
@@ -277,6 +302,9 @@ impl Step<'_> {
         if self.state.round.as_ref().is_none_or(|round| round.ballot >= ballot) {
             return;
         }
+        if let Some(rival) = ballot.owner(self.paxos.nodes) {
+            self.out.decide(DecisionKind::Preempted(Address::Node(rival)));
+        }
         self.end_round();
         if !self.paxos.spec.back_off {
             return self.begin_round();
@@ -302,7 +330,14 @@ impl Step<'_> {
     /// Retries with a higher ballot after a round reaches no quorum in time, because messages were
     /// lost or acceptors are down. The same ballot could be retried, but a higher one is simpler.
     fn on_round_timeout(&mut self) {
-        self.state.round = None;
+        if let Some(round) = self.state.round.take() {
+            let (awaited, heard) = match &round.phase {
+                Phase::Prepare { promises, .. } => (Awaited::Promises, promises),
+                Phase::Accept { accepted, .. } => (Awaited::Acceptances, accepted),
+            };
+            let silent = (1..=self.paxos.nodes).filter(|node| !heard.contains(*node));
+            self.out.decide(DecisionKind::TimesOut(awaited, Peers::of(silent)));
+        }
         self.count_failure();
         self.begin_round();
     }
@@ -330,6 +365,9 @@ impl Step<'_> {
         }
         accepted.insert(from);
         if accepted.count() >= quorum || !by_quorum && from != self.state.me {
+            if accepted.count() < quorum {
+                self.out.decide(DecisionKind::LearnsWithoutQuorum(Address::Node(from)));
+            }
             self.learn(proposal);
             self.send_to_others(Message::Learn(proposal));
         }

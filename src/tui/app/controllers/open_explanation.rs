@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::{CauseAnalysis, Chain, contained, episodes, explain_pending_request};
+use crate::causes::{Brief, CauseAnalysis, Chain, contained, episodes, explain_pending_request};
 use crate::lab::Seek;
+use crate::lab::assessment::Assessment;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
+use crate::tui::lab::explained::{Cursor, Explained};
 use crate::tui::lab::remedy_search::RemedySearch;
 use crate::tui::overlays::explanation;
 use crate::tui::views::view_inputs::Pane;
@@ -16,7 +18,12 @@ use crate::tui::views::view_inputs::Pane;
 /// explains it.
 pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
-    lab.play_out_injection();
+    // The overview has asked why a leader is stale, and that may soon be over.
+    let is_prompted =
+        Assessment::with_scene(lab.session(), &lab.scene).stale_leader_finding().is_some();
+    if !is_prompted {
+        lab.play_out_injection();
+    }
     if lab.jump.is_some() {
         // `refresh` opens the explanation when the run has got there.
         (lab.chains, lab.inquiry, lab.helps) = (Vec::new(), None, None);
@@ -26,11 +33,13 @@ pub(crate) fn open(state: &mut State) {
     // Discard cached explanations of why a request is still pending, because that request may have
     // completed by now.
     lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
-    lab.selected_chain_event = None;
+    lab.why = Cursor::default();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
     lab.running &= lab.guide.is_some();
     let finding = lab.finding_in_question();
-    if let Some(chain) = explain_pending_request(lab, finding.as_ref()) {
+    if !is_prompted && let Some((chain, brief)) = explain_pending_request(lab, finding.as_ref()) {
+        lab.explained.retain(|it| lab.chains.iter().any(|chain| chain.finding == it.finding));
+        lab.explained.push(Explained::new(lab.session(), chain.finding.clone(), brief));
         (lab.inquiry, lab.helps) = (None, None);
         lab.chains.insert(0, chain);
         state.over = Some(Overlay::Why);
@@ -57,7 +66,7 @@ pub(crate) fn open(state: &mut State) {
         episode.finding.same(&finding) || episode.also.iter().any(|also| also.same(&finding))
     });
     let asked = finding.clone();
-    let (finding, also) = match found {
+    let (finding, also) = match found.filter(|_| !is_prompted) {
         Some(episode) => (episode.finding, episode.also),
         None => (finding, Vec::new()),
     };
@@ -108,7 +117,7 @@ pub(crate) fn refresh(state: &mut State) {
 
 /// Explains why the oldest pending request is still waiting. Returns `None` if there is a failure
 /// to explain instead, if the wait is ordinary, or if it is within the SLO and no fault causes it.
-fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
+fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<(Chain, Brief)> {
     let (waited, slo) = explain_pending_request::longest_wait(lab.session())?;
     let is_asked = match finding {
         None => explain_pending_request::is_unusual(waited, slo),
@@ -117,25 +126,27 @@ fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain
             finding.grade == Severity::Deviation && waited > slo && !is_selected
         }
     };
-    let chain = is_asked.then(|| explain_pending_request::waiting(lab.session()))??;
-    (waited > slo || !chain.faults.is_empty()).then_some(chain)
+    let (chain, brief) = is_asked.then(|| explain_pending_request::explain(lab.session()))??;
+    (waited > slo || !chain.faults.is_empty()).then_some((chain, brief))
 }
 
-/// Moves the selection through the events listed in the explanation panel, or seeks the run to the
-/// selected event. Returns whether the action was handled.
+/// Selects a sentence, goes to its moment, or shows or scrolls the counts and times. Returns whether
+/// the action was handled.
 pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
-    let Some(lab) = state.shown_lab().filter(|lab| lab.guide.is_none()) else { return false };
-    let times = explanation::step_times(lab);
-    let Some(last) = times.len().checked_sub(1) else { return false };
-    match (action, lab.selected_chain_event) {
-        (Action::Move(Arrow::Down), step) => {
-            lab.selected_chain_event = Some(step.map_or(0, |it| last.min(it + 1)));
-        }
-        (Action::Move(Arrow::Up), step) => {
-            lab.selected_chain_event = Some(step.map_or(last, |it| it.saturating_sub(1)));
-        }
-        (Action::Open, Some(step)) => {
-            let (at, here) = (times[step.min(last)], lab.session().position().moves);
+    let hidden = explanation::hidden_rows(&state.context());
+    let Some(lab) = state.shown_lab() else { return false };
+    let Some(explained) = lab.explanation() else { return false };
+    let (selected, lines) = (explained.selected(lab.why), &explained.brief.lines);
+    let (at, last) = (lines[selected].at, lines.len() - 1);
+    match (action, lab.why.details) {
+        (Action::Details, None) => lab.why.details = Some(0),
+        (Action::Details | Action::Back, Some(_)) => lab.why.details = None,
+        (Action::Move(Arrow::Down), Some(row)) => lab.why.details = Some(hidden.min(row + 1)),
+        (Action::Move(Arrow::Up), Some(row)) => lab.why.details = Some(row.saturating_sub(1)),
+        (Action::Move(Arrow::Down), None) => lab.why.sentence = Some(last.min(selected + 1)),
+        (Action::Move(Arrow::Up), None) => lab.why.sentence = Some(selected.saturating_sub(1)),
+        (Action::Open, None) if lab.guide.is_none() => {
+            let here = lab.session().position().moves;
             lab.seek(Seek::Time(at));
             (lab.running, lab.jump_origin) = (false, Some((lab.session().position().moves, here)));
             lab.refresh();

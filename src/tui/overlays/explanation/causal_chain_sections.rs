@@ -154,6 +154,12 @@ fn failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     (format!("{}{state}{size}", text.name), events.collect())
 }
 
+/// Says that nothing has failed, if that is so.
+pub(super) fn no_failure_line(lab: &Lab) -> Option<String> {
+    let run = Assessment::with_scene(lab.session(), &lab.scene);
+    run.failure().is_none().then(|| no_failure(&run, lab.chains.first()).0)
+}
+
 /// Says that attempts timed out although no request has failed.
 fn attempts(run: &Assessment<'_>) -> Option<String> {
     let timeouts = run.current.requests.attempt_timeouts;

@@ -1,216 +1,195 @@
-//! The explanation panel, opened with the `w` (why) key. It traces a problem from fault to error to
-//! failure, and lists possible fixes.
+//! The explanation screen, which `w` opens: a few sentences from fault to failure, and the evidence
+//! for the selected one.
 
 mod causal_chain_sections;
+mod details;
+mod evidence;
 
-use causal_chain_sections::{Section, sections};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::causes::{CauseAnalysis, Chain, Progress, explain_pending_request};
-use crate::sim::Instant;
+use crate::causes::{CauseAnalysis, Line, Progress, Stage};
+use crate::lab::text::narration::as_sentence;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
+use crate::tui::lab::explained::Explained;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::screen_context::Context;
-use crate::tui::widgets::drawing::{draw_centred_box, put};
-use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::drawing::clear_area;
+use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum width of the panel, in columns.
-const WIDTH_MAX: u16 = 100;
-/// Width of the panel's left column, which holds section labels and event times.
+/// The widest that the screen's content gets, in columns.
+const WIDTH_MAX: u16 = 140;
+/// Width of the left column, which holds the stages and the times.
 const GUTTER: usize = 10;
 
-/// Returns the panel's title, which shows the progress of the analysis.
-fn progress_title(lab: &Lab) -> String {
-    match lab.inquiry.as_ref().map(CauseAnalysis::progress) {
-        Some(progress) if progress.of > 0 => {
-            format!(" Why? Confirming the cause: rerun {} of {} ", progress.done, progress.of)
-        }
-        Some(_) => " Why? Searching the trace ".to_owned(),
-        None => match lab.helps.as_ref().filter(|search| !search.is_done()) {
-            Some(search) if !search.is_known() => {
-                let Progress { done, of } = search.progress();
-                format!(" Why? Testing fixes: rerun {done} of {of} ")
-            }
-            Some(search) => match search.futures() {
-                Some(Progress { done, of }) => {
-                    format!(" Why? Varying the timing: rerun {done} of {of} ")
-                }
-                None => " Why? ".to_owned(),
-            },
-            None => " Why? Esc closes ".to_owned(),
-        },
-    }
-}
-
-/// A paragraph of the explanation panel. When space is short, paragraphs with the largest
-/// `drop_order` are dropped first.
-struct Paragraph {
-    drop_order: u8,
-    /// The label or time in the left column; `None` if the text takes the full width.
-    gutter: Option<String>,
-    style: StyleRole,
-    text: String,
-    /// Whether the paragraph describes an event at a known time, so that the user can select it and
-    /// jump there.
-    is_selectable: bool,
-}
-
-impl Paragraph {
-    fn new(drop_order: u8, style: StyleRole, text: impl Into<String>) -> Paragraph {
-        Paragraph { drop_order, gutter: None, style, text: text.into(), is_selectable: false }
-    }
-
-    fn rows(&self, context: &Context<'_>, width: usize) -> Vec<String> {
-        let text = context.theme.tell(&self.text);
-        let Some(gutter) = &self.gutter else { return wrapped(&text, width) };
-        let indent = GUTTER.max(gutter.len() + 1);
-        let gutters = std::iter::once(gutter.as_str()).chain(std::iter::repeat(""));
-        let rows = gutters.zip(wrapped(&text, width.saturating_sub(indent)));
-        rows.map(|(gutter, row)| format!("{gutter:<indent$}{row}")).collect()
-    }
-}
-
-/// Converts one section of the explanation panel (fault, error or failure) to paragraphs. If space
-/// is short, the earlier events are dropped first, then the last event, then the heading.
-fn paragraphs(Section { label, style, name, events }: Section) -> Vec<Paragraph> {
-    let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(0, style, name) };
-    let count = events.len();
-    let events = (1..).zip(events).map(|(number, (at, text))| Paragraph {
-        gutter: Some(at.map_or_else(String::new, |at| format!("  {at}"))),
-        is_selectable: at.is_some(),
-        ..Paragraph::new(if number == count { 1 } else { 2 }, StyleRole::Text, text)
-    });
-    std::iter::once(heading).chain(events).collect()
-}
-
-/// Returns the time of each selectable event in the explanation panel, from top to bottom.
-pub(crate) fn step_times(lab: &Lab) -> Vec<Instant> {
-    let events = sections(lab, lab.chains.first()).into_iter().flat_map(|section| section.events);
-    events.filter_map(|(at, _)| at).collect()
-}
-
-/// Builds the closing paragraphs of an explanation. They say what a request label such as `c2#4`
-/// means, how the cause was confirmed, and which mechanisms contained the error.
-fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
-    let mut lines = Vec::new();
-    let evidence = lab.session().evidence(&chain.finding);
-    let request = evidence.requests().pop_first();
-    if let Some((client, serial)) = request.filter(|_| !explain_pending_request::is_of_one(chain)) {
-        let text = format!("({client}#{serial} is a request from client {client}.)");
-        lines.push(Paragraph {
-            gutter: Some(String::new()),
-            ..Paragraph::new(4, StyleRole::Muted, text)
-        });
-    }
-    lines.push(Paragraph::new(5, StyleRole::Text, ""));
-    if lab.inquiry.is_none() || !chain.faults.is_empty() {
-        let reruns = lab.reruns.iter().find(|(finding, _)| *finding == chain.finding);
-        let text = chain.confirmation_sentence(lab.session(), reruns.map(|(_, it)| it));
-        lines.push(Paragraph::new(3, StyleRole::Title, text));
-    }
-    let gap = chain.gap_sentence(lab.session()).filter(|_| lab.inquiry.is_none());
-    lines.extend(gap.map(|text| Paragraph::new(3, StyleRole::Muted, text)));
-    lines.extend(
-        chain.containment_sentence().map(|text| Paragraph::new(6, StyleRole::Contained, text)),
-    );
-    lines
-}
-
-/// Lists the fixes found so far.
-fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
-    if lab.inquiry.is_some() {
-        return Vec::new();
-    }
-    if explain_pending_request::is_of_one(chain) {
-        let text = "Fixes can be tested once the pending request has finished.";
-        return vec![Paragraph::new(4, StyleRole::Muted, text)];
-    }
-    let Some(search) = lab.helps.as_ref().filter(|search| search.finding.same(&chain.finding))
-    else {
-        return Vec::new();
+/// Says which reruns are in progress.
+fn progress(lab: &Lab) -> Option<String> {
+    let search = lab.helps.as_ref().filter(|search| !search.is_known());
+    let (task, Progress { done, of }) = match lab.inquiry.as_ref().map(CauseAnalysis::progress) {
+        Some(progress) => ("Confirming the cause", progress),
+        None => ("Testing fixes", search?.progress()),
     };
-    if !search.is_known() {
-        let text = "Looking for a fix: each rerun changes one setting.";
-        return vec![Paragraph::new(4, StyleRole::Muted, text)];
-    }
-    let mut lines = Vec::new();
-    if search.said.is_empty() {
-        lines.push(Paragraph::new(4, StyleRole::Muted, NO_FIX));
-    }
-    let ranks = std::iter::once(4).chain(std::iter::repeat(8));
-    lines.extend(
-        ranks.zip(&search.said).map(|(rank, text)| Paragraph::new(rank, StyleRole::Leader, text)),
-    );
-    if let Some(best) = search.best.as_ref().filter(|_| lab.guide.is_none()) {
-        let key = context.keymap.key(Action::Remedy);
-        lines.push(Paragraph::new(
-            4,
-            StyleRole::Title,
-            format!("Press {key} to rerun with {best}."),
-        ));
-    }
-    // Add a paragraph on the failure's probability over time only if it rose sharply at some
-    // moment, because the paragraph offers a key that jumps there.
-    if let Some((text, Some(_))) = &search.odds {
-        let key = context.keymap.key(Action::NextMilestone);
-        lines.push(Paragraph::new(6, StyleRole::Text, format!("{text} Press {key} to go there.")));
-    }
-    lines
+    Some(format!("{task}: rerun {done} of {of}"))
 }
 
-/// Draws the panel with the explanation that the user requested most recently.
+/// Returns the area of the content, and that between the question and the keys.
+fn areas(screen: Rect) -> (Rect, Rect) {
+    let width = screen.width.saturating_sub(2).min(WIDTH_MAX);
+    let page = Rect { x: screen.x + (screen.width - width) / 2, width, ..screen };
+    (page, Rect { y: page.y + 2, height: page.height.saturating_sub(3), ..page })
+}
+
+/// Returns how many rows of the counts and times do not fit.
+pub(crate) fn hidden_rows(context: &Context<'_>) -> usize {
+    let (_, body) = areas(Rect::new(0, 0, context.size.0, context.size.1));
+    let rows = context.lab.map_or(0, |lab| details::rows(context, lab, body.width.into()).len());
+    rows.saturating_sub(body.height.saturating_sub(1).into())
+}
+
+fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canvas<'_>) {
+    let (rows, room) =
+        (details::rows(context, lab, body.width.into()), body.height.saturating_sub(1));
+    let hidden = rows.len().saturating_sub(room.into());
+    let first = lab.why.details.unwrap_or(0).min(hidden);
+    for ((style, text), y) in rows.iter().skip(first).zip(body.y..body.y + room) {
+        canvas.put(body.x, y, text, *style);
+    }
+    canvas.put(body.x, body.y + room, &scroll_hint(first, hidden - first), StyleRole::Muted);
+}
+
+/// Draws the sentences, and returns the row after them. `►` marks the deciding one.
+fn draw_sentences(lab: &Lab, explained: &Explained, body: Rect, canvas: &mut Canvas<'_>) -> u16 {
+    let mut lines = explained.brief.lines.clone();
+    if let Some(last) = lines.last().filter(|last| last.stage != Stage::Failure).cloned() {
+        let text = causal_chain_sections::no_failure_line(lab);
+        let text = text.map(|it| as_sentence(&it, &crate::lab::Names::default()));
+        lines.extend(text.map(|text| Line {
+            stage: Stage::Failure,
+            text,
+            is_deciding: false,
+            ..last
+        }));
+    }
+    let (mut y, x, selected) = (body.y, body.x + GUTTER as u16, explained.selected(lab.why));
+    for (index, line) in lines.iter().enumerate() {
+        let (label, ink) = match line.stage {
+            Stage::Fault => ("FAULT", StyleRole::Active),
+            Stage::Error => ("ERROR", StyleRole::Error),
+            Stage::Failure => ("FAILURE", StyleRole::Failure),
+        };
+        if index == 0 || lines[index - 1].stage != line.stage {
+            canvas.put(body.x, y, label, ink);
+        }
+        if line.is_deciding {
+            canvas.put(x - 2, y, "►", ink);
+        }
+        let style = match line.is_deciding {
+            _ if index == selected => StyleRole::Selection,
+            true => StyleRole::Title,
+            false => StyleRole::Text,
+        };
+        for row in
+            wrapped(&canvas.theme.tell(&line.text), usize::from(body.width).saturating_sub(GUTTER))
+        {
+            canvas.put(x, y, &row, style);
+            y += 1;
+        }
+    }
+    y
+}
+
+/// Says whether reruns confirmed the cause, and offers the best fix.
+fn conclusion(context: &Context<'_>, lab: &Lab, explained: &Explained) -> Vec<(StyleRole, String)> {
+    let confirmed =
+        lab.inquiry.is_none().then(|| (StyleRole::Text, explained.brief.confirmation.clone()));
+    let search = lab.helps.as_ref().filter(|it| it.finding.same(&explained.finding));
+    let fix = match (progress(lab), search.map(|it| &it.best)) {
+        (Some(progress), _) => Some((StyleRole::Muted, progress)),
+        (_, Some(Some(best))) if lab.guide.is_some() => {
+            Some((StyleRole::Leader, format!("A fix: {best}.")))
+        }
+        (_, Some(Some(best))) => Some((
+            StyleRole::Leader,
+            format!("Press {} to rerun with {best}.", context.keymap.key(Action::Remedy)),
+        )),
+        (_, Some(None)) => Some((StyleRole::Muted, NO_FIX.to_owned())),
+        (_, None) => None,
+    };
+    confirmed.into_iter().chain(fix).collect()
+}
+
+fn draw_keys(context: &Context<'_>, lab: &Lab, page: Rect, canvas: &mut Canvas<'_>) {
+    let key = |action| context.keymap.key(action);
+    let arrows = key(Action::Move(Arrow::Up)) + &key(Action::Move(Arrow::Down));
+    let mut keys = match (lab.explanation(), lab.why.details) {
+        (None, _) => Vec::new(),
+        (_, Some(_)) => vec![(arrows, "scroll")],
+        (_, None) => {
+            let open = lab.guide.is_none().then(|| (key(Action::Open), "go to that moment"));
+            [Some((arrows, "select")), open, Some((key(Action::Details), "counts and times"))]
+                .into_iter()
+                .flatten()
+                .collect()
+        }
+    };
+    keys.push((key(Action::Back), "back"));
+    let pieces = keys.into_iter().flat_map(|(key, label)| {
+        [(StyleRole::Title, key), (StyleRole::Muted, format!(" {label}  "))]
+    });
+    canvas.line(
+        Rect { y: page.bottom().saturating_sub(1), height: 1, ..page },
+        &pieces.collect::<Vec<_>>(),
+    );
+}
+
+/// Draws the explanation that the user requested most recently.
 pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
     let Some(lab) = context.lab else { return };
-    let chain = lab.chains.first();
-    let mut all: Vec<Paragraph> = if chain.is_none() && lab.inquiry.is_some() {
-        vec![Paragraph::new(0, StyleRole::Muted, "Searching the trace for the cause.")]
-    } else {
-        sections(lab, chain).into_iter().flat_map(paragraphs).collect()
-    };
+    clear_area(context.theme, area, buf);
+    let ((page, body), explained) = (areas(area), lab.explanation());
+    let mut canvas = Canvas { buf, theme: context.theme, area: page };
+    let question = explained.map_or("What has the fault done?", |it| &it.brief.question);
+    let end = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
     let compared = lab.guide.as_ref().and_then(|lesson| lesson.beside()).map(|(_, names)| names);
-    if let Some([first, _, ..]) = compared.as_deref() {
-        all.insert(0, Paragraph::new(0, StyleRole::Title, format!("In the first run, {first}:")));
-    }
-    let mut steps = all.iter_mut().filter(|it| it.is_selectable);
-    if let Some(selected) = lab.selected_chain_event.and_then(|index| steps.nth(index)) {
-        selected.gutter = selected.gutter.take().map(|gutter| gutter.replacen(' ', ">", 1));
-        (selected.drop_order, selected.style) = (0, StyleRole::Title);
-    }
-    if let Some(chain) = chain {
-        all.extend(conclusion(lab, chain).into_iter().chain(fixes(context, lab, chain)));
-    }
-    let has_steps = lab.guide.is_none() && all.iter().any(|it| it.is_selectable);
-    let [up, down, open] = [Action::Move(Arrow::Up), Action::Move(Arrow::Down), Action::Open]
-        .map(|action| context.keymap.key(action));
-    let hint = format!("{up} {down} select a step, and {open} goes to its moment.");
-    all.extend(has_steps.then(|| Paragraph::new(4, StyleRole::Muted, hint)));
-    let width = WIDTH_MAX.min(area.width);
-    let wrap =
-        |paragraph: &Paragraph| paragraph.rows(context, usize::from(width.saturating_sub(2)));
-    let mut shown: Vec<(&Paragraph, Vec<String>)> = all.iter().map(|it| (it, wrap(it))).collect();
-    let height = |shown: &[(&Paragraph, Vec<String>)]| {
-        shown.iter().map(|(_, rows)| rows.len()).sum::<usize>() + 2
+    let subject = match compared.as_deref() {
+        Some([first, _, ..]) => format!("In the first run, {first}"),
+        _ => lab.session().scenario().protocol.entry().display_name().to_string(),
     };
-    while height(&shown) > usize::from(area.height)
-        && let Some(least) = (0..shown.len()).max_by_key(|k| shown[*k].0.drop_order)
-    {
-        shown.remove(least);
+    let x = page.right().saturating_sub(subject.chars().count() as u16);
+    if x >= end && lab.session().custom_protocol().is_none() {
+        canvas.put(x, page.y, &subject, StyleRole::Muted);
     }
-    let inner = draw_centred_box(
-        context.theme,
-        area,
-        width,
-        height(&shown) as u16,
-        &progress_title(lab),
-        buf,
+    draw_keys(context, lab, page, &mut canvas);
+    canvas.area = body;
+    let Some(explained) = explained.filter(|_| lab.why.details.is_none()) else {
+        if lab.jump.is_some() {
+            canvas.put(body.x, body.y, "Playing on, to see what it does.", StyleRole::Muted);
+            return;
+        }
+        return draw_details(context, lab, body, &mut canvas);
+    };
+    let top = draw_sentences(lab, explained, body, &mut canvas) + 1;
+    let closing = conclusion(context, lab, explained).into_iter();
+    let wrap = |(style, text): (_, String)| {
+        wrapped(&context.theme.tell(text), body.width.into())
+            .into_iter()
+            .map(move |row| (style, row))
+    };
+    let closing: Vec<_> = closing.flat_map(wrap).collect();
+    let gap = u16::from(body.height > 24);
+    let bottom = body.bottom().saturating_sub(closing.len().max(2) as u16 + gap).max(top);
+    for ((style, row), y) in closing.iter().zip(bottom..) {
+        canvas.put(body.x, y, row, *style);
+    }
+    let (selected, room) = (
+        explained.selected(lab.why),
+        Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body },
     );
-    let rows = shown.iter().flat_map(|(it, rows)| rows.iter().map(|text| (it.style, text)));
-    for (row, (style, text)) in (0..).zip(rows) {
-        put(buf, inner, row, text, context.theme.ink(style));
-    }
+    let sentence = (&explained.brief.lines[selected], explained.diagrams[selected].as_ref());
+    evidence::draw(context, lab, sentence, room.intersection(body), buf);
 }
 
 #[cfg(test)]
@@ -249,6 +228,47 @@ mod tests {
         let lab = state.lab.as_mut().expect("a run is open");
         assert!(lab.session.active_findings().iter().any(|finding| !finding.violates_guarantee()));
         assert!(lab.finding_in_question().is_some_and(|finding| finding.violates_guarantee()));
+    }
+
+    fn screen(state: &mut State) -> Vec<String> {
+        while state.is_busy() {
+            app::tick(state, 0, &mut || true);
+        }
+        let area = Rect::new(0, 0, 80, 24);
+        let mut buf = Buffer::empty(area);
+        draw::draw(state, area, &mut buf);
+        buf.content
+            .chunks(80)
+            .map(|row| row.iter().map(ratatui::buffer::Cell::symbol).collect())
+            .collect()
+    }
+
+    #[test]
+    fn the_question_that_the_overview_asks_is_the_one_that_is_answered() {
+        let mut state = opened(builtin::DEFAULT, 1);
+        let leader = state.lab.as_ref().and_then(|lab| lab.leader()).expect("it has one");
+        state
+            .lab
+            .as_mut()
+            .expect("a run is open")
+            .inject(variant('8', 'c').expect("it is one of them"));
+        advance_secs(&mut state, 1);
+        let question = format!("Why does {leader} still act as leader?");
+        assert!(screen(&mut state).concat().contains(&question));
+        app::update(&mut state, Action::Why);
+        let first = screen(&mut state);
+        assert!(first[0].contains(&question), "{first:#?}");
+        assert!(first.concat().contains(&format!("{leader} does not know that")), "{first:#?}");
+        // The pointer follows the selection through the diagram, and times are a key away.
+        let pointer =
+            |rows: &[String]| rows.iter().position(|row| row.trim_start().starts_with("──►"));
+        app::update(&mut state, Action::Move(Arrow::Down));
+        let second = screen(&mut state);
+        assert!(pointer(&first).is_some() && pointer(&first) < pointer(&second), "{second:#?}");
+        app::update(&mut state, Action::Details);
+        assert!(
+            !second.concat().contains("1.000s") && screen(&mut state).concat().contains("1.000s")
+        );
     }
 
     #[test]

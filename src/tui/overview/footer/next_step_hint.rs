@@ -4,6 +4,8 @@ use crate::faults;
 use crate::faults::Target;
 use crate::lab::FaultStatus;
 use crate::lab::assessment::State;
+use crate::lab::text::statements::stale_leader_question;
+use crate::oracles::Subject;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
@@ -57,9 +59,8 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     if run.state == State::NoLeader && summary.gap.is_some() && !failed {
         return next(Action::Next, "Step to the next event.".to_owned());
     }
-    if let State::StaleLeader { old, .. } | State::SplitBrain(_, old) = run.state {
-        let asks = format!("Why does {old} still act as leader?");
-        return next(Action::Why, asks);
+    if let Some(Subject::Node(old)) = run.stale_leader_finding().map(|it| it.subject) {
+        return next(Action::Why, stale_leader_question(summary.moment.session, old));
     }
     let is_broken = run.violation().is_some();
     if (failed || is_broken) && !is_explained {

@@ -44,7 +44,7 @@ struct Painter<'a> {
 }
 
 /// Draws a run's lanes on the time axis of `timed`, which runs that are compared have in common.
-pub(super) fn draw(
+pub(crate) fn draw(
     summary: &RunSummary<'_>,
     timed: &Session,
     options: &ViewOptions<'_>,

@@ -16,7 +16,7 @@ pub(super) const HEIGHT: u16 = SERIES.len() as u16 + 1;
 const ROWS_MAX: u16 = 4;
 const BIN: Span = Span::secs(1);
 /// The width of a chart's name and its latest value.
-const LABEL: u16 = 13;
+pub(crate) const LABEL: u16 = 13;
 
 /// Counts each series in each whole second of the period, leaving out the unfinished one.
 fn count(run: &RunView<'_>, start: Instant) -> Vec<[usize; 3]> {
@@ -39,11 +39,11 @@ fn count(run: &RunView<'_>, start: Instant) -> Vec<[usize; 3]> {
 }
 
 /// Returns the highest count, so that the panels of a figure can share their scale.
-pub(super) fn peak(run: &RunView<'_>, start: Instant) -> usize {
+pub(crate) fn peak(run: &RunView<'_>, start: Instant) -> usize {
     count(run, start).into_iter().flatten().max().unwrap_or(0)
 }
 
-pub(super) fn draw(
+pub(crate) fn draw(
     run: &RunView<'_>,
     ((start, end), peak): ((Instant, Instant), usize),
     options: &ViewOptions<'_>,

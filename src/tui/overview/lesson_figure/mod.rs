@@ -2,7 +2,7 @@
 //!
 //! The overview shows everything about a run. A figure shows only what the step's text is about.
 
-mod load_chart;
+pub(crate) mod load_chart;
 mod measured_values;
 mod monitor_vs_clients;
 mod queue_length_bars;

@@ -1,0 +1,103 @@
+//! The counts and end times of an explanation. They come from the whole run, and not from the
+//! conditions that were selected. A step has none unless `checks` can work it out again.
+
+use std::collections::BTreeMap;
+
+use super::ConditionDetector;
+use super::condition_kind::ConditionKind;
+use super::condition_log::{Condition, Fact};
+use super::step::Step;
+use crate::sim::{Address, DecisionKind, DropReason, EventKind, Instant, Record};
+
+/// The errors of oracles that are over when they are cleared. Others are merely no longer watched.
+const CLEARED_WHEN_OVER: [&str; 5] =
+    ["no leader", "two leaders", "stale leader", "false suspicion", "locked out"];
+
+/// Records that are counted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Counted {
+    DroppedBy(crate::sim::FaultId),
+    /// Messages to a node that is down.
+    MissedBy(Address),
+    Decisions(Address, DecisionKind),
+    FailedWritesRead,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    /// The sentence stops being true.
+    Until(Instant),
+    /// The number of such records in the run, and the time of the last.
+    Total(Counted, u64, Instant),
+}
+
+impl Ending {
+    pub const fn at(self) -> Instant {
+        let (Ending::Until(at) | Ending::Total(.., at)) = self;
+        at
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Totals(BTreeMap<Counted, (u64, Instant)>);
+
+impl Totals {
+    pub fn observe(&mut self, record: &Record) {
+        let counted = match (&record.what, record.who, record.decision()) {
+            (EventKind::Withheld { why: DropReason::Fault(it), .. }, ..) => Counted::DroppedBy(*it),
+            (EventKind::Withheld { why: DropReason::Down, .. }, Some(to), _) => {
+                Counted::MissedBy(to)
+            }
+            (.., Some((who, decision))) => Counted::Decisions(who, decision.kind),
+            _ => return,
+        };
+        let total = self.0.entry(counted).or_default();
+        *total = (total.0 + 1, record.at);
+    }
+}
+
+impl ConditionDetector {
+    /// Returns when a state ended, going on through its successors that differ only in details.
+    fn end_of(&self, first: &Condition) -> Option<Instant> {
+        let key = |it: &Fact| (it.kind.id(), it.node, it.peer, it.label);
+        let same = self.log.conditions.iter().filter(|it| key(&it.fact) == key(&first.fact));
+        let mut end = first.state()?.to?;
+        for state in same.filter_map(Condition::state).filter(|it| it.from > first.first()) {
+            if state.from.at > end.at {
+                break;
+            }
+            end = state.to?.max(end);
+        }
+        Some(end.at)
+    }
+
+    pub fn ending(&self, step: &Step<'_>) -> Option<Ending> {
+        use ConditionKind as K;
+        let (main, until) = (step.main(), || self.end_of(step.main()).map(Ending::Until));
+        let total =
+            |it| self.totals.0.get(&it).map(|(count, last)| Ending::Total(it, *count, *last));
+        match main.fact.kind {
+            K::Reported(property, _) if CLEARED_WHEN_OVER.contains(&property) => until(),
+            K::QuorumLost { total, needed, .. }
+                if needed < total && !self.cluster.configurations.can_change() =>
+            {
+                until()
+            }
+
+            K::QueueFull if step.nodes().len() == 1 && step.conditions.len() == 1 => until(),
+            K::Dropped(DropReason::Fault(fault)) => total(Counted::DroppedBy(fault)),
+            K::Dropped(DropReason::Down) if step.peers().len() == 1 => {
+                total(Counted::MissedBy(main.fact.peer?))
+            }
+            K::Decided { kind, is_own: false, .. } => {
+                total(Counted::Decisions(main.fact.node?, kind))
+            }
+            K::FailedWriteRead => Some(Ending::Total(
+                Counted::FailedWritesRead,
+                step.count(),
+                main.events().last()?.record.at,
+            )),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! The short explanation with which a report starts. It is the one that `w` shows.
+
+use super::group_violations::ViolationGroup;
+use super::incident_section::ReportContext;
+use super::{Note, Report};
+use crate::causes::{Brief, Line, Stage};
+use crate::cli::output::text_layout::{join_with_and, wrap_hanging};
+use crate::lab::Names;
+use crate::lab::text::narration::as_sentence;
+use crate::lab::text::statements;
+use crate::oracles::client_harm::Harm;
+
+/// The width of the labels, such as `partial fix`.
+const LABEL: usize = 11;
+/// The notes that say why a run did not test what its author meant it to.
+const WARNINGS: [&str; 3] = ["no effect", "not activated", "script"];
+
+#[derive(Debug)]
+pub(super) struct ShortForm {
+    question: String,
+    lines: Vec<Line>,
+    notes: Vec<Note>,
+}
+
+impl ReportContext<'_> {
+    /// Explains the worst incident, and names the others. `pending` explains an overdue request.
+    pub(super) fn short_form(
+        &self,
+        incidents: &[ViolationGroup],
+        pending: Option<&Brief>,
+    ) -> Option<ShortForm> {
+        let (worst, others) = incidents.split_first()?;
+        let chain = *worst.chains.first()?;
+        let explained = self.explained.iter().find(|it| std::ptr::eq(&raw const it.chain, chain));
+        let brief = explained.map(|it| &it.brief).or(pending)?;
+        let (mut question, mut lines) = (brief.question.clone(), brief.lines.clone());
+        // An incident can join several chains, and the verdict counts the requests of all.
+        if let (Some(harm), Some(last)) = (worst.worst().harm(), lines.last_mut())
+            && Harm::of(&chain.finding).is_some_and(Harm::is_per_request)
+        {
+            let said = statements::of_outage(harm, worst.worst().count);
+            (question, last.text) =
+                (said.question, as_sentence(&said.statement, &Names::default()));
+        }
+        let also = |incident: &ViolationGroup| {
+            let cause = join_with_and(&Vec::from_iter(incident.main_faults()), "and");
+            let cause = if cause.is_empty() { cause } else { format!(" ({cause})") };
+            format!("{}{cause}", incident.worst().sentence(None))
+        };
+        let mut notes = vec![Note { text: brief.confirmation.clone(), ..self.confirmation(worst) }];
+        let others: Vec<String> = others.iter().map(also).collect();
+        notes.extend((!others.is_empty()).then(|| Note::new("also", others.join(". ") + ".")));
+        Some(ShortForm { question, lines, notes })
+    }
+}
+
+impl Report {
+    /// Formats the short explanation and the best fix, if a cause was analysed.
+    pub fn short_explanation(&self) -> Option<String> {
+        let ShortForm { question, lines, notes } = self.short_form.as_ref()?;
+        let row = |label: &str, mark: char, text: &str| {
+            wrap_hanging(&format!("  {label:LABEL$}{mark} "), &self.tell(text))
+        };
+        let mut text = format!("\n{}\n", self.tell(question));
+        for (index, line) in lines.iter().enumerate() {
+            let label = match line.stage {
+                _ if index > 0 && lines[index - 1].stage == line.stage => "",
+                Stage::Fault => "FAULT",
+                Stage::Error => "ERROR",
+                Stage::Failure => "FAILURE",
+            };
+            text.push_str(&row(label, if line.is_deciding { '►' } else { ' ' }, &line.text));
+        }
+        text.push_str(&row(notes[0].label, ' ', &notes[0].text));
+        let fix = self.incident_sections.first().and_then(|section| section.fixes.first());
+        text.extend(fix.map(|fix| self.fix_line(fix, LABEL)));
+        text.extend(notes[1..].iter().map(|note| row(note.label, ' ', &note.text)));
+        Some(text)
+    }
+
+    /// Formats what follows the totals when the details are left out.
+    pub fn short_ending(&self) -> String {
+        let warnings = self.notes.iter().filter(|note| WARNINGS.contains(&note.label));
+        let warnings = warnings
+            .map(|note| wrap_hanging(&format!("{:8}  ", note.label), &self.tell(&note.text)));
+        let expectations = self.expectation_lines("requests".len());
+        format!(
+            "{}{expectations}Add --full for times, counts, more fixes and the checks that passed.\n",
+            warnings.collect::<String>()
+        )
+    }
+}

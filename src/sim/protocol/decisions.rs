@@ -1,0 +1,208 @@
+//! The decisions that protocols record where they make them, each with its reason.
+
+use crate::sim::address::Address;
+
+/// A decision of a node or client.  Its trace record can be described like any other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub struct Decision {
+    pub(crate) kind: DecisionKind,
+    /// The client and serial number of the request that it concerns, if there is only one.
+    pub(crate) request: Option<(Address, u32)>,
+}
+
+/// A set of nodes, of which only the first few are known by name. This keeps trace records small.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Peers {
+    /// Node numbers, padded with 0.
+    first: [u16; 3],
+    pub has_more: bool,
+}
+
+impl Peers {
+    pub fn of(nodes: impl IntoIterator<Item = u16>) -> Peers {
+        let mut nodes = nodes.into_iter().fuse();
+        let first = [(); 3].map(|()| nodes.next().unwrap_or(0));
+        Peers { first, has_more: nodes.next().is_some() }
+    }
+
+    pub fn named(self) -> impl Iterator<Item = Address> {
+        self.first.into_iter().filter(|node| *node > 0).map(Address::Node)
+    }
+}
+
+/// What a timeout was waiting for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Awaited {
+    /// Any message from the leader.
+    Leader,
+    Votes,
+    Promises,
+    Acceptances,
+    /// The participants' votes on a transaction.
+    TransactionVotes,
+    PreCommitAcks,
+    /// The replies that complete a read or write quorum.
+    Replies,
+    /// The execution of a request that the primary should have ordered.
+    Execution,
+    NewView,
+    /// A decision in the view that the peer leads.
+    View,
+    Proposal,
+    /// A quorum of precommits for one block, in the round of the peer's proposal.
+    Precommits,
+    /// The ack to a failure detector's probe.
+    Ack,
+    /// A suspect's proof that it is alive.
+    Refutation,
+    Heartbeat,
+    LeaseRenewal,
+}
+
+/// Why a node refuses its vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Refusal {
+    OldEpoch,
+    VotedFor(Address),
+    LogBehind,
+    LeaderAlive,
+}
+
+/// What was decided, and why. `lab::text::decisions` has the sentence for each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum DecisionKind {
+    TimesOut(Awaited, Peers),
+    IgnoresDuplicate,
+    /// A client has too few matching replies when its attempt times out.
+    TooFewReplies {
+        is_broadcast: bool,
+    },
+
+    RefusesVote(Address, Refusal),
+    /// A candidate is asked for its vote by another candidate of the same epoch.
+    SplitsVote(Address),
+    /// A leader has not heard from a majority.
+    LosesQuorum,
+    /// A leader learns of a higher epoch from this node.
+    StepsDown(Address),
+    RejectsStaleLeader(Address),
+    Discards {
+        first: u64,
+        last: u64,
+        leader: Address,
+        was_committed: bool,
+    },
+    /// An entry of an earlier term has reached a majority.
+    CountsOldEntry {
+        commits: bool,
+    },
+    /// A leader serves a read without asking the others.
+    ReadsLocally {
+        has_lease: bool,
+    },
+
+    /// A proposer learns that this node has started a higher ballot.
+    Preempted(Address),
+    /// An acceptor gets a ballot from this node that is lower than its promise.
+    LowBallot {
+        proposer: Address,
+        accepts: bool,
+    },
+    /// A proposer picks `value`. `acceptor` reported it, if the proposer still knows who did.
+    Adopts {
+        value: u64,
+        own: Option<u64>,
+        acceptor: Option<Address>,
+    },
+    /// A proposer picks its own value, although a promise may have carried another.
+    ProposesOwn {
+        value: u64,
+        ignores: bool,
+    },
+    LearnsWithoutQuorum(Address),
+    /// A new leader's promises report no entry after this one.
+    RecoversLog {
+        last: u64,
+    },
+
+    LeaseExpires,
+    SkipsCatchUp,
+    AcknowledgesEarly,
+    /// A replica takes the state of a primary that is older than its own.
+    AcceptsStalePrimary(Address),
+    SloppyAnswer {
+        is_write: bool,
+    },
+
+    /// A participant votes NO, because this key is locked.
+    KeyLocked(u64),
+    ReadWaitsForLock(u64),
+    StaysInDoubt(Address),
+    DecidesHeuristically(Address),
+    PresumesAbort(Address),
+    StartsTermination(Address),
+    Terminates {
+        commit: bool,
+    },
+
+    /// A backup gets a retried request that this primary has not proposed to it.
+    ForwardsRequest(Address),
+    /// A replica gets a vote from this node for another request than the primary proposed.
+    SeesConflictingVote(Address),
+    Locks,
+    KeepsLock(Address),
+    /// A lieutenant retreats. The `silent` generals sent nothing, and the `opposed` said retreat.
+    Retreats {
+        silent: Peers,
+        opposed: Peers,
+    },
+    SeesTwoOrders(Address),
+
+    PhiExceeded(Address),
+    DropsRumour(u64),
+    /// A node keeps no record of having deleted this key.
+    ForgetsDelete {
+        key: u64,
+        had_tombstone: bool,
+    },
+    CacheExpires,
+}
+
+impl DecisionKind {
+    pub fn timeout(awaited: Awaited, peer: Address) -> DecisionKind {
+        DecisionKind::TimesOut(awaited, Peers::of(peer.node()))
+    }
+
+    /// Returns the other node that the decision is about, or the first if there are several.
+    pub fn peer(self) -> Option<Address> {
+        use DecisionKind as D;
+        match self {
+            D::TimesOut(_, peers) => peers.named().next(),
+            D::RefusesVote(peer, _)
+            | D::SplitsVote(peer)
+            | D::StepsDown(peer)
+            | D::Preempted(peer)
+            | D::AcceptsStalePrimary(peer)
+            | D::StaysInDoubt(peer)
+            | D::ForwardsRequest(peer)
+            | D::PhiExceeded(peer) => Some(peer),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a healthy cluster makes this decision all the time.
+    pub const fn is_routine(self) -> bool {
+        use DecisionKind as D;
+        matches!(
+            self,
+            D::IgnoresDuplicate
+                | D::ReadsLocally { .. }
+                | D::AcknowledgesEarly
+                | D::ReadWaitsForLock(_)
+                | D::Locks
+                | D::DropsRumour(_)
+                | D::CacheExpires
+        )
+    }
+}

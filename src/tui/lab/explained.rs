@@ -1,0 +1,76 @@
+//! A short explanation with the diagram for each of its sentences, and the user's place in it.
+
+use crate::causes::{Brief, Exhibit};
+use crate::lab::Session;
+use crate::lab::text::values::ValueNames;
+use crate::lab::trace_queries::excerpt::Excerpt;
+use crate::lab::trace_queries::exchanges::Exchange;
+use crate::oracles::Finding;
+use crate::sim::EventId;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Diagram {
+    pub rows: Vec<Exchange>,
+    /// The row that the sentence is about.
+    pub pointed: usize,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Explained {
+    pub finding: Finding,
+    pub brief: Brief,
+    /// One for each sentence. `None` if it has other evidence, or its records are gone.
+    pub diagrams: Vec<Option<Diagram>>,
+}
+
+/// The user's place on the explanation screen.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Cursor {
+    /// `None` selects the deciding sentence.
+    pub sentence: Option<usize>,
+    /// The first visible row of the counts and times, if they are shown.
+    pub details: Option<usize>,
+}
+
+fn add(excerpt: &mut Excerpt<'_>, exhibit: Exhibit, is_alone: bool) -> Option<EventId> {
+    match exhibit {
+        Exhibit::Event(id) => excerpt.add_event(id, is_alone),
+        Exhibit::Request(request, began) => excerpt.add_request(request, began),
+        Exhibit::Lanes | Exhibit::Load => None,
+    }
+}
+
+fn diagram(rows: &[(Vec<EventId>, Exchange)], event: EventId) -> Option<Diagram> {
+    let pointed = rows.iter().position(|(records, _)| records.contains(&event))?;
+    Some(Diagram { rows: rows.iter().map(|it| it.1.clone()).collect(), pointed })
+}
+
+impl Explained {
+    /// A violation has one diagram, into which every sentence points. In an outage, each sentence
+    /// has an example of its own.
+    pub fn new(session: &Session, finding: Finding, brief: Brief) -> Explained {
+        let exhibits = brief.lines.iter().map(|line| line.exhibit);
+        let diagrams = if brief.witnesses.is_empty() {
+            let names = ValueNames::of_run(session);
+            let example = |exhibit| {
+                let mut excerpt = Excerpt::new(session);
+                let event = add(&mut excerpt, exhibit, true)?;
+                diagram(&excerpt.rows(&names), event)
+            };
+            exhibits.map(example).collect()
+        } else {
+            let mut excerpt = Excerpt::new(session);
+            brief.witnesses.iter().for_each(|id| _ = excerpt.add_event(*id, false));
+            let events: Vec<_> = exhibits.map(|it| add(&mut excerpt, it, false)).collect();
+            let rows = excerpt.rows(&brief.values);
+            events.into_iter().map(|event| diagram(&rows, event?)).collect()
+        };
+        Explained { finding, brief, diagrams }
+    }
+
+    pub fn selected(&self, cursor: Cursor) -> usize {
+        let lines = &self.brief.lines;
+        let chosen = cursor.sentence.or(lines.iter().position(|line| line.is_deciding));
+        chosen.unwrap_or(usize::MAX).min(lines.len() - 1)
+    }
+}
