@@ -53,10 +53,8 @@ impl Claim<'_> {
             K::Reported(property, _) => it.lasts_as_reported(property),
             K::QuorumLost { reachable, total, needed, unavailable } =>
                 needed <= total && it.quorum_is_lost(reachable.len(), needed, &unavailable),
-            K::ImpairedQuorum { impaired, total: _, needed } =>
-                it.quorum_needs(&impaired, needed),
-            K::Minority { role, reachable, total: _, needed } =>
-                it.is_in_minority(role, reachable, needed),
+            K::ImpairedQuorum { impaired, needed } => it.quorum_needs(&impaired, needed),
+            K::Minority { role, reachable, needed } => it.is_in_minority(role, reachable, needed),
             K::TooManyFaulty { faulty, total, tolerated } =>
                 total == it.trace.nodes().count() && it.are_too_many(&faulty, tolerated),
             K::DisjointConfigurations { own, other } => it.majorities_can_miss(&own, &other),
@@ -78,7 +76,7 @@ impl Claim<'_> {
             K::Attempts(fates) => it.attempt_has(&fates[it.size as usize]),
             K::FailedWriteRead => it.reads_failed_write(),
             K::QueueFull => it.ends().iter().all(|at| it.trace.is_overloaded(it.node, *at)),
-            K::Timeouts { impairment, is_cut, timeout, by_client: _, is_final } =>
+            K::Timeouts { impairment, is_cut, timeout,  is_final } =>
                 it.times_out(timeout, impairment, is_cut, is_final),
             K::SlowResponses { impairment, normal } => it.responds_slowly(normal, impairment),
             K::StillWaiting { caller_timeout, callee_timeout } =>

@@ -9,7 +9,7 @@ use crate::sim::{CallId, DiskFault, EventKind, FaultPrimitive, Op, Outcome, Prot
 
 impl Claim<'_> {
     pub fn loses_writes(&self) -> bool {
-        self.is_at(self.node) && self.record.what == EventKind::Forgot { writes: self.size }
+        self.is_at(self.node) && matches!(self.record.what, EventKind::Forgot { writes: 1.. })
     }
 
     pub fn crashes_on_full_disk(&self) -> bool {

@@ -147,13 +147,7 @@ impl Said<'_> {
     }
 
     fn suspects_live_node(&self) -> bool {
-        self.suspects(self.nodes[0], self.nodes[1])
-            && !self.is_down(0)
-            && if self.at == self.finding.event {
-                self.is_alive_as_said()
-            } else {
-                !self.is_down(1)
-            }
+        self.suspects(self.nodes[0], self.nodes[1]) && !self.is_down(0) && self.is_alive_as_said()
     }
 
     fn buries_live_node(&self) -> bool {

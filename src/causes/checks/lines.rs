@@ -1,11 +1,9 @@
 //! Checks the lines of one explanation: what merging adds to them, and that they cover the harm.
 
 use super::message_claims::is_attempt_of;
-
 use super::{RawRequest, Trace, Verdicts};
 use crate::causes::CauseAnalysis;
 use crate::causes::conditions::condition_kind::ConditionKind;
-
 use crate::sim::{EventKind, Instant, ProtocolEvent, Record, Span};
 
 /// Returns whether a request was open at some time in a period, or began within a second after it.
@@ -63,8 +61,9 @@ impl Verdicts {
             harmed.iter().step_by(harmed.len().div_ceil(40)).copied().collect();
         if count_timed_out(trace, &sample) * 3 > sample.len() * 2 {
             // In a service graph, the same timer delays an attempt that finds no instance.
-            let is_said =
-                ["time out", "no instance", "circuit breaker"].iter().any(|it| all.contains(it));
+            let is_said = ["time out", "overdue", "no instance", "circuit breaker"]
+                .iter()
+                .any(|it| all.contains(it));
             self.judge("timeouts are mentioned", is_said, || all.clone());
         }
         let overflows = |record: &Record| {

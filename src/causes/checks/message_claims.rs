@@ -151,20 +151,12 @@ impl Claim<'_> {
         is_cut: bool,
         is_final: bool,
     ) -> bool {
-        let is_timeout = match self.record.what {
-            EventKind::Fired { timer } => timer == "attempt timeout",
-            EventKind::Client(ClientReport::GaveUp { .. }) => true,
-            EventKind::Call(CallEvent::Failed { instance, why, .. }) => {
-                instance == Some(self.node)
-                    && matches!(why, CallFailure::Timeout | CallFailure::Deadline)
-            }
-            _ => false,
-        };
+        let is_timeout = matches!(self.record.what, EventKind::Call(CallEvent::Failed { instance, why, .. })
+            if instance == Some(self.node) && matches!(why, CallFailure::Timeout | CallFailure::Deadline));
         // The wait for a connection counts towards the timeout, and a paused caller notices late.
         let mut calls =
             self.recent(Span::secs(60)).filter(|it| sent(it, self.peer, self.node).is_some());
-        let armed = self.trace.cause(self.record).filter(|_| timeout == Span::ZERO).map(|it| it.at);
-        let since = armed.unwrap_or(Instant(self.record.at.0.saturating_sub(timeout.0)));
+        let since = Instant(self.record.at.0.saturating_sub(timeout.0));
         let newest = calls.next();
         let starts: Vec<&Record> =
             newest.into_iter().chain(calls.take_while(|it| it.at >= since)).collect();

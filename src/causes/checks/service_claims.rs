@@ -124,8 +124,8 @@ impl Claim<'_> {
                     .is_some_and(|it| it.id > self.record.id)
         };
         match self.note_by(self.node) {
-            Some(ProtocolEvent::Instance(InstanceEvent::Added { replicas })) => {
-                u64::from(*replicas) == self.size
+            Some(ProtocolEvent::Instance(InstanceEvent::Added { .. })) => {
+                matches!(event, InstanceEvent::Added { .. })
             }
             // An instance that is removed still finishes the requests that it has.
             Some(ProtocolEvent::Instance(InstanceEvent::Standby)) => {

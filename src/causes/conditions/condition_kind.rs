@@ -31,7 +31,6 @@ pub(crate) enum ConditionKind {
     /// A quorum can communicate, but only if it includes a slow or faulty node.
     ImpairedQuorum {
         impaired: Vec<(Impairment, Address)>,
-        total: usize,
         needed: usize,
     },
     /// The node leads or coordinates requests, but can reach only `reachable` voters, which is less
@@ -39,7 +38,6 @@ pub(crate) enum ConditionKind {
     Minority {
         role: Option<Role>,
         reachable: usize,
-        total: usize,
         needed: usize,
     },
     /// More nodes are faulty than the protocol tolerates.
@@ -117,14 +115,12 @@ pub(crate) enum ConditionKind {
     FailedWriteRead,
     /// The node's queue has filled up, and has not drained yet.
     QueueFull,
-    /// Requests to the node from a client or another service time out. A client's `timeout` is zero,
-    /// because its deadline can cut an attempt short. `is_final` means that the
-    /// service graph allows no retry.
+    /// Requests to the node from a client or another service time out.
+    /// `is_final` means that the service graph allows no retry.
     Timeouts {
         impairment: Option<Impairment>,
         is_cut: bool,
         timeout: Span,
-        by_client: bool,
         is_final: bool,
     },
     /// The node responds to a caller much more slowly than it did before the first fault.
@@ -248,7 +244,7 @@ const fn failure_id(why: CallFailure) -> &'static str {
     match why {
         CallFailure::BreakerOpen | CallFailure::NoInstance => "fails fast",
         CallFailure::Refused | CallFailure::ConnectionLimit => "refused connections",
-        CallFailure::PoolTimeout => "pool timeouts",
+
         CallFailure::Deadline => "deadline exceeded",
         _ => "error responses",
     }
@@ -378,12 +374,14 @@ impl ConditionKind {
             Self::Attempts(fates) => (attempts_id(fates.as_slice()), OUTAGE_RELEVANCE),
             Self::FailedWriteRead => ("failed write is read", OUTAGE_RELEVANCE),
             Self::QueueFull => ("overloaded", OUTAGE_RELEVANCE),
-            Self::Timeouts { impairment: None, is_cut: false, .. }
-            | Self::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
+            Self::Timeouts { impairment: None, is_cut: false, .. } =>
+                ("asked in vain", (Liveness, Supporting)),
             Self::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
             Self::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
             Self::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),
             Self::CallsFail { is_origin: false, .. } => ("error responses", OUTAGE_RELEVANCE),
+            Self::CallsFail { reason: CallFailure::PoolTimeout, .. } =>
+                ("pool timeouts", (Liveness, Deciding)),
             Self::CallsFail { reason, .. } => (failure_id(*reason), OUTAGE_RELEVANCE),
             Self::Queueing => ("queueing", OUTAGE_RELEVANCE),
             Self::AttractsTraffic => ("traffic black hole", (Liveness, Deciding)),
@@ -423,7 +421,7 @@ impl ConditionKind {
             | Self::StillWaiting { .. }
             | Self::WastedWork => 3,
             Self::Dropped(DropReason::Down) => 5,
-            Self::Decided { kind: DecisionKind::Preempted(_), .. } => 2,
+
             _ => 0,
         }
     }

@@ -10,8 +10,7 @@ use super::step::Step;
 use crate::sim::{Address, DecisionKind, DropReason, EventKind, Instant, Record};
 
 /// The errors of oracles that are over when they are cleared. Others are merely no longer watched.
-const CLEARED_WHEN_OVER: [&str; 5] =
-    ["no leader", "two leaders", "stale leader", "false suspicion", "locked out"];
+const CLEARED_WHEN_OVER: [&str; 4] = ["no leader", "two leaders", "stale leader", "locked out"];
 
 /// Records that are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,16 +56,13 @@ impl Totals {
 }
 
 impl ConditionDetector {
-    /// Returns when a state ended, going on through its successors that differ only in details.
+    /// Returns when a state ended for good, going on through its successors that differ in details.
     fn end_of(&self, first: &Condition) -> Option<Instant> {
         let key = |it: &Fact| (it.kind.id(), it.node, it.peer, it.label);
         let same = self.log.conditions.iter().filter(|it| key(&it.fact) == key(&first.fact));
         let mut end = first.state()?.to?;
         for state in same.filter_map(Condition::state).filter(|it| it.from > first.first()) {
-            if state.from.at > end.at {
-                break;
-            }
-            end = state.to?.max(end);
+            end = state.to.filter(|_| state.from.at <= end.at)?.max(end);
         }
         Some(end.at)
     }
@@ -83,7 +79,6 @@ impl ConditionDetector {
             {
                 until()
             }
-
             K::QueueFull if step.nodes().len() == 1 && step.conditions.len() == 1 => until(),
             K::Dropped(DropReason::Fault(fault)) => total(Counted::DroppedBy(fault)),
             K::Dropped(DropReason::Down) if step.peers().len() == 1 => {

@@ -256,16 +256,9 @@ impl Failure<'_> {
 
     /// Returns whether `outcomes` already says the same about the clients' attempts.
     fn is_told_by_outcomes(&self, Condition { fact, .. }: &Condition) -> bool {
-        let is_about_attempts = match fact.kind {
-            ConditionKind::Timeouts { by_client, .. } => {
-by_client && self.outcomes.iter().any(|it| matches!(&it.fact.kind, ConditionKind::Attempts(fates) if fates[0].0.has_reason()))
-}
-            ConditionKind::CallsFail { is_origin, .. } => {
-                !is_origin && fact.peer.is_some_and(|caller| !caller.is_node())
-            }
-            _ => false,
-        };
-        is_about_attempts && !self.outcomes.is_empty()
+        matches!(fact.kind, ConditionKind::CallsFail { is_origin: false, .. })
+            && fact.peer.is_some_and(|caller| !caller.is_node())
+            && !self.outcomes.is_empty()
     }
 
     /// Returns whether a condition is a causal ancestor of the failure, or else concerns the nodes

@@ -114,9 +114,14 @@ impl<'a> BriefWriter<'a> {
             _ => victim.filter(|_| main.state().is_some()).unwrap_or(Exhibit::Event(error.event)),
         };
         let rule = self.narrator.protocol_rule(&main.fact);
-        // These only repeat the failure, unless a rule says why they happen.
-        if matches!(main.fact.kind, K::Attempts(_) | K::BadRead { .. }) && rule.is_none() {
-            importance = Importance::Supporting;
+        // These only repeat the fault or the failure, unless a rule says why they matter.
+        match main.fact.kind {
+            K::Attempts(_) | K::BadRead { .. } if rule.is_none() => {
+                importance = Importance::Supporting
+            }
+            K::ClockJump(_) | K::ClockDrift(_) if rule.is_none() => return,
+            K::RoleImpaired { .. } if self.harmed.is_empty() => importance = Importance::Supporting,
+            _ => {}
         }
         let text = match main.finding() {
             Some(finding) => statements::of(self.session, finding, &self.values).statement,

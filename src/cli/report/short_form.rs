@@ -44,7 +44,7 @@ impl ReportContext<'_> {
         }
         let also = |incident: &ViolationGroup| {
             let cause = join_with_and(&Vec::from_iter(incident.main_faults()), "and");
-            let cause = if cause.is_empty() { cause } else { format!(" ({cause})") };
+            let cause = if incident.is_confirmed() { format!(" ({cause})") } else { String::new() };
             format!("{}{cause}", incident.worst().sentence(None))
         };
         let mut notes = vec![Note { text: brief.confirmation.clone(), ..self.confirmation(worst) }];

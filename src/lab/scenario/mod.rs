@@ -30,7 +30,7 @@ use crate::protocols::ProtocolSpec;
 use crate::protocols::common::fault_bounds;
 use crate::protocols::common::fault_bounds::Bound;
 pub(crate) use crate::protocols::common::quorum_and_timeout_summary::{
-    Characteristics, FailureDetection, QuorumRule, TimeoutReaction,
+    Characteristics, QuorumRule, TimeoutReaction,
 };
 pub(crate) use crate::protocols::mesh::ServiceGraph;
 pub(crate) use crate::protocols::{facts, message_facts};

@@ -86,7 +86,7 @@ fn refusal(why: Refusal, who: Address, epoch: &str) -> String {
 
 fn retreat(who: Address, silent: Peers, opposed: Peers) -> String {
     let opposed = opposed.named().next().map(|_| format!("\"retreat\" from {}", list(opposed)));
-    let nothing = format!("nothing from {}, which counts as retreat", list(silent));
+    let nothing = format!("nothing from {} by the deadline, which counts as retreat", list(silent));
     let silent = silent.named().next().map(|_| nothing);
     let heard: Vec<String> = opposed.into_iter().chain(silent).collect();
     match &heard[..] {
@@ -199,7 +199,7 @@ pub(crate) fn sentence(
             format!("no promise in its quorum reports an entry, so {who} leads with an empty log")
         }
         D::RecoversLog { last } => format!(
-            "no promise in its quorum reports a later entry, so {who} leads with a log that ends at entry {last}"
+            "no promise in its quorum reports anything after entry {last}, so the log of {who} ends there"
         ),
         D::LeaseExpires => {
             format!("the lease of {who} expires before it is renewed, so it steps down")
@@ -222,7 +222,7 @@ pub(crate) fn sentence(
             format!("an undecided transaction has locked k{key}, so the read waits at {who}")
         }
         D::StaysInDoubt(coordinator) => format!(
-            "{who} has voted YES and has no decision from {coordinator}, so it stays in doubt and keeps its lock"
+            "{who} has prepared to commit and has no decision from {coordinator}, so it stays in doubt and keeps its lock"
         ),
         D::DecidesHeuristically(coordinator) => format!(
             "{who} gets no decision from {coordinator}, so it guesses and commits (a heuristic decision)"
@@ -268,7 +268,7 @@ pub(crate) fn sentence(
             format!("{who} deletes k{key} without a tombstone, so it keeps no record of the delete")
         }
         D::CacheExpires => {
-            format!("the cache of {who} expires without a refresh, so it must call its dependency")
+            format!("{who} finds that its cache entry has expired, so it must call its dependency")
         }
     }
 }

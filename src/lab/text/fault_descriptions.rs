@@ -434,7 +434,11 @@ fn happens(session: &Session, fault: &Fault) -> String {
         F::CrashRecovery { .. } => pick("crashes and loses its disk", "crash and lose their disks"),
         F::Kill { .. } => pick("exits and refuses connections", "exit and refuse connections"),
         F::Pause { .. } => pick("pauses", "pause"),
-        F::ClockStep { by, .. } => format!("the clock on {who} jumps by {by}"),
+        F::ClockStep { by, .. } => {
+            let by = by.to_string();
+            let way = if by.starts_with('-') { "back" } else { "ahead" };
+            format!("the clock on {who} jumps {way} by {}", by.trim_start_matches(['-', '+']))
+        }
         F::FrozenDisk { .. } => format!("the disk on {who} stalls"),
         F::FlipBit { place, .. } if is_sudden(&fault.spec) => {
             format!("a bit flips {} {who}", place.words())

@@ -59,7 +59,7 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
         ("overloaded", Subject::Node(who))
             if matches!(evidence.protocol_event(), Some(ProtocolEvent::Taken { .. })) =>
         {
-            format!("{who}'s connection pool is exhausted")
+            format!("the connection pool of {who} is exhausted")
         }
         ("overloaded", Subject::Node(who)) => format!("{who}'s queue has filled up"),
         ("locked out", Subject::Node(who)) => format!("{who} cannot reach the system to repair it"),

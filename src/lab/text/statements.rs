@@ -57,7 +57,7 @@ pub(crate) fn stale_leader_question(session: &Session, old: Address) -> String {
 
 fn leader_title(session: &Session) -> &'static str {
     let has_lease = session.scenario().characteristics(false).lock_service.is_some();
-    let has_views = session.scenario().characteristics(false).rotation.is_some();
+    let has_views = session.scenario().characteristics(false).has_views;
     if has_lease || has_views { "primary" } else { "leader" }
 }
 

@@ -258,8 +258,10 @@ impl<'a> Excerpt<'a> {
     /// Returns the rows in order, each with its records. A message is placed where it was sent.
     pub fn rows(&self, values: &ValueNames) -> Vec<(Vec<EventId>, Exchange)> {
         let records = self.chosen.iter().filter_map(|id| self.session.record(*id));
+        // A decision comes before the messages that the same handler sends.
+        let is_placed = |it: &Record| is_arrival(it) || it.decision().is_some();
         let place =
-            |it: &Record| self.cause(it).filter(|_| is_arrival(it)).map_or(it.id, |it| it.id);
+            |it: &Record| self.cause(it).filter(|_| is_placed(it)).map_or(it.id, |it| it.id);
         let ordered: std::collections::BTreeMap<_, _> =
             records.map(|it| ((place(it), it.id), it)).collect();
         let mut rows: Vec<_> =

@@ -5,8 +5,8 @@ use super::fault_bounds::bound;
 
 use crate::protocols::ProtocolSpec;
 use crate::protocols::facts::Facts;
-use crate::protocols::phi_accrual::{Detector, Level, PhiSpec};
-use crate::sim::{Address, Role, Span};
+use crate::protocols::phi_accrual::Detector;
+use crate::sim::Address;
 
 /// The kind of quorum that a protocol needs: for a consensus decision, for a unanimous commit, or
 /// for reads and writes.
@@ -22,15 +22,6 @@ pub(crate) enum QuorumRule {
     },
 }
 
-/// The leader's role in a rotating-leader protocol, and the timeout after which a leader is
-/// replaced.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LeaderRotation {
-    pub role: Role,
-
-    pub timeout: Span,
-}
-
 /// How a protocol reacts when an expected message does not arrive in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimeoutReaction {
@@ -42,34 +33,6 @@ pub(crate) enum TimeoutReaction {
     /// Phi accrual failure detector: a silent node is suspected once its suspicion level (phi)
     /// exceeds a threshold.
     Phi,
-}
-
-/// The condition under which a protocol considers a node to have failed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FailureDetection {
-    /// The primary counts as failed once its lease expires. Holds the lease duration.
-    Lease(Span),
-    /// The node has sent no heartbeat for this long.
-    Timeout(Span),
-    /// The node's suspicion level (phi) exceeds `threshold`. The detector tolerates heartbeats that
-    /// are delayed by up to `pause`.
-    Phi { threshold: Level, acceptable_pause: Span },
-    /// A node is suspected when it does not answer a SWIM probe. Holds the interval between probes
-    /// (the protocol period).
-    Probe(Span),
-}
-
-impl FailureDetection {
-    fn of_phi(spec: &PhiSpec) -> FailureDetection {
-        let threshold = spec.threshold;
-        match spec.detector {
-            Detector::Fixed(timeout) => FailureDetection::Timeout(timeout),
-            Detector::Cassandra => {
-                FailureDetection::Phi { threshold, acceptable_pause: Span::ZERO }
-            }
-            _ => FailureDetection::Phi { threshold, acceptable_pause: spec.acceptable_pause },
-        }
-    }
 }
 
 /// The quorums, leader rotation and failure detection of a configured protocol. The default value
@@ -87,9 +50,11 @@ pub(crate) struct Characteristics {
     /// quorum itself.
     pub is_leaderless: bool,
     pub lock_service: Option<Address>,
-    pub rotation: Option<LeaderRotation>,
+    /// Whether replicas take turns to lead, in views or rounds.
+    pub has_views: bool,
     pub on_silence: Option<TimeoutReaction>,
-    pub detection: Option<FailureDetection>,
+    /// Whether a lease or a failure detector must notice a crash before others react to it.
+    pub detects_failures: bool,
 }
 
 impl Characteristics {
@@ -101,13 +66,12 @@ impl Characteristics {
             byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
             ..Characteristics::default()
         };
-        let rotates = |role, timeout| Some(LeaderRotation { role, timeout });
         match spec {
             ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => {}
             ProtocolSpec::Paxos(_) => it.is_leaderless = true,
-            ProtocolSpec::Pbft(spec) => it.rotation = rotates(Role::Primary, spec.view_timeout),
-            ProtocolSpec::HotStuff(spec) => it.rotation = rotates(Role::Proposer, spec.timeout),
-            ProtocolSpec::Tendermint(spec) => it.rotation = rotates(Role::Proposer, spec.timeout),
+            ProtocolSpec::Pbft(_) | ProtocolSpec::HotStuff(_) | ProtocolSpec::Tendermint(_) => {
+                it.has_views = true
+            }
             ProtocolSpec::Generals(_) => it.on_silence = Some(TimeoutReaction::Retreat),
             // Two-phase and three-phase commit need every node's vote to commit a transaction. If a
             // vote is missing, three-phase commit can still finish, but only by aborting.
@@ -115,8 +79,7 @@ impl Characteristics {
                 it.quorum_rule = QuorumRule::Unanimous;
             }
             ProtocolSpec::PrimaryBackup(spec) => {
-                (it.lock_service, it.detection) =
-                    (Some(spec.lock), Some(FailureDetection::Lease(spec.lease)));
+                (it.lock_service, it.detects_failures) = (Some(spec.lock), true);
             }
             ProtocolSpec::QuorumStore(spec) => {
                 let (read, write) = (spec.read_size(nodes), spec.write_size(nodes));
@@ -130,13 +93,11 @@ impl Characteristics {
             ProtocolSpec::Gossip(spec) => {
                 it.on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
             }
-            ProtocolSpec::Swim(spec) => {
-                it.detection = Some(FailureDetection::Probe(spec.period));
-            }
+            ProtocolSpec::Swim(_) => it.detects_failures = true,
             ProtocolSpec::PhiAccrual(spec) => {
                 let is_phi = !matches!(spec.detector, Detector::Fixed { .. });
                 it.on_silence = is_phi.then_some(TimeoutReaction::Phi);
-                it.detection = Some(FailureDetection::of_phi(spec));
+                it.detects_failures = true;
             }
         }
         it

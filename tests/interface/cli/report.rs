@@ -62,7 +62,7 @@ fn labelled<'a>(report: &'a str, label: &str) -> Vec<&'a str> {
 #[test]
 #[ignore = "slow"]
 fn a_failover_is_reported_as_fault_error_and_failure() {
-    let report = fitting(&["run", "leader-crash", "--until", "6s"]);
+    let report = fitting(&["run", "leader-crash", "--until", "6s", "--full"]);
     let summary = report.lines().next().expect("a summary");
     assert!(summary.starts_with("DEGRADED  9 of "), "{report}");
     assert!(summary.ends_with("Cause: crash-recovery of the leader n1."), "{report}");
@@ -165,7 +165,7 @@ fn aborted_transactions_are_part_of_the_summary() {
 #[test]
 #[ignore = "slow"]
 fn a_switch_can_be_set_from_the_command_line() {
-    let arguments = ["run", "leader-crash", "--until", "6s", "--set", "retry=false"];
+    let arguments = ["run", "leader-crash", "--until", "6s", "--set", "retry=false", "--full"];
     let report = fitting(&arguments);
     assert!(
         report.starts_with("UNAVAILABLE") && report.contains("retry off at 0.000 s"),
@@ -233,7 +233,7 @@ fn assert_consistent(report: &str) {
 }
 
 fn consistent(scenario: &str) -> String {
-    let report = fitting(&["run", scenario]);
+    let report = fitting(&["run", scenario, "--full"]);
     assert_consistent(&report);
     report
 }
@@ -424,10 +424,12 @@ fn the_report_starts_with_the_short_explanation_and_a_flag_prints_the_rest() {
 fn the_deciding_sentence_is_the_step_inside_the_protocol() {
     let cases = [
         (
-            r#"protocol: TwoPhaseCommit(heuristic: true, cooperative: false), nodes: 4,
-            network: (latency: Uniform("20ms..40ms")), workload: Register(rate_per_second: 80, keys: 200),
-            faults: [(id: "f", at: "1s", fault: CrashRecovery(node: Leader, down: "4s"))]"#,
-            "heuristic",
+            r#"protocol: TwoPhaseCommit(heuristic: true, cooperative: false, heuristic_by: Some("n2"),
+                heuristic_asks: 4, vote_timeout: "300ms..350ms", decision_timeout: "200ms..250ms"),
+            nodes: 4, network: (latency: Uniform("20ms..40ms")),
+            workload: Register(clients: 3, rate_per_second: 80, keys: 200, reads_percent: 20),
+            faults: [(id: "f", at: "3s", fault: CrashRecovery(node: Leader, down: "2s"))]"#,
+            "guesses and commits",
         ),
         (
             r#"protocol: QuorumStore(sloppy: true), nodes: 5, workload: Register(routing: RoundRobin), faults: [
@@ -442,7 +444,7 @@ fn the_deciding_sentence_is_the_step_inside_the_protocol() {
             r#"protocol: Mesh({"users": (rate: "40/s", depends_on: ["names"]),
             "names": (cache: (hit_rate: 1.0, keys: 1, ttl: "2s"), depends_on: {"zone": (timeout: "200ms")}),
             "zone": ()}), faults: [(id: "f", at: "1s", fault: CrashStop(node: Node("zone")))]"#,
-            "cache of names expires",
+            "its cache entry has expired",
         ),
     ];
     for (settings, step) in cases {

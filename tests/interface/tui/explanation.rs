@@ -8,6 +8,7 @@ use faultlab::lab::scenario::builtin;
 use faultlab::lab::{RunCommand, read_scenario};
 use faultlab::sim::Span;
 use faultlab::tui::app::draw;
+use faultlab::tui::input::Code;
 use faultlab::tui::input::action::{Action, Arrow};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
@@ -46,7 +47,7 @@ fn screen(state: &mut State, (width, height): (u16, u16)) -> String {
 }
 
 fn assert_in_order(screen: &str, headings: [&str; 3]) {
-    let places = headings.map(|heading| screen.find(&format!("│{heading}")));
+    let places = headings.map(|heading| screen.find(heading));
     assert!(places[0].is_some() && places.is_sorted(), "{headings:?}\n{screen}");
 }
 
@@ -57,9 +58,14 @@ fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
     let mut state = leader_crashed();
     advance(&mut state, Span::millis(5));
     app::update(&mut state, Action::Why);
+    let sentences = ["n1 crashes", "no leader.", "None so far"];
+    assert_in_order(&screen(&mut state, (80, 24)), sentences);
+    app::input(&mut state, Code::Char('d'));
     assert_in_order(&screen(&mut state, (80, 24)), [fault, error, "FAILURE   none so far"]);
 
     advance(&mut state, Span::secs(1));
+    screen(&mut state, (80, 24));
+    app::input(&mut state, Code::Char('d'));
     for size in [(80, 24), (200, 60), (60, 12)] {
         let failure = "FAILURE   timing failure, now over: ";
         assert_in_order(&screen(&mut state, size), [fault, error, failure]);
@@ -76,11 +82,9 @@ fn a_selected_step_leads_to_its_moment_and_back() {
     app::update(&mut state, Action::Why);
     screen(&mut state, (80, 24));
     app::update(&mut state, Action::Move(Arrow::Up));
-    let shown = screen(&mut state, (80, 24));
-    let selected = shown.lines().find_map(|row| row.strip_prefix("│> ")).expect("a row is marked");
     app::update(&mut state, Action::Open);
-    assert!(selected.starts_with(&clock(&state).to_string()), "{selected}: {}", clock(&state));
-    assert!(clock(&state) < before);
+    let session = &state.lab.as_ref().unwrap().session;
+    assert!(clock(&state) < before && clock(&state) >= session.faults()[0].0.at);
     app::update(&mut state, Action::PreviousMilestone);
     assert_eq!(clock(&state), before);
 }

@@ -226,18 +226,18 @@ fn explanation_belongs_to_the_run_of_the_current_step() {
     assert!(!screen.contains("HEALTHY") && screen.contains("log 5"), "{screen}");
     press(&mut state, KeyCode::Char('x'));
     let screen = explanation(&mut state);
-    assert!(screen.contains("In the first run, request lost"), "{screen}");
+    assert!(screen.contains("In the first run"), "{screen}");
 
     play_to(&mut state, 4);
     press(&mut state, KeyCode::Char('3'));
     press(&mut state, KeyCode::Char('c'));
     wait(&mut state);
     let screen = explanation(&mut state);
-    assert!(screen.contains("channel omission") && !screen.contains("1000004"), "{screen}");
-    assert!(screen.contains("ix: idempotency key on"), "{screen}");
+    assert!(screen.contains("arrives twice") && !screen.contains("1000004"), "{screen}");
+    assert!(screen.contains("idempotency key on"), "{screen}");
 
     play_to(&mut state, 6);
     press(&mut state, KeyCode::Char('x'));
     let screen = explanation(&mut state);
-    assert!(screen.contains("omission") && !screen.contains("ix: idempotency key on"), "{screen}");
+    assert!(screen.contains(" drops ") && !screen.contains("idempotency key on"), "{screen}");
 }

@@ -228,8 +228,9 @@ fn the_why_panel_names_the_error_that_the_overview_shows() {
         while state.lab.as_ref().is_some_and(|lab| lab.inquiry.is_some()) {
             app::tick(&mut state, 0, &mut || true);
         }
+        press(&mut state, "d");
         let frame = Frame::of(&mut state, SIZES[3]);
-        let heading = frame.text.lines().find(|row| row.contains("│ERROR "));
+        let heading = frame.text.lines().find(|row| row.contains(" ERROR "));
         let mut names = shown.lines().filter_map(|row| row.split("  ").next());
         frame.check(heading.is_some_and(|row| names.any(|name| row.contains(name))), &shown);
     }
@@ -438,7 +439,7 @@ fn the_first_three_keys_end_with_a_failure_and_its_cause() {
             !chain.failures.is_empty() && chain.faults.len() == 1,
             &format!("{frames} frames"),
         );
-        frame.check(frame.text.contains("timing failure"), "the failure is shown");
+        frame.check(frame.text.contains("Why were requests slow?"), "the failure is shown");
     }
 }
 

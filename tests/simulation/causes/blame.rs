@@ -277,7 +277,7 @@ fn gossiped_suspicion_is_traced_to_its_origin() {
     let found = found.find(|found| found.subject == about(7)).expect("n7 suspects n18");
     let description = CauseAnalysis::new(&session, &found).finish().tell(&session);
     assert!(
-        description.iter().any(|line| line.contains("pings to or from n1 get no ack")),
+        description.iter().any(|line| line.contains("n1 gets no ack from n18")),
         "{description:#?}"
     );
 }

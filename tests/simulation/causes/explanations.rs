@@ -34,35 +34,35 @@ fn blamed(chain: &Chain) -> Vec<u32> {
 /// phrase that the explanation of that violation must contain.
 #[rustfmt::skip]
 const KEY_STEPS: &[(&str, u64, &str, &str)] = &[
-    ("raft-v4-majority-down", 7, "available", "2 of 5 nodes can reach each other; a quorum is 3"),
-    ("hotstuff-v2-two-down", 11, "available", "2 of 4 nodes can reach each other; a quorum is 3"),
-    ("raft-v5-one-way-leader", 1, "available", "still arrive, and no other node takes over"),
+    ("raft-v4-majority-down", 7, "available", "no node can reach a quorum"),
+    ("hotstuff-v2-two-down", 11, "available", "no node can reach a quorum"),
+    ("raft-v5-one-way-leader", 1, "available", "still arrive, so no other node takes over"),
     ("raft-v7-zone-wiped", 3, "election safety", "after losing disk state, n1"),
     ("raft-v2-lying-acknowledgement", 11, "durable", "misreport the sender's history"),
     ("raft-members-two-majorities", 3, "durable", "their majorities need not overlap"),
     ("raft-members-old-list", 5, "on time", "n3 is not in the leader's configuration"),
     ("paxos-v2-forgotten-acceptance", 5, "agreement", "after losing disk state, n2"),
-    ("paxos-v5-invented-value", 3, "validity", "falsified to carry a wrong value"),
-    ("paxos-s2-duel-ends", 5, "on time", "preempted by"),
+    ("paxos-v5-invented-value", 3, "validity", "carry a forged value"),
+    ("paxos-s2-duel-ends", 5, "on time", "has started a higher ballot"),
     ("multi-paxos-v1-denied-acceptance", 1, "agreement", "misreport the sender's history"),
-    ("pbft-v1-two-liars", 1, "agreement", "the primary n1 sends conflicting PrePrepare"),
+    ("pbft-v1-two-liars", 1, "agreement", "n1 sends conflicting PrePrepare"),
     ("pbft-v1-two-liars", 1, "agreement", "tolerates only f = 1"),
-    ("hotstuff-s2-silent-leader", 3, "on time", "is n2, which cannot send to the others"),
-    ("generals-v2-four-two-traitors", 1, "IC1", "2 of 4 nodes are faulty"),
-    ("generals-v4-late", 3, "IC2", "(Order) take up to"),
+    ("hotstuff-s2-silent-leader", 3, "on time", "gives up on the view of n2"),
+    ("generals-v2-four-two-traitors", 1, "IC1", "tolerates only f = 1 of 4"),
+    ("generals-v4-late", 3, "IC2", "which counts as retreat"),
     ("two-phase-commit-v1-blocked", 1, "available", "the coordinator n1 is down"),
     ("two-phase-commit-v2-heuristic", 1, "AC1 agreement", "a heuristic decision"),
-    ("three-phase-commit-v1-partition", 11, "AC1 agreement", "starts the termination protocol"),
-    ("three-phase-commit-v2-late-messages", 3, "AC1 agreement", "to arrive and be handled"),
-    ("primary-backup-v2-old-data-in-command", 1, "no lost write", "n4 becomes primary"),
-    ("primary-backup-v3-clock-steps-back", 3, "linearizable", "has not seen its lease expire"),
+    ("three-phase-commit-v1-partition", 11, "AC1 agreement", "is pre-committed, so it aborts"),
+    ("three-phase-commit-v2-late-messages", 3, "AC1 agreement", "commits without the acks"),
+    ("primary-backup-v2-old-data-in-command", 1, "no lost write", "takes over with its own data"),
+    ("primary-backup-v3-clock-steps-back", 3, "linearizable", "trusts its lease"),
     ("quorum-store-v3-clock-ahead", 11, "no lost update", "the higher timestamp wins"),
-    ("gossip-v6-certificates-expire", 1, "resurrection", "no longer has the tombstone"),
-    ("gossip-v4-deletes", 3, "resurrection", "deletes leave no tombstone"),
+    ("gossip-v6-certificates-expire", 1, "resurrection", "the tombstone of k1 expires"),
+    ("gossip-v4-deletes", 3, "resurrection", "without a tombstone"),
     ("gossip-v1-cut", 218, "eventual delivery", "are dropped"),
     ("gossip-s2-crash", 5, "on time", "time out because"),
-    ("swim-v2-partition", 3, "accuracy", "no ack within the ping timeout"),
-    ("phi-accrual-v4-growing-delays", 1, "eventual accuracy", "phi above the threshold"),
+    ("swim-v2-partition", 3, "accuracy", "so its probe fails"),
+    ("phi-accrual-v4-growing-delays", 1, "eventual accuracy", "phi over the threshold"),
     ("overload-bulkhead", 11, "available", " full"),
     ("mesh-pool", 1, "served", "connection pool is exhausted"),
     ("mesh-retries", 11, "metastable", "retries by"),
@@ -112,8 +112,8 @@ fn a_stale_read_names_the_deposed_leader_and_not_a_decoy() {
     let settings = "protocol: Raft(read_index: false), nodes: 5, \
                     workload: Register(clients: 6, rate_per_second: 120, keys: 2)";
     let told = told(&scenario(settings, &[decoy, CUT_LEADER]), "linearizable", &[2]);
-    assert!(told.contains("still acts as leader in term 1"), "{told}");
-    assert!(told.contains("no other node (1 of 5 nodes); a quorum is 3"), "{told}");
+    assert!(told.contains("still answers clients as leader"), "{told}");
+    assert!(told.contains("cannot exchange messages with any other node"), "{told}");
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn aborting_every_write_is_an_outage_that_names_the_missing_vote() {
     let crash = r#"at: "3s", fault: CrashStop(node: Node("n4"))"#;
     let told = told(&scenario("protocol: TwoPhaseCommit(), nodes: 4", &[crash]), "available", &[1]);
     assert!(told.contains("the vote of n4 is overdue"), "{told}");
-    assert!(told.contains("a commit needs all 4"), "{told}");
+    assert!(told.contains("a commit needs every node"), "{told}");
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_slow_disk_matters_once_every_quorum_needs_it() {
     let crash = r#"at: "2s", fault: CrashStop(node: Followers(1))"#;
     let disk = r#"at: "4s", until: "8s", fault: SlowDisk(node: Followers(1), by: "400ms")"#;
     let told = told(&scenario("protocol: Raft(), nodes: 3", &[crash, disk]), "on time", &[1, 2]);
-    assert!(told.contains("has a slow disk, and no quorum (2 of 3)"), "{told}");
+    assert!(told.contains("has a slow disk, and no quorum can form"), "{told}");
 }
 
 /// Returns the RON text of a scenario with the services `users`, `api` and `db`, given the settings
@@ -178,7 +178,7 @@ fn a_readiness_probe_that_calls_a_dependency_is_named() {
 fn a_tenfold_slowdown_of_a_service_is_a_failure() {
     let api = r#"needs: {"db": (timeout: "1500ms")}"#;
     let text = services(api, r#"at: "10s", fault: Slow(node: Node("db"), by: "800ms")"#);
-    assert!(told(&text, "responsive", &[1]).contains("which is slow, take up to 8"));
+    assert!(told(&text, "responsive", &[1]).contains("which is slow, take far longer"));
 }
 
 #[test]
@@ -218,12 +218,12 @@ fn a_crash_names_what_the_protocol_waits_for() {
     let crash = r#"at: "3s", fault: CrashStop(node: Leader)"#;
     let settings = r#"protocol: PrimaryBackup(lease: "5s"), nodes: 4"#;
     let lease = told(&scenario(settings, &[crash]), "available", &[1]);
-    assert!(lease.contains("wait for the lease (5 s) to expire"), "{lease}");
+    assert!(lease.contains("wait for the lease of n2 to expire"), "{lease}");
     let crash = r#"at: "3s", fault: CrashStop(node: Node("n4"))"#;
     let settings = r#"protocol: PhiAccrual(acceptable_pause: "8s"), nodes: 4,
                       bounds: (progress_within: "2s")"#;
     let pause = told(&scenario(settings, &[crash]), "strong completeness", &[1]);
-    assert!(pause.contains("an acceptable pause of 8 s"), "{pause}");
+    assert!(pause.contains("needs time to notice the crash of n4"), "{pause}");
 }
 
 #[test]

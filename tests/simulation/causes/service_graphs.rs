@@ -56,7 +56,7 @@ fn an_instance_that_fails_fast_attracts_a_least_request_balancer() {
     let fault = r#"fault: Errors(node: Node("web.3"), rate: 1.0)"#;
     assert_mentions(
         &explained(&graph("LeastRequest"), fault, "served"),
-        &["balancer sends it up to", "with an error"],
+        &["balancer sends it more", "with an error"],
     );
     assert!(!explained(&graph("RoundRobin"), fault, "served").contains("balancer sends it"));
 }
@@ -101,7 +101,7 @@ fn autoscaled_pools_use_up_the_connections_of_a_shared_database() {
     let explanation = explained(graph, "fault: Surge(factor: 6)", "served");
     assert_mentions(
         &explanation,
-        &["the autoscaler takes web from 1", "all its 20 connections", "6 × 10 for web"],
+        &["the autoscaler adds instances of web", "all its 20 connections", "6 × 10 for web"],
     );
 }
 
@@ -136,10 +136,7 @@ fn a_fallback_that_overloads_the_database_is_named() {
         "web": (depends_on: {"cache": (fallback: "db"), "db": (per_request: 0, timeout: "1s")}),
         "cache": (), "db": (workers: 1, service_time: "20ms")"#;
     let explanation = explained(graph, r#"fault: Kill(node: Node("cache"))"#, "served");
-    assert_mentions(
-        &explanation,
-        &["web falls back from cache to db", "all workers of db are busy"],
-    );
+    assert_mentions(&explanation, &["web falls back from cache to db", "db is overloaded"]);
 }
 
 #[test]

@@ -38,7 +38,10 @@ fn a_dormant_fault_is_not_an_error() {
 fn one_node_that_times_out_does_not_make_a_view_fail() {
     let silence = r#"at: "2s", fault: Withhold(nodes: Node("n3"))"#;
     let told = told(&scenario("protocol: HotStuff(), nodes: 4", &[silence]), "on time", &[1]);
-    assert!(told.contains("n4 times out in") && !told.contains("only on a timeout"), "{told}");
+    assert!(
+        told.contains("n4 gives up on the view") && !told.contains("only on a timeout"),
+        "{told}"
+    );
 }
 
 #[test]
@@ -69,7 +72,7 @@ fn a_failed_write_that_is_read_later_is_explained() {
                     workload: Register(keys: 60, reads_percent: 70, retry: Never, pick: InTurn)";
     let cut = r#"at: "1s", until: "4s", fault: Partition(kind: Complete, isolate: Node("n2"))"#;
     let told = told(&scenario(settings, &[cut]), "available", &[1]);
-    assert!(told.contains("effect anyway"), "{told}");
+    assert!(told.contains("a timeout undoes nothing"), "{told}");
 }
 
 #[test]
@@ -80,5 +83,5 @@ fn an_unexplained_failure_admits_the_gap() {
     let mut chain = explained(&session, "available");
     assert!(!chain.tell(&session).concat().contains("cannot tell"));
     chain.errors.clear();
-    assert!(chain.tell(&session).concat().contains("cannot tell what happened between 2.000s and"));
+    assert!(chain.tell(&session).concat().contains("cannot tell how the fault at 2.000s led"));
 }

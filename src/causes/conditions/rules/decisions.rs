@@ -48,6 +48,8 @@ fn is_own(
     let is_cited = record.because.iter().any(|it| focus.handlers.contains(&it.id()));
     match kind {
         D::IgnoresDuplicate | D::Locks => None,
+        // Without a quorum, no election could succeed anyway.
+        D::SplitsVote(_) | D::Preempted(_) if !cluster.has_quorum(who) => None,
         D::ReadsLocally { .. } => (is_named && cluster.leader?.0 != who).then_some(true),
         D::AcknowledgesEarly => is_named.then_some(true),
         D::Adopts { .. } | D::ProposesOwn { .. } => Some(true),

@@ -160,7 +160,7 @@ impl Rule for Leadership {
                 if cluster.impairment(node) == Some(Impairment::Down) =>
             {
                 let has_led = self.leaders.remove(&node).is_some();
-                if cluster.protocol.detection.is_some() && (has_led || cluster.leader.is_none()) {
+                if cluster.protocol.detects_failures && (has_led || cluster.leader.is_none()) {
                     log.add_event(Fact::at_node(node, ConditionKind::AwaitingDetection), record);
                 }
             }
@@ -182,7 +182,7 @@ impl Rule for Leadership {
             (EventKind::Delivered { from, detail }, _)
                 if detail.kind.nature == MessageClass::Probe
                     && self.unchallenged_since.is_some_and(|it| record.at > it + FAILOVER_MAX)
-                    && cluster.protocol.rotation.is_none()
+                    && !cluster.protocol.has_views
                     && cluster.leader.is_some_and(|it| it.0 == *from && it.1.is_alone()) =>
             {
                 let fact = Fact::at_node(*from, ConditionKind::HeartbeatsArrive);

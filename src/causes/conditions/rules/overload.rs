@@ -41,12 +41,8 @@ impl LoadRise {
     /// Logs the rise for a (caller, callee) pair, or for the whole cluster.
     pub fn log(self, path: Option<(Address, Address)>, record: &Record, log: &mut ConditionLog) {
         let ((peer, node), kind) = (path.unzip(), ConditionKind::LoadRise { normal: self.normal });
-        log.add_sample(
-            Fact { node, peer, ..Fact::of_cluster(kind) },
-            record,
-            self.since,
-            self.count,
-        );
+        let fact = Fact { node, peer, ..Fact::of_cluster(kind) };
+        log.add_sample(fact, record, self.since, self.count);
     }
 }
 

@@ -79,11 +79,8 @@ impl Quorum {
         // `mildest` is the least severe impairment that still weakens a quorum. In BFT protocols
         // with rotating leaders, even a gray failure (dropping only client requests) does, because
         // a replica acts only on the requests that it has received itself.
-        let mildest = if cluster.protocol.rotation.is_some() {
-            Impairment::Gray
-        } else {
-            Impairment::SlowLinks
-        };
+        let mildest =
+            if cluster.protocol.has_views { Impairment::Gray } else { Impairment::SlowLinks };
         let impairs = |it: &(Impairment, Address)| {
             (Impairment::Byzantine..=mildest).contains(&it.0) && reachable.contains(&it.1)
         };
@@ -94,21 +91,16 @@ impl Quorum {
         // explanation.
         let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
         if let Some(group) = groups.find(|group| reachable.len() - group.len() < needed) {
-            facts.push(Fact::of_cluster(ConditionKind::ImpairedQuorum {
-                impaired: group.to_vec(),
-                total: of,
-                needed,
-            }));
+            let impaired = group.to_vec();
+            facts.push(Fact::of_cluster(ConditionKind::ImpairedQuorum { impaired, needed }));
         }
         for node in &voters {
             let role = cluster.role(*node).map(|(role, _)| role).filter(|role| role.is_alone());
             let reached = cluster.reachable_voters(*node, &voters).len();
             let coordinates = role.is_some() || self.coordinators.contains(node);
             if coordinates && (1..needed).contains(&reached) {
-                facts.push(Fact::at_node(
-                    *node,
-                    ConditionKind::Minority { role, reachable: reached, total: of, needed },
-                ));
+                let kind = ConditionKind::Minority { role, reachable: reached, needed };
+                facts.push(Fact::at_node(*node, kind));
             }
         }
         facts

@@ -118,13 +118,8 @@ impl Rule for Replicas {
         let record = seen.record;
         match (&record.what, record.who) {
             (EventKind::Switched { switch: IDEMPOTENCY, on }, _) => self.deduplicates = *on,
-            (EventKind::Forgot { writes: writes @ 1.. }, Some(node)) => {
-                log.add_sample(
-                    Fact::at_node(node, ConditionKind::DiskLoss),
-                    record,
-                    record.at,
-                    *writes,
-                );
+            (EventKind::Forgot { writes: 1.. }, Some(node)) => {
+                log.add_event(Fact::at_node(node, ConditionKind::DiskLoss), record);
             }
             (EventKind::Noted(ProtocolEvent::Other(NO_ROOM, _)), Some(node)) => {
                 log.add_event(Fact::at_node(node, ConditionKind::DiskFull), record);

@@ -116,8 +116,7 @@ impl Services {
         let is_healthy = impairment.is_none() && !is_cut;
         let is_too_slow = self.layout.of(callee).is_some_and(|it| it.often_exceeds(timeout));
         if caller.is_node() || !is_healthy || is_too_slow {
-            let kind =
-                ConditionKind::Timeouts { impairment, is_cut, timeout, by_client: false, is_final };
+            let kind = ConditionKind::Timeouts { impairment, is_cut, timeout, is_final };
             log.add_event(Fact::between(callee, caller, kind), seen.record);
             self.note_blocked_workers(seen, call, log);
         }
@@ -186,10 +185,9 @@ impl Services {
                     log.add_event(fact(event), record);
                 }
             }
-            InstanceEvent::Added { replicas } => {
+            InstanceEvent::Added { .. } => {
                 self.added.insert(who);
-                let fact = fact(InstanceEvent::Added { replicas: 0 });
-                log.add_sample(fact, record, record.at, replicas.into());
+                log.add_event(fact(InstanceEvent::Added { replicas: 0 }), record);
             }
             _ => {}
         }

@@ -5,8 +5,6 @@ use super::{Narrator, SentenceContext, SentenceWriter, inflect};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::lab::text::decisions;
 use crate::lab::text::fault_descriptions::remark;
-use crate::oracles::finding::format_exact;
-use crate::sim::Span;
 use crate::sim::event_and_timer_text::note_text;
 
 pub(super) const SENTENCES: &[SentenceWriter] = &[storage_sentence];
@@ -14,19 +12,18 @@ pub(super) const SENTENCES: &[SentenceWriter] = &[storage_sentence];
 fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (SentenceContext { node, all_nodes, fact, .. }, values) = (it, &narrator.values);
     Some(match &fact.kind {
-        ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose writes to disk"),
+        ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose data from disk"),
         ConditionKind::DiskFull => format!("a write to a full disk crashes {all_nodes}"),
         ConditionKind::ClockDrift(drift_ppm) => {
-            let percent = f64::from(drift_ppm.unsigned_abs()) / 1e4;
             let pace = if *drift_ppm < 0 { "slow" } else { "fast" };
-            format!("the clock of {node} runs {percent}% {pace}")
+            format!("the clock of {node} runs {pace}")
         }
         ConditionKind::ClockJump(step_us) => {
             let way = if *step_us < 0 { "back" } else { "ahead" };
             let (clocks, jump) =
                 (inflect(it.node_count, "clock", "clocks"), it.verb("jumps", "jump"));
-            let step = format_exact(Span(step_us.unsigned_abs()));
-            format!("the {clocks} of {all_nodes} {jump} {step} {way}")
+
+            format!("the {clocks} of {all_nodes} {jump} {way}")
         }
         ConditionKind::BadRead { read, value, write, .. } => {
             let what = match (value, write) {
@@ -37,7 +34,7 @@ fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
             format!("{node} answers the read of {} with {what}", read.0)
         }
         ConditionKind::TimestampsReversed { newer, .. } => format!(
-            "{node} gives {} a lower timestamp than an earlier write, and the higher timestamp wins",
+            "{node} gives {} a lower timestamp than an earlier write has, and the higher timestamp wins",
             values.request(*newer)
         ),
         ConditionKind::AppliedTwice { write, is_restamped } => {

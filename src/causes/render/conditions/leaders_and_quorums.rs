@@ -3,8 +3,7 @@
 use super::{Narrator, SentenceContext, SentenceWriter, impairment_phrase, inflect};
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
-use crate::lab::scenario::{FailureDetection, QuorumRule, TimeoutReaction};
-use crate::oracles::finding::format_exact;
+use crate::lab::scenario::{QuorumRule, TimeoutReaction};
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Role};
 
@@ -103,12 +102,8 @@ fn leader_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
                 }
                 _ => "",
             };
-            let rotation = narrator.protocol.rotation.filter(|it| it.role == Role::Primary);
-            let is_late = matches!(impairment, Impairment::Slow | Impairment::SlowLinks);
-            let timeout = rotation.filter(|_| is_late).map(|it| format_exact(it.timeout));
-            let wait = timeout.map(|it| format!(" (view timeout {it})")).unwrap_or_default();
             let (role, state) = (terms.role(*role), impairment_phrase(*impairment, 1));
-            format!("the {role} {node}{wait} {state}{stake}")
+            format!("the {role} {node} {state}{stake}")
         }
         ConditionKind::HeartbeatsArrive if narrator.protocol.lock_service.is_some() => {
             format!("{all_nodes} keeps asking to renew its lease, and no backup takes over")
@@ -130,35 +125,19 @@ fn leader_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
 }
 
 fn detection_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let (all, crashes) = (&it.all_nodes, inflect(it.node_count, "crashes", "crash"));
-    let rule = match (&it.fact.kind, narrator.protocol.detection) {
-        (ConditionKind::LateCrash, _) => {
-            return Some(format!("{} makes {all} crash", it.fact.fault?));
+    let (all, has_lease) = (&it.all_nodes, narrator.protocol.lock_service.is_some());
+    Some(match it.fact.kind {
+        ConditionKind::LateCrash => {
+            format!("{all} {} because of {}", it.verb("crashes", "crash"), it.fact.fault?)
         }
-        (ConditionKind::AwaitingDetection, Some(detection)) => detection,
+        ConditionKind::AwaitingDetection if has_lease => {
+            format!("failover must wait for the lease of {all} to expire")
+        }
+        ConditionKind::AwaitingDetection => {
+            format!("the failure detector needs time to notice the crash of {all}")
+        }
         _ => return None,
-    };
-    let condition = match rule {
-        FailureDetection::Lease(lease) => {
-            let lease = format_exact(lease);
-            return Some(format!(
-                "{all} {crashes}; failover must wait for the lease ({lease}) to expire"
-            ));
-        }
-        FailureDetection::Timeout(timeout) => {
-            format!("after {} without a heartbeat", format_exact(timeout))
-        }
-        FailureDetection::Phi { threshold, acceptable_pause } => {
-            format!(
-                "once phi exceeds {threshold}, with an acceptable pause of {}",
-                format_exact(acceptable_pause)
-            )
-        }
-        FailureDetection::Probe(period) => {
-            format!("if a probe fails (one every {})", format_exact(period))
-        }
-    };
-    Some(format!("{all} {crashes}; a node is suspected {condition}"))
+    })
 }
 
 fn election_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {

@@ -53,11 +53,8 @@ fn describe_route(narrator: &Narrator, step: &Step<'_>) -> String {
         return format!("from {}", narrator.format_nodes(senders));
     }
     if is_one_way {
-        return format!(
-            "from {} to {}",
-            narrator.format_nodes(senders),
-            narrator.format_nodes(receivers)
-        );
+        let [from, to] = [senders, receivers].map(|it| narrator.format_nodes(it));
+        return format!("from {from} to {to}");
     }
     let links = step.conditions.iter().filter_map(|it| it.fact.node.zip(it.fact.peer));
     let mut links = Vec::from_iter(links.collect::<BTreeSet<_>>());
@@ -73,25 +70,20 @@ fn describe_route(narrator: &Narrator, step: &Step<'_>) -> String {
         links.retain(|link| link.0 != *hub && link.1 != *hub);
         hubs.insert(*hub);
     }
-    match hubs.len() {
-        ..=LISTED_NODES_MAX if senders.is_subset(&hubs) => {
-            format!("from {}", narrator.format_nodes(hubs))
-        }
-        ..=LISTED_NODES_MAX if receivers.is_subset(&hubs) => {
-            format!("to {}", narrator.format_nodes(hubs))
-        }
-        ..=LISTED_NODES_MAX => format!("to or from {}", narrator.format_nodes(hubs)),
-        _ => "among many nodes".to_owned(),
-    }
+    let way = match (senders.is_subset(&hubs), receivers.is_subset(&hubs)) {
+        _ if hubs.len() > LISTED_NODES_MAX => return "among many nodes".to_owned(),
+        (true, _) => "from",
+        (_, true) => "to",
+        _ => "to or from",
+    };
+    format!("{way} {}", narrator.format_nodes(hubs))
 }
 
 fn network_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (messages, node) = (describe_messages(narrator, it.step), &it.node);
     Some(match &it.fact.kind {
         ConditionKind::Dropped(reason) => format!("{messages} are {}", describe_drop(*reason)),
-        ConditionKind::Delayed { .. } => {
-            format!("{messages} take far longer than usual to be handled")
-        }
+        ConditionKind::Delayed { .. } => format!("{messages} are far later than usual"),
         ConditionKind::RequestMessageLost { request, reason } => {
             let first = &it.step.first().fact;
             let (from, to) = (narrator.format_nodes(first.node), narrator.format_nodes(first.peer));
@@ -127,15 +119,14 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
     let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
     let calls = |impairment| match it.nodes_with_impairment(impairment) {
         callee if narrator.layout.is_some() => format!("calls from {peer} to {callee}"),
-        callee => format!("attempts to reach {callee}"),
+        callee => format!("attempts at {callee}"),
     };
     Some(match &it.fact.kind {
         ConditionKind::Timeouts { impairment, is_cut, timeout, is_final, .. } => {
             let calls = calls(impairment.filter(|_| !is_cut));
             let cut = if *is_cut { " while a fault cuts the link" } else { "" };
             let retry = if *is_final { ", with retries off" } else { "" };
-            let after = (timeout.0 > 0).then(|| format!(" after {}", format_rounded(*timeout)));
-            format!("{calls} time out{}{cut}{retry}", after.unwrap_or_default())
+            format!("{calls} time out after {}{cut}{retry}", format_rounded(*timeout))
         }
         ConditionKind::SlowResponses { impairment, .. } => {
             format!("{} take far longer than usual", calls(*impairment))
@@ -174,10 +165,7 @@ fn load_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
     let (is_graph, all) = (narrator.layout.is_some(), &it.all_nodes);
     Some(match &it.fact.kind {
         ConditionKind::QueueFull => {
-            format!(
-                "{all} {}",
-                it.verb("is overloaded, with a full queue", "are overloaded, with full queues")
-            )
+            format!("{all} {} overloaded, with a full queue", it.verb("is", "are"))
         }
         ConditionKind::Queueing => format!("all workers of {all} are busy, and requests queue"),
         ConditionKind::LoadRise { .. } if is_graph => {

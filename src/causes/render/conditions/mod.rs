@@ -198,8 +198,9 @@ impl SentenceContext<'_> {
     /// Returns the names of all nodes involved, followed by a clause such as `, which is down,` if
     /// `impairment` is set.
     fn nodes_with_impairment(&self, impairment: Option<Impairment>) -> String {
-        let clause =
-            impairment.map(|it| format!(", which {},", impairment_phrase(it, self.node_count)));
+        let clause = impairment
+            .filter(|it| *it != Impairment::Gray)
+            .map(|it| format!(", which {},", impairment_phrase(it, self.node_count)));
         format!("{}{}", self.all_nodes, clause.unwrap_or_default())
     }
 }
@@ -289,7 +290,7 @@ impl Narrator {
                     self.cluster_size
                 )
             }
-            (ConditionKind::BadRead { .. }, ..) if protocol.rotation.is_some() => {
+            (ConditionKind::BadRead { .. }, ..) if protocol.has_views => {
                 "A client accepts any f + 1 matching replies".to_owned()
             }
             (ConditionKind::Decided { kind: DecisionKind::DropsRumour(_), .. }, ..) => {

@@ -40,13 +40,12 @@ fn holds(
                 && it.who == Some(who)
         })
     };
-    let is_undecided = || {
-        let mut own = trace.notes(who, trigger.id).filter_map(|(_, note)| match note {
-            E::TransactionVoted { transaction: it, yes: true } => Some((it, true)),
-            E::TransactionEnded { transaction: it, .. } => Some((it, false)),
-            _ => None,
-        });
-        own.any(|(it, is_vote)| is_vote && Some((it.client, it.serial)) == request)
+    let knows_request = || {
+        let is_own = |it: &Record| {
+            matches!(it.what, EventKind::Delivered { detail, .. } if MessageFacts::of(&detail, None).transaction == request)
+                && it.who == Some(who)
+        };
+        trace.until(trigger.id).iter().rev().any(is_own)
     };
     Some(match kind {
         D::TimesOut(Awaited::TransactionVotes, peers) => {
@@ -89,7 +88,7 @@ fn holds(
         D::Preempted(rival) => trace.roles(rival, record.id).any(|it| {
             matches!(it.0, Role::Proposer | Role::Candidate) && Some(it.1) > before.map(|it| it.1)
         }),
-        D::StaysInDoubt(_) | D::DecidesHeuristically(_) => is_timer && is_undecided(),
+        D::StaysInDoubt(_) | D::DecidesHeuristically(_) => is_timer && knows_request(),
         D::Retreats { .. } | D::SeesTwoOrders(_) => {
             notes(&|it| matches!(it, E::Decided { entry, .. } if entry.value == 0))
         }

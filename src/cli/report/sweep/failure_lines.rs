@@ -171,9 +171,17 @@ pub(super) fn check(
     for (unit, is_harmed) in units.into_iter().filter(|_| trace.scenario.services().is_none()) {
         let said: u64 = impacts.iter().filter(|it| it.unit == unit).map(|it| it.count).sum();
         let found = trace.client_requests().filter(|it| is_harmed(it)).count() as u64;
-        verdicts.judge("the lines add up to the whole run", said == found || said == 0, || {
-            format!("{unit:?}: {said}, but {found}")
-        });
+        // An abort is normal, and counts only during an outage.
+        let is_abort = |it: &&RawRequest| {
+            unit == ImpactUnit::FailedRequest && it.outcome == Some(Outcome::Refused)
+        };
+        let least =
+            trace.client_requests().filter(|it| is_harmed(it) && !is_abort(it)).count() as u64;
+        verdicts.judge(
+            "the lines add up to the whole run",
+            (least..=found).contains(&said) || said == 0,
+            || format!("{unit:?}: {said}, but {found}"),
+        );
     }
     let faults = Injected::all(session, &run);
     let context = ReportContext { session, run: &run, faults: &faults, services: None, explained };

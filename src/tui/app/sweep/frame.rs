@@ -136,7 +136,7 @@ impl Frame {
     /// Checks the explanation panel.
     pub fn check_why(&self, run: &Assessment<'_>, found: &mut Contradictions) {
         let failure = run.failure().map_or("none", |failure| text::class_title(failure.class()));
-        let heading = self.0.iter().find(|row| row.contains(&format!("│FAILURE   {failure}")));
+        let heading = self.0.iter().find(|row| row.contains(&format!("FAILURE   {failure}")));
         found.unless(heading.is_some(), "the explanation names the failure");
         let is_over = run.failure().is_some_and(|failure| failure.is_over);
         let says_over = heading.is_some_and(|row| row.contains("now over"));

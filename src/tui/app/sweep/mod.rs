@@ -172,6 +172,7 @@ impl<'a> Run<'a> {
         while self.lab().inquiry.is_some() {
             super::tick(&mut self.state, 0, &mut || true);
         }
+        self.lab().why.details = Some(0);
         let (frame, mut found) = (Frame::of(&self.state, (120, 36)), Contradictions::default());
         // No check replaces reading them. Run the test with `--nocapture` to do so.
         println!("== {}\n{}", self.name, frame.text());

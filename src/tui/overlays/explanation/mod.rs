@@ -115,7 +115,10 @@ fn conclusion(context: &Context<'_>, lab: &Lab, explained: &Explained) -> Vec<(S
             StyleRole::Leader,
             format!("Press {} to rerun with {best}.", context.keymap.key(Action::Remedy)),
         )),
-        (_, Some(None)) => Some((StyleRole::Muted, NO_FIX.to_owned())),
+        (_, Some(None)) => Some(match search.and_then(|it| it.said.first()) {
+            Some(said) => (StyleRole::Leader, said.clone()),
+            None => (StyleRole::Muted, NO_FIX.to_owned()),
+        }),
         (_, None) => None,
     };
     confirmed.into_iter().chain(fix).collect()
@@ -155,7 +158,10 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
     let end = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
     let compared = lab.guide.as_ref().and_then(|lesson| lesson.beside()).map(|(_, names)| names);
     let subject = match compared.as_deref() {
-        Some([first, _, ..]) => format!("In the first run, {first}"),
+        Some([first, _, ..]) if usize::from(end) + first.len() + 18 < page.width.into() => {
+            format!("In the first run, {first}")
+        }
+        Some([_, _, ..]) => "In the first run".to_owned(),
         _ => lab.session().scenario().protocol.entry().display_name().to_string(),
     };
     let x = page.right().saturating_sub(subject.chars().count() as u16);
