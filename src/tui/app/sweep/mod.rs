@@ -172,7 +172,9 @@ impl<'a> Run<'a> {
         while self.lab().inquiry.is_some() {
             super::tick(&mut self.state, 0, &mut || true);
         }
-        self.lab().why.details = Some(0);
+        if self.lab().explanation().is_some() {
+            super::update(&mut self.state, Action::Details);
+        }
         let (frame, mut found) = (Frame::of(&self.state, (120, 36)), Contradictions::default());
         // No check replaces reading them. Run the test with `--nocapture` to do so.
         println!("== {}\n{}", self.name, frame.text());
