@@ -143,7 +143,7 @@ fn an_omitted_record_and_a_wrong_end_time_are_caught() {
     let refuted = |omitted, alter| {
         let mut verdicts = Verdicts::default();
         verdicts.check_endings(&trace, &detect(&trace, Focus::default(), omitted), alter);
-        Vec::from_iter(verdicts.refuted.into_keys())
+        verdicts.refuted.into_keys().collect::<Vec<_>>()
     };
     assert_eq!(refuted(None, |it| it), [""; 0]);
     let lost = trace.records.iter().find(|it| matches!(it.what, EventKind::Withheld { .. }));

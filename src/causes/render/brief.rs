@@ -117,7 +117,7 @@ impl<'a> BriefWriter<'a> {
         // These only repeat the fault or the failure, unless a rule says why they matter.
         match main.fact.kind {
             K::Attempts(_) | K::BadRead { .. } if rule.is_none() => {
-                importance = Importance::Supporting
+                importance = Importance::Supporting;
             }
             K::ClockJump(_) | K::ClockDrift(_) if rule.is_none() => return,
             K::RoleImpaired { .. } if self.harmed.is_empty() => importance = Importance::Supporting,
@@ -135,7 +135,7 @@ impl<'a> BriefWriter<'a> {
 
     /// Keeps the errors that fit into `room` sentences, and marks the most relevant as deciding.
     fn choose_errors(&mut self, mut room: usize, has_gap: bool) -> Vec<Line> {
-        let mut errors = Vec::from_iter(std::mem::take(&mut self.errors).into_iter().enumerate());
+        let mut errors: Vec<_> = self.errors.drain(..).enumerate().collect();
         errors.order_by_key(|(_, it)| (it.importance, it.rank));
         let (mut chosen, mut kinds) = (Vec::new(), Vec::new());
         for (place, Candidate { mut line, importance, id, rule, .. }) in errors {

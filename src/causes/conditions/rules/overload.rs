@@ -136,7 +136,7 @@ impl Rule for Overload {
                 self.set_full(node, is_full, record, log);
             }
             (EventKind::Life(ProcessState::Down), Some(node)) => {
-                self.set_full(node, false, record, log)
+                self.set_full(node, false, record, log);
             }
             (
                 EventKind::Client(

@@ -14,6 +14,7 @@ use crate::sim::{
 const DECISIONS_MAX: usize = 20;
 
 /// Returns whether the trace supports a decision, or `None` if only the node's state could.
+#[expect(clippy::too_many_lines, reason = "one check for each decision")]
 fn holds(
     trace: &Trace,
     record: &Record,

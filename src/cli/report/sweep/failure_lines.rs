@@ -16,6 +16,8 @@ use crate::oracles::{Signal, Subject};
 use crate::sim::{Address, EventId, FaultId, NodeSelector, Op, Outcome};
 use crate::sim::{CallId, ProtocolEvent, Role, Slot};
 
+type Test<'a> = &'a dyn Fn(&RawRequest) -> bool;
+
 /// Returns whether a read missed a value that was certainly newer than the one that it returned.
 fn is_stale(trace: &Trace, read: &RawRequest) -> bool {
     let same_key = trace.requests.values().filter(|it| it.op.key() == read.op.key());
@@ -160,7 +162,7 @@ pub(super) fn check(
     }
     // Incidents share the harmed requests of a cluster between them, and leave none out.
     let slo = trace.scenario.bounds.on_time;
-    let units: [(_, &dyn Fn(&RawRequest) -> bool); 2] = [
+    let units: [(_, Test<'_>); 2] = [
         (ImpactUnit::FailedRequest, &|it| {
             it.is_unanswered()
                 || it.outcome == Some(Outcome::Busy)
