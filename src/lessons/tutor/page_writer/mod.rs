@@ -2,6 +2,7 @@
 
 mod end_page;
 mod key_and_queue_history;
+mod shortfall;
 
 use super::learner_experiment::{letter, missing_event_label};
 use super::{CONFIDENCE_MAX, StepState, Tutor};
@@ -23,7 +24,8 @@ const GOAL_WILL_BE_MET: &str = "That will do it. Watch the run.";
 /// Shown if the learner has acted, but not enough to meet the goal.
 const GOAL_NOT_MET_YET: &str = "The goal is not met yet. Do more, or press r to restart this step.";
 /// Shown if the learner has done as much as a solution does, without meeting the goal.
-const GOAL_MISSED: &str = "That will not meet the goal. Press r to try something else.";
+const GOAL_MISSED: &str = "That does not meet the goal. Press r to try something else.";
+const PLAYING_OUT: &str = "Watch what that does.";
 /// Shown instead of the feedback during an exam.
 const RECORDED: &str = "Your answer is recorded. The feedback comes at the end.";
 /// Shown while the run plays to the outcome of a question.
@@ -329,12 +331,15 @@ impl PageWriter<'_> {
             return;
         }
         if self.tutor.acted {
-            let text = match self.tutor.completes_at {
-                Some(_) => GOAL_WILL_BE_MET,
-                None if self.tutor.has_missed_goal(self.session) => GOAL_MISSED,
-                None => GOAL_NOT_MET_YET,
+            let is_missed = self.tutor.has_missed_goal(self.session);
+            let text = match (self.tutor.completes_at, self.shortfall(&task.goal)) {
+                (Some(_), _) => GOAL_WILL_BE_MET.to_owned(),
+                (None, Some(why)) => {
+                    format!("{why} {}", if is_missed { GOAL_MISSED } else { GOAL_NOT_MET_YET })
+                }
+                (None, None) => if is_missed { PLAYING_OUT } else { GOAL_NOT_MET_YET }.to_owned(),
             };
-            self.blocks.push(Block::Text(text.to_owned()));
+            self.blocks.push(Block::Text(text));
         }
         for (k, hint) in task.hints.iter().take(self.tutor.hints_shown).enumerate() {
             let text = self.fill_placeholders(hint, None);
