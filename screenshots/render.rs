@@ -162,6 +162,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     play(&mut incident, "g16:30", 0);
     app::input(&mut incident, Code::Enter);
     write("facebook", svg(&screen(&mut incident, (120, 36)), &paper))?;
+    let mut lesson = open(Start::Lesson("fault-error-failure".to_owned()));
+    // On to the failure. In a beat with motion, the first Enter finishes that.
+    for key in "....2...3....".chars() {
+        app::input(&mut lesson, if key == '.' { Code::Enter } else { Code::Char(key) });
+    }
+    write("lesson", svg(&screen(&mut lesson, (80, 24)), &paper))?;
     let mut case = open(Start::Home);
     on_call::open_link(&mut case, ON_CALL.0).ok_or("not a link to a case")??;
     play(&mut case, "", 0);

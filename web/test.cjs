@@ -92,9 +92,9 @@ async function aLink(page, address) {
 // Follows the lesson's prompts to the end; the browser saves the progress.
 async function aLesson(page, address) {
   await page.goto(`${address}?lesson#fault-error-failure`);
-  await sees(page, "says", /\(1\/\d+/);
+  await sees(page, "says", /A client saves/);
   const isDone = () => /"finished": *[1-9]/.test(localStorage.getItem("faultlab.progress"));
-  const way = page.locator("#keys button").filter({ hasText: /^(enter|1|i|x)$/ }).first();
+  const way = page.locator("#keys button").filter({ hasText: /^(enter|x)$/ }).first();
   for (let pressed = 0; !await page.evaluate(isDone); pressed++) {
     hold("the lesson ends", pressed < 300);
     await way.click();

@@ -75,8 +75,8 @@ pub(crate) fn exercise_after(lesson: &str) -> Option<Exercise> {
     Some(brief.map_or(Exercise::OnCall, |(_, brief)| Exercise::Brief(brief)))
 }
 
-/// RON source of the template from which authors start a new lesson. Each lesson step in it has an
-/// explanatory comment.
+/// RON source of the template from which authors start a new lesson. Its comments explain the
+/// format.
 pub const START: &str = include_str!("../../assets/start/lesson.ron");
 
 /// Finds and parses a built-in lesson. Returns `None` if there is none named `name`.

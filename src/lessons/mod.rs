@@ -1,7 +1,8 @@
 //! Interactive lessons: predict an outcome, inject a fault, observe the run, and read the
 //! explanation.
 //!
-//! `format` defines the lesson file, `validate` checks it, and `conditions` evaluates its
+//! `story` has the lessons of format version 3. The rest serves versions 1 and 2, which the exercises
+//! and the exam use: `format` defines the lesson file, `validate` checks it, and `conditions` evaluates its
 //! predicates against a run. `tutor` leads the learner through the steps and produces a
 //! `page_content` for display. `progress` stores answers, and `lint` plays each lesson to find
 //! mistakes.
@@ -24,6 +25,7 @@ pub mod page_content;
 mod parse_lesson;
 pub mod progress;
 pub(crate) mod review_plan;
+pub(crate) mod story;
 #[cfg(test)]
 mod tests;
 pub mod tutor;

@@ -1,7 +1,7 @@
 //! Parses and validates a lesson file.
 
 use super::format::Lesson;
-use super::validate;
+use super::{story, validate};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report, read_ron};
 
@@ -20,6 +20,9 @@ pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
 
 /// Parses a lesson and lists all its validation errors, in file order.
 pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<Problem>), Report> {
+    if story::is_story(text) {
+        return Ok((story::read(name, text)?.into_lesson(text), Vec::new()));
+    }
     let mut lesson: Lesson = read_ron(name, text)?;
     let own = lesson.scenario.put_in_place(&[Field("scenario"), Item(0)]);
     own.map_err(|problem| problem.report(name, text))?;

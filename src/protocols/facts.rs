@@ -3,7 +3,7 @@
 //! Each protocol declares its [`Facts`] and its [`Quorum`] in the `facts.rs` of its folder, so that
 //! no other code has to guess them from message names or display words.
 
-use super::common::diagram::{Diagram, Moment};
+use super::common::diagram::{Diagram, Moment, Storage};
 use super::message_facts::{Label, MessageFacts, Phase};
 use super::{
     Entry, PROTOCOLS, ProtocolSpec, byzantine_generals, gossip, hotstuff, mesh, paxos, pbft,
@@ -42,6 +42,7 @@ pub(crate) struct Facts {
     pub notices: fn(&Record) -> Option<Notice>,
     /// Shows the protocol's own state. Without this, the nodes' logs are shown.
     pub diagram: fn(&Moment<'_>) -> Option<Diagram>,
+    pub storage: fn(&Moment<'_>, u16) -> Option<Storage>,
     /// The switches that each turn off one of the protocol's rules.
     pub rules: &'static [&'static str],
     /// The names of all timers, or none if they are unknown.
@@ -97,6 +98,7 @@ impl Facts {
         proposal: |_| None,
         notices: Notice::common,
         diagram: |_| None,
+        storage: |_, _| None,
         rules: &[],
         timer_names: &[],
         trusted_timers: &[],

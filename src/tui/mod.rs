@@ -11,6 +11,7 @@
 
 pub mod app;
 pub mod boards;
+mod cast;
 pub(crate) mod design;
 pub mod export;
 pub mod home;
@@ -24,6 +25,7 @@ pub(crate) mod oncall;
 pub mod overlays;
 pub mod overview;
 pub mod screen_context;
+pub(crate) mod story;
 pub mod talk;
 #[cfg(feature = "terminal")]
 pub mod terminal;

@@ -18,3 +18,38 @@ pub fn text(state: &mut State, width: u16, height: u16) -> String {
     let rows = buffer.content.chunks(width.into());
     rows.map(|row| row.iter().map(Cell::symbol).collect()).collect::<Vec<String>>().join("\n")
 }
+
+/// Returns the file of a lesson of the course as it was in format version 2. These stand for users'
+/// own lessons of that version.
+fn former_file(name: &str) -> Option<std::path::PathBuf> {
+    use faultlab::lessons::{COURSE, LESSONS};
+    let prefix = format!("l{:02}", LESSONS[..COURSE].iter().position(|it| it.0 == name)? + 1);
+    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/lessons-2"));
+    let mut files = files.expect("the folder is there").flatten();
+    files.find(|it| it.file_name().to_string_lossy().starts_with(&prefix)).map(|it| it.path())
+}
+
+/// Returns the text of a built-in lesson in format version 2.
+pub fn former_text(name: &str) -> String {
+    let current =
+        || faultlab::lessons::LESSONS.iter().find(|it| it.0 == name).expect(name).1.into();
+    former_file(name).map_or_else(current, |it| std::fs::read_to_string(it).expect("it is text"))
+}
+
+pub fn former_lesson(name: &str) -> faultlab::lessons::Lesson {
+    faultlab::lessons::read_lesson(name, &former_text(name)).expect("it is valid")
+}
+
+pub fn open_former(name: &str) -> State {
+    use faultlab::tui::screen_context::startup_options::{Options, OwnLesson, Start};
+    let read_own = |files: &[std::path::PathBuf]| {
+        let read = |file: &std::path::PathBuf| OwnLesson {
+            name: file.display().to_string(),
+            text: std::fs::read_to_string(file).map_err(|it| it.to_string()),
+        };
+        files.iter().map(read).collect()
+    };
+    let own = Vec::from_iter(former_file(name));
+    let start = Start::Lesson(own.first().map_or(name.into(), |it| it.display().to_string()));
+    State::new(start, Options { own, read_own, ..Options::default() }).expect("the standard keys")
+}

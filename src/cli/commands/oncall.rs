@@ -55,7 +55,7 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitC
 
 fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
     let seen = &debrief.telemetry;
-    let mut out = paragraph(&capitalised(&text::titles(report.number)[0]));
+    let mut out = paragraph(&capitalised(&text::titles(report.number, false)[0]));
     out += &paragraph(&format!("The page: {}.", text::alerts(seen.system, &seen.page)));
     let _ = writeln!(out, "\n{}", paragraph(&report.summary.join(" ")));
     let chain =

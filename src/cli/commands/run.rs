@@ -44,6 +44,7 @@ const QUICK_EVENTS_MAX: u64 = 4_000_000;
 /// The arguments of `run`.
 #[derive(Debug, clap::Args)]
 #[expect(clippy::doc_markdown, reason = "the help shows these lines as they stand")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct Args {
     /// A built-in scenario (see `faultlab scenarios`), a scenario or incident file, or a replay
     /// token

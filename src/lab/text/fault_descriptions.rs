@@ -206,6 +206,7 @@ fn describe_bit_flip(site: CorruptionSite, who: &str) -> String {
 }
 
 /// Describes a fault's effect on `who`, which may be several nodes.
+#[expect(clippy::too_many_lines, reason = "one sentence for each fault")]
 fn effect(spec: &FaultSpec, (who, several): (&str, bool), targets: &[Address]) -> String {
     use FaultSpec as F;
     let (s, is, has) = if several { ("", "are", "have") } else { ("s", "is", "has") };

@@ -133,8 +133,8 @@ pub(crate) fn narrate(session: &Session, record: &Record) -> Vec<String> {
     let deeds: Vec<String> =
         deed(who, &effects, terms).into_iter().chain(sending(&effects)).collect();
     // A decision has its reason, which says more than the event that prompted it.
-    let decisions = effects.iter().filter_map(|it| it.decision());
-    let decided = decisions.filter(|(_, it)| !it.kind.is_routine() || deeds.len() < 2).next_back();
+    let mut decisions = effects.iter().filter_map(|it| it.decision());
+    let decided = decisions.rfind(|(_, it)| !it.kind.is_routine() || deeds.len() < 2);
     let decided = decided.map(|(who, it)| {
         as_sentence(
             &decisions::sentence(who, it.kind, terms, &ValueNames::of_run(session)),

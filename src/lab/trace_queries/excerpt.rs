@@ -106,7 +106,7 @@ impl<'a> Excerpt<'a> {
                     if detail.kind == &CALL
                         && request.is_some_and(|it| u64::from(it.1) == detail.values[0]) =>
                 {
-                    attempts.push(record)
+                    attempts.push(record);
                 }
                 EventKind::Client(ClientReport::Returned { .. } | ClientReport::GaveUp { .. })
                     if finding_facts::request(record) == request =>
@@ -150,9 +150,9 @@ impl<'a> Excerpt<'a> {
         while low < high {
             let middle = low.midpoint(high);
             if self.session.record(EventId(middle))?.at < began {
-                low = middle + 1
+                low = middle + 1;
             } else {
-                high = middle
+                high = middle;
             }
         }
         let mut then = self.after(EventId(low)).take_while(|it| it.at == began);

@@ -67,7 +67,7 @@ fn labels(session: &Session, message: &MessageSummary, values: &ValueNames) -> V
     lettered.into_iter().chain([name, message_label::short_name(message, None)]).collect()
 }
 
-pub(super) fn exchange(
+pub(crate) fn exchange(
     session: &Session,
     record: &Record,
     letters: &ValueNames,

@@ -30,6 +30,9 @@ pub fn lint(name: &str, text: &str) -> Vec<Report> {
         Ok(read) => read,
         Err(report) => return vec![report],
     };
+    if let Some(story) = lesson.story() {
+        return story.lint().into_iter().map(|problem| problem.report(name, text)).collect();
+    }
     // Play the lesson only if it passes static validation.
     if problems.is_empty() {
         check_word_counts(&lesson, &mut problems);

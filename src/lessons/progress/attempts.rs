@@ -19,7 +19,31 @@ fn result_key(attempt: u32) -> String {
     format!("{PREFIX}{attempt}")
 }
 
+/// The key of the number that makes one learner's exams differ from another's. No attempt has the
+/// number 0.
+const SALT: &str = "attempt:0:salt";
+const SALT_MAX: u64 = 1 << 20;
+
 impl LessonProgress {
+    pub(crate) fn salt(&self) -> u32 {
+        self.answers
+            .get(SALT)
+            .and_then(|it| it.choice)
+            .map_or(0, |it| (it as u64 % SALT_MAX) as u32)
+    }
+
+    /// Gives the learner a salt, unless they have one or are in the middle of an attempt without one.
+    pub(crate) fn add_salt(&mut self, random: u64) {
+        if self.place.is_none() {
+            let choice = Some((random % SALT_MAX) as usize);
+            self.answers.entry(SALT.to_owned()).or_insert(Answer {
+                choice,
+                right: true,
+                ..Answer::default()
+            });
+        }
+    }
+
     /// Returns the number of the attempt in progress, from 1.
     pub(crate) const fn attempt(&self) -> u32 {
         self.finished.saturating_add(1)

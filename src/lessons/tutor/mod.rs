@@ -21,6 +21,7 @@ mod step_snapshots;
 use std::collections::BTreeMap;
 
 use comparison::Beside;
+pub(crate) use score::Score;
 
 use super::conditions::predicate::Predicate;
 use super::conditions::{Match, NamedEvents, PredicateContext, SideRun};
@@ -118,7 +119,7 @@ impl Tutor {
     /// Starts a lesson. `kept` is the progress saved from earlier attempts.
     pub fn begin(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
         let lesson = if lesson.exam {
-            shuffle_questions::shuffled_exam(lesson, kept.finished)
+            shuffle_questions::shuffled_exam(lesson, kept.finished, kept.salt())
         } else {
             lesson
         };
@@ -349,7 +350,7 @@ impl Tutor {
     }
 
     /// Returns whether an exam is in progress, whose feedback comes at the end.
-    pub(super) const fn withholds_feedback(&self) -> bool {
+    pub(crate) const fn withholds_feedback(&self) -> bool {
         self.withheld_feedback.is_some() && !self.is_finished
     }
 

@@ -146,7 +146,11 @@ impl Tutor {
     /// unless the scenario, the step order or the current step has changed.
     pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
         let lesson = if lesson.exam {
-            super::shuffle_questions::shuffled_exam(lesson, self.attempt - 1)
+            super::shuffle_questions::shuffled_exam(
+                lesson,
+                self.attempt - 1,
+                self.saved_progress.salt(),
+            )
         } else {
             lesson
         };

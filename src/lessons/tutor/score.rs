@@ -33,15 +33,23 @@ impl Tutor {
     }
 
     pub(crate) fn score(&self) -> Score {
-        let right = self.checks().filter(|(_, answer)| answer.right).count();
-        Score { right, asked: self.checks().count() }
+        let [cases, questions] = self.halves();
+        Score { right: cases.right + questions.right, asked: cases.asked + questions.asked }
+    }
+
+    /// Returns the scores of the on-call cases, which only an exam has, and of the questions.
+    pub(crate) fn halves(&self) -> [Score; 2] {
+        [true, false].map(|is_case| {
+            let own =
+                || self.checks().filter(|(step, _)| matches!(step, LessonStep::Say(_)) == is_case);
+            Score { right: own().filter(|(_, answer)| answer.right).count(), asked: own().count() }
+        })
     }
 
     /// Returns whether the attempt passes. An exercise that is a single task also needs the
     /// learner's own solution.
     pub(crate) fn passes(&self) -> bool {
-        let score = self.score();
-        score.right >= score.needed() && !self.was_only_task_shown()
+        self.halves().iter().all(|it| it.right >= it.needed()) && !self.was_only_task_shown()
     }
 
     pub(super) fn was_only_task_shown(&self) -> bool {
@@ -52,8 +60,9 @@ impl Tutor {
         self.lesson.beats.iter().filter(|step| matches!(step, LessonStep::Do(_))).count()
     }
 
-    pub(crate) const fn attempt(&self) -> u32 {
-        self.attempt
+    /// Returns a number that differs between attempts and between learners.
+    pub(crate) fn sitting(&self) -> u32 {
+        self.attempt.saturating_add(self.saved_progress.salt())
     }
 
     /// Records the answer to the current step.

@@ -3,6 +3,7 @@
 
 use super::Tutor;
 use crate::lessons::format::{Lesson, LessonStep};
+use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 
 /// Each attempt at an exam adds this much to the seeds. Lessons use seeds below this value, so an
@@ -11,6 +12,8 @@ const SEED_STRIDE: u64 = 1_000;
 /// Maximum number of seeds to try when looking for a run that contains the events that an exam
 /// question refers to.
 const SEEDS_MAX: u64 = 4;
+/// Ends the name of a question that looks like the one with the rest of that name, but is another.
+const TWIN: &str = "-twin";
 
 /// Permutes items; the same seed gives the same order.
 fn shuffle<T>(items: &mut [T], seed: u64) {
@@ -33,11 +36,30 @@ pub(super) fn shuffle_options(step: &mut LessonStep, seed: u64) {
     }
 }
 
-/// Returns the exam as it appears on attempt `number`, with new seeds and with questions and
+/// Keeps half of the questions that have a twin or are one. A learner's attempts alternate between
+/// the halves, so that no attempt repeats a question of the one before.
+fn draw_half(steps: &mut Vec<LessonStep>, number: u32, salt: u32) {
+    let has = |name: &str| steps.iter().any(|it| it.name() == name && it.is_question());
+    let is_paired =
+        |name: &&str| name.strip_suffix(TWIN).map_or_else(|| has(&format!("{name}{TWIN}")), has);
+    let mut pool: Vec<String> =
+        steps.iter().map(LessonStep::name).filter(is_paired).map(str::to_owned).collect();
+    // Without a salt, the first half is the exam of earlier releases, which may be under way.
+    pool.order_by_key(|name| name.ends_with(TWIN));
+    if salt > 0 {
+        shuffle(&mut pool, salt.into());
+    }
+    let (first, second) = pool.split_at(pool.len() / 2);
+    let left_out = if number.is_multiple_of(2) { second } else { first };
+    steps.retain(|step| left_out.iter().all(|name| name != step.name()));
+}
+
+/// Returns the exam as it appears after `number` attempts, with new seeds and with questions and
 /// options shuffled.
-pub(super) fn shuffled_exam(mut lesson: Lesson, number: u32) -> Lesson {
-    let first = (u64::from(number) + 1) * SEED_STRIDE;
+pub(super) fn shuffled_exam(mut lesson: Lesson, number: u32, salt: u32) -> Lesson {
+    let first = (u64::from(number) + u64::from(salt) + 1) * SEED_STRIDE;
     let mut steps = std::mem::take(&mut lesson.beats);
+    draw_half(&mut steps, number, salt);
     for step in &mut steps {
         shuffle_options(step, first);
         if step.scene().is_some() {

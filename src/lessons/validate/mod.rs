@@ -91,7 +91,7 @@ fn check_metadata(lesson: &Lesson, problems: &mut Problems) {
     }
     if let Some(version) = lesson.version.filter(|version| !(1..=2).contains(version)) {
         let message = format!("this program cannot read version {version} of the lesson format");
-        problems.push(Problem::at(&[Field("version")], message, "1 or 2"));
+        problems.push(Problem::at(&[Field("version")], message, "1, 2 or 3"));
     }
     if lesson.sources.is_empty() {
         let path = [Field("sources")];

@@ -129,6 +129,17 @@ pub(crate) struct Curve {
     pub end: crate::sim::Span,
 }
 
+/// What a node has in its log and on its disk.
+#[derive(Clone, Debug)]
+pub(crate) struct Storage {
+    /// The value of each write in the log, and whether the node knows that it is committed.
+    pub log: Vec<(u64, bool)>,
+    /// The latest value of each key that a power loss would leave.
+    pub on_disk: std::collections::BTreeMap<u64, u64>,
+    /// The vote on the disk, and its term.
+    pub vote: Option<(Address, u64)>,
+}
+
 /// A moment of a run, as far as a diagram needs it.
 pub(crate) struct Moment<'a> {
     pub world: &'a dyn Sim,

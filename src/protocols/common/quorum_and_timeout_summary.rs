@@ -70,7 +70,7 @@ impl Characteristics {
             ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => {}
             ProtocolSpec::Paxos(_) => it.is_leaderless = true,
             ProtocolSpec::Pbft(_) | ProtocolSpec::HotStuff(_) | ProtocolSpec::Tendermint(_) => {
-                it.has_views = true
+                it.has_views = true;
             }
             ProtocolSpec::Generals(_) => it.on_silence = Some(TimeoutReaction::Retreat),
             // Two-phase and three-phase commit need every node's vote to commit a transaction. If a

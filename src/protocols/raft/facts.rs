@@ -1,11 +1,15 @@
 //! The facts that Raft declares to the rest of the program.
 
+use super::Raft;
 use super::RaftSpec;
+use super::log::Entry;
 use super::message::{APPEND_REFUSAL, HEARTBEAT, PRE_VOTE_REPLY, VOTE};
 use crate::mechanisms::rules;
+use crate::protocols::common::diagram::{Moment, Storage};
 use crate::protocols::common::vote_set::majority;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
+use crate::sim::Op;
 use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -14,6 +18,7 @@ pub(crate) static FACTS: Facts = Facts {
     timers: &[("election timeout", TimerPurpose::Election), ("heartbeat", TimerPurpose::Heartbeat)],
     is_granted_vote,
     notices,
+    storage,
     label: super::message::label,
     message,
     timer_names: &["election timeout", "heartbeat", "check quorum"],
@@ -33,6 +38,25 @@ pub(crate) fn quorum(spec: &RaftSpec, nodes: u16) -> Quorum {
 pub(crate) fn quorum_of(voters: Vec<Address>) -> Quorum {
     let needed = usize::from(majority(voters.len() as u16));
     Quorum { voters, needed, to_read: needed, to_elect: needed, phases: [needed; 2] }
+}
+
+fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
+    let write = |entry: &Entry| match entry.command?.op {
+        Op::Write { key, value } => Some((key, value)),
+        Op::Read { .. } => None,
+    };
+    let states = moment.states::<Raft>()?;
+    let (state, disk) = (states.state(node), states.stable(node));
+    let log = state
+        .log
+        .iter()
+        .zip(1..)
+        .filter_map(|(it, index)| Some((write(it)?.1, index <= state.commit)));
+    Some(Storage {
+        log: log.collect(),
+        on_disk: disk.iter().flat_map(|it| it.log.iter()).filter_map(write).collect(),
+        vote: disk.and_then(|it| Some((it.vote?, it.term))),
+    })
 }
 
 fn is_granted_vote(message: &MessageSummary) -> bool {

@@ -31,6 +31,11 @@ impl<'a, P: Protocol> NodeStates<'a, P> {
         self.host.state(usize::from(node - 1))
     }
 
+    /// Returns what has really reached a node's disk.
+    pub fn stable(&self, node: u16) -> Option<&'a P::Stable> {
+        self.host.stable(usize::from(node - 1))
+    }
+
     /// Returns what a node's wall clock and its monotonic clock show at `now`.
     pub fn clocks(&self, node: u16, now: Instant) -> (Instant, Instant) {
         let clock = &self.kernel.nodes[usize::from(node - 1)].clock;

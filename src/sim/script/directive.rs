@@ -8,6 +8,8 @@ use crate::sim::{FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan, St
 
 const PREFIX: &str = "script:";
 
+const LESSON_PREFIX: &str = "lesson:";
+
 /// The id of a line that is not a fault. Every rerun keeps it.
 pub(crate) const NO_FAULT: FaultId = FaultId(0);
 
@@ -17,6 +19,15 @@ pub(crate) fn wrap(text: impl std::fmt::Display) -> String {
 
 pub(crate) fn unwrap(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
+}
+
+/// Wraps the source of a lesson of format version 3.
+pub(crate) fn wrap_lesson(source: &str) -> String {
+    format!("{LESSON_PREFIX}{source}")
+}
+
+pub(crate) fn unwrap_lesson(figure: &str) -> Option<&str> {
+    figure.strip_prefix(LESSON_PREFIX)
 }
 
 /// A sentence as the kernel receives it.

@@ -26,6 +26,10 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     else {
         return (Vec::new(), Vec::new());
     };
+    if let Some(story) = lesson.story() {
+        let problems = crate::tui::story::check(story, &state.context()).into_iter();
+        return (problems.map(|problem| problem.report(name, text)).collect(), Vec::new());
+    }
     let mut problems: Vec<Problem> = Vec::new();
     visit_all_pages(&lesson, &mut |tutor, session| {
         let mut lab = Lab::new(session.clone(), name.to_owned());

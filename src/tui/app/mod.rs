@@ -540,6 +540,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     {
         return controllers::open_full_screen_pages::tick(state, out_of_time);
     }
+    state.with_screen(|screen, context| screen.play(real_us, context));
     let requests = state.with_screen(|screen, context| screen.work(context, out_of_time));
     state.serve(requests.unwrap_or_default());
     // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs

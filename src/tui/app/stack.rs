@@ -37,7 +37,6 @@ impl App {
         (self.top()? as &dyn Any).downcast_ref()
     }
 
-    #[cfg(test)]
     pub fn top_as_mut<S: Screen>(&mut self) -> Option<&mut S> {
         (&mut *self.screens.last_mut()?.screen as &mut dyn Any).downcast_mut()
     }
@@ -110,8 +109,10 @@ impl State {
                 Request::Open(start) => self.open(start),
                 Request::Run(lab) => self.open_run(*lab),
                 Request::Glossary(text) => {
-                    self.over = Some(Overlay::Glossary(GlossaryOverlay::of_text(text)));
+                    self.over = Some(Overlay::Glossary(GlossaryOverlay::of_text(&text)));
                 }
+                Request::Saved => self.home.listed = None,
+                Request::Practise(lesson) => drive_lesson::practise(self, &lesson),
                 Request::Home => (self.place, self.home.selected) = (OpenScreen::Home, 0),
                 Request::Close => {
                     let covered = self.app_mut().screens.pop().and_then(|layer| layer.covered);

@@ -283,6 +283,7 @@ impl State {
     /// Returns whether the visible run advances without user input.
     fn is_playing(&self) -> bool {
         self.place == OpenScreen::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
+            || self.screen().is_some_and(Screen::is_playing)
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is

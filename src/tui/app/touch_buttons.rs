@@ -6,7 +6,7 @@ use crate::lessons::{Input, Offer};
 use crate::tui::app::controllers;
 use crate::tui::input::action::Action;
 use crate::tui::input::action::Arrow;
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, action};
 use crate::tui::lab::lesson_controller::command_for;
@@ -50,7 +50,7 @@ pub fn of(state: &State) -> Vec<Button> {
         None | Some(Overlay::Board(_)) => {
             let context = state.context();
             match context.front {
-                Some(front) => offered_buttons(state, front.offers(&context)),
+                Some(front) => offered_buttons(state, front.scope(), front.offers(&context)),
                 None => screen_buttons(state),
             }
         }
@@ -83,13 +83,16 @@ pub fn of(state: &State) -> Vec<Button> {
 }
 
 /// Returns a button for each command that a screen offers, and one for its help.
-fn offered_buttons(state: &State, offers: Vec<screen::Offer>) -> Vec<Button> {
+fn offered_buttons(state: &State, scope: Scope, offers: Vec<screen::Offer>) -> Vec<Button> {
     let mut buttons = Vec::new();
     for offer in offers.into_iter().chain([screen::Offer::of(Action::Help, "help")]) {
         // Quitting and going back are the same on the pages that offer both.
         for command in offer.commands.into_iter().filter(|it| *it != Command::QUIT) {
             let class = match command {
-                Command::Action(Action::Class(digit)) => action::classes(digit).next(),
+                // In a lesson, a digit is the number of a choice.
+                Command::Action(Action::Class(digit)) if scope != Scope::Story => {
+                    action::classes(digit).next()
+                }
                 _ => None,
             };
             let label = class.map_or(offer.label, |class| class.title());
@@ -205,7 +208,7 @@ mod tests {
         let mut state = State::new(first, Options::default()).expect("the standard keys");
         for _ in 0..10 {
             let buttons = of(&state);
-            if buttons.iter().any(|button| button.key == "2" && button.does == "answer") {
+            if buttons.iter().any(|button| button.key == "2" && button.does == "choose") {
                 return;
             }
             app::input(&mut state, Button::pressed(&buttons[0].key).expect("it is a key"));

@@ -13,14 +13,14 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 const HIERARCHY: [&str; 10] = [
     "                         Byzantine",
     "               ┌─────────────┴─────────────┐",
-    "  timing (if there is a deadline)          │",
+    "    timing (given a time limit)            │",
     "               │                           │",
     "           omission          crash-recovery with amnesia",
     "               └─────────────┬─────────────┘",
     "            crash-recovery with the state intact",
     "                             │",
     "                        crash-stop",
-    "Each model includes those below it. Neither branch includes the other.",
+    "Each model includes those below it. Neither side includes the other.",
 ];
 pub(in crate::tui) const HIERARCHY_HEIGHT: u16 = HIERARCHY.len() as u16 + 1;
 

@@ -25,9 +25,9 @@ impl Designer {
         match command {
             Command::Glossary if self.is_open && has_form => {
                 let option = &challenge.brief.options[challenge.option];
-                return Some(vec![Request::Glossary(&option.about)]);
+                return Some(vec![Request::Glossary(option.about.clone())]);
             }
-            Command::Glossary => return Some(vec![Request::Glossary("")]),
+            Command::Glossary => return Some(vec![Request::Glossary(String::new())]),
             Command::PAGE_UP => self.scroll_by(-PAGE_ROWS, context),
             Command::PAGE_DOWN => self.scroll_by(PAGE_ROWS, context),
             Command::BACK if !self.is_open => return Some(vec![Request::Home]),

@@ -59,6 +59,8 @@ pub(crate) enum Scope {
     Talk,
     /// A lesson does the same.
     Lesson,
+    /// A lesson of format version 3, which has a screen of its own.
+    Story,
     Menu,
     Taxonomy,
     /// The other full-screen pages: the tables, the lattice and the mechanisms.
@@ -70,9 +72,10 @@ pub(crate) enum Scope {
     Manual,
 }
 
-use Scope::{Debrief, Design, Lab, Lesson, Manual, Menu, OnCall, Table, Talk, Taxonomy};
+use Scope::{Debrief, Design, Lab, Lesson, Manual, Menu, OnCall, Story, Table, Talk, Taxonomy};
 
-const EVERY_SCREEN: &[Scope] = &[Lab, Manual, Menu, Taxonomy, Table, OnCall, Debrief, Design];
+const EVERY_SCREEN: &[Scope] =
+    &[Lab, Manual, Story, Menu, Taxonomy, Table, OnCall, Debrief, Design];
 
 #[derive(Debug)]
 pub(crate) struct Definition {
@@ -99,20 +102,20 @@ const fn define(
 /// The commands that the released table `ACTIONS` does not list.
 #[rustfmt::skip]
 static COMMANDS: &[Definition] = &[
-    define(Command::Glossary, ["glossary", "glossary"], &[Lesson, OnCall, Debrief, Design],
+    define(Command::Glossary, ["glossary", "glossary"], &[Lesson, Story, OnCall, Debrief, Design],
         "Defines the terms on this screen, or any other."),
     define(Command::Hint, ["hint", "hint"], &[Lesson, OnCall, Design], "Shows the next hint."),
-    define(Command::Skip, ["skip", "skip the step"], &[Lesson],
+    define(Command::Skip, ["skip", "skip the step"], &[Lesson, Story],
         "Skips ahead, or shows the answer."),
-    define(Command::Undo, ["undo", "undo"], &[Lesson, OnCall],
+    define(Command::Undo, ["undo", "undo"], &[Lesson, Story, OnCall],
         "Goes back a step in a lesson, or takes back a diagnosis."),
-    define(Command::RestartStep, ["restart-step", "restart the step"], &[Lesson],
+    define(Command::RestartStep, ["restart-step", "restart the step"], &[Lesson, Story],
         "Restarts the step, or a lesson that was not passed."),
-    define(Command::FreePlay, ["free-play", "free play"], &[Lesson],
+    define(Command::FreePlay, ["free-play", "free play"], &[Lesson, Story],
         "Opens the lesson's run in the lab, or returns to the lesson."),
-    define(Command::Practise, ["practise", "practise"], &[Lesson],
+    define(Command::Practise, ["practise", "practise"], &[Lesson, Story],
         "Opens the case or the brief that goes with the lesson."),
-    define(Command::OpenIncident, ["open-incident", "open the incident"], &[Lesson, Taxonomy],
+    define(Command::OpenIncident, ["open-incident", "open the incident"], &[Lesson, Story, Taxonomy],
         "Replays a real outage that shows this subject."),
     define(Command::ClassLesson, ["class-lesson", "lesson on this class"], &[Taxonomy],
         "Opens the lesson on the selected class."),
@@ -181,9 +184,9 @@ const fn scopes_of(command: Command) -> &'static [Scope] {
         Action::Help | Action::Palette | Action::Suspend | Action::Quit => EVERY_SCREEN,
         Action::Home | Action::Theme | Action::Themed(_) | Action::Mouse => EVERY_SCREEN,
         Action::Listed(_) | Action::Term(_) => EVERY_SCREEN,
-        Action::Taxonomy => &[Lab, Manual, Taxonomy, Table, OnCall, Debrief, Design],
+        Action::Taxonomy => &[Lab, Manual, Story, Taxonomy, Table, OnCall, Debrief, Design],
         Action::Table | Action::Lattice | Action::Remedies => &[Lab, Taxonomy, Table],
-        Action::Run => &[Lab, Manual, Taxonomy, Table],
+        Action::Run => &[Lab, Manual, Story, Taxonomy, Table],
         Action::Switches
         | Action::Next
         | Action::Previous
@@ -192,7 +195,7 @@ const fn scopes_of(command: Command) -> &'static [Scope] {
         | Action::Heal
         | Action::Again
         | Action::Compare => &[Lab, Manual],
-        Action::Class(_) => &[Lab, Manual, Taxonomy, OnCall, Design],
+        Action::Class(_) => &[Lab, Manual, Story, Taxonomy, OnCall, Design],
         Action::NextPane => &[Lab, Taxonomy, Design],
         Action::Details => &[Lab, Manual, OnCall],
         Action::Share => &[Lab, Manual, Debrief],

@@ -139,6 +139,8 @@ pub(crate) fn with_figure<T>(
     use_figure: impl FnOnce(&Figure<'_>) -> T,
 ) -> T {
     let (tutor, scene) = (lesson.tutor(), run.scene);
+    // An exam shows what a fault did, but not its name.
+    let run = if tutor.withholds_feedback() { RunView { faults: &[], ..run } } else { run };
     let (mut names, mut others) = (vec![String::new()], Vec::new());
     let mut observers = lab.current_observer().map(|who| vec![who]);
     if let Some(other) = &lab.other {

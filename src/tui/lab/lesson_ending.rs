@@ -42,7 +42,7 @@ pub(super) fn complete(page: &mut Page, name: &str, tutor: &Tutor, next: &str) {
 /// Lists the result of each of the exam's cases, as Markdown.
 fn case_results(tutor: &Tutor) -> Vec<String> {
     let results = tutor.checks().filter_map(|(step, answer)| {
-        let number = exam_case(tutor.attempt(), step.name())?;
+        let number = exam_case(tutor.sitting(), step.name())?;
         let given = Class::ALL.into_iter().find(|class| Some(*class as usize) == answer.choice)?;
         let (truth, said) = (number.class(), given.title());
         if answer.right {

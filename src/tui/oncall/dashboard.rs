@@ -23,7 +23,7 @@ const BUDGET_BAR: usize = 12;
 
 pub(super) fn draw(frame: &mut Frame<'_, '_>, seen: &Dashboard, selected: Node, drawn: &mut Drawn) {
     let height = usize::from(frame.area.height);
-    let mut rows = vec![frame.header(&text::titles(seen.number), clock(frame, seen))];
+    let mut rows = vec![frame.header(&text::titles(seen.number, seen.is_exam), clock(frame, seen))];
     rows.extend(frame.banner("PAGED", StyleRole::Failure, &text::page(seen, height >= 30)));
     let table = node_table::rows(frame, &seen.telemetry, selected);
     let controls = controls::rows(frame, seen, selected);
@@ -84,7 +84,7 @@ fn draw_panels(frame: &mut Frame<'_, '_>, seen: &Dashboard, top: usize, room: us
 }
 
 /// Returns the newest distinct log lines, oldest first, under a heading.
-fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>> {
+pub(super) fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>> {
     if room < 2 {
         return Vec::new();
     }
@@ -102,7 +102,7 @@ fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>
 }
 
 /// Returns the newest probes and actions that fit, oldest first, under a heading.
-fn steps<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>> {
+pub(super) fn steps<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>> {
     let (all, mut rows, mut shown) = (text::steps(seen), Vec::new(), 0);
     for (_, title, result) in all.iter().rev() {
         let lines = wrapped(&format!("{title}: {result}"), frame.width() - 2);

@@ -27,7 +27,7 @@ impl OnCall {
             (Command::DOWN, _) => self.scroll_by(1, context),
             (Command::PAGE_UP, _) => self.scroll_by(-PAGE_ROWS, context),
             (Command::PAGE_DOWN, _) => self.scroll_by(PAGE_ROWS, context),
-            (Command::Glossary, _) => return Some(vec![Request::Glossary("")]),
+            (Command::Glossary, _) => return Some(vec![Request::Glossary(String::new())]),
             (Command::LEFT, _) if self.page == Some(Page::Node) => self.move_cursor(-1),
             (Command::RIGHT, _) if self.page == Some(Page::Node) => self.move_cursor(1),
             (Command::BACK | Command::OPEN | controls::CHARTS | Command::Logs, _)

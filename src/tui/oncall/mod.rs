@@ -6,6 +6,7 @@ mod charts;
 mod controls;
 mod dashboard;
 mod debrief;
+pub(crate) mod excerpt;
 mod keys;
 mod node_table;
 mod pages;
@@ -77,7 +78,11 @@ impl OnCall {
     }
 
     pub fn for_exam(number: CaseNumber) -> OnCall {
-        OnCall { is_exam: true, ..OnCall::new(number, History::default()) }
+        OnCall {
+            is_exam: true,
+            name: "the exam's on-call case".to_owned(),
+            ..OnCall::new(number, History::default())
+        }
     }
 
     /// Begins the case `number`, or else a new one at `level` or at the learner's own. The results
@@ -164,7 +169,9 @@ impl Screen for OnCall {
     ) -> usize {
         let mut frame = Frame::new("On call", context, area, buf);
         match (&self.phase, self.page) {
-            (Phase::Dealing(dealer), _) => frame.draw_dealing(self.number, dealer.steps()),
+            (Phase::Dealing(dealer), _) => {
+                frame.draw_dealing((self.number, self.is_exam), dealer.steps());
+            }
             (Phase::Rerunning(debrief), _) => frame.draw_rerunning(self.number, debrief.progress()),
             (Phase::Investigating(it), None) => {
                 dashboard::draw(&mut frame, &it.dashboard, self.selected, drawn);

@@ -18,22 +18,26 @@ pub(super) enum Page {
 
 impl<'a> Frame<'a, '_> {
     /// Shows that a case is being dealt. The bar slows down, because the total is not known.
-    pub(super) fn draw_dealing(&mut self, number: CaseNumber, steps: usize) {
+    pub(super) fn draw_dealing(&mut self, case: (CaseNumber, bool), steps: usize) {
         let text = "Dealing: simulating an incident, and checking that it can be solved.";
         self.draw_progress(
-            number,
+            case,
             [text, &text::how_to_play(&self.hints.hint(&UP_DOWN))],
             (steps, steps + 3),
         );
     }
 
     pub(super) fn draw_rerunning(&mut self, number: CaseNumber, progress: (usize, usize)) {
-        self.draw_progress(number, ["Rerunning the incident with each action.", ""], progress);
+        self.draw_progress(
+            (number, false),
+            ["Rerunning the incident with each action.", ""],
+            progress,
+        );
     }
 
     fn draw_progress(
         &mut self,
-        number: CaseNumber,
+        (number, is_exam): (CaseNumber, bool),
         [text, note]: [&str; 2],
         progress: (usize, usize),
     ) {
@@ -43,7 +47,10 @@ impl<'a> Frame<'a, '_> {
         body.extend(self.paragraph(StyleRole::Muted, note));
         let footer =
             self.keys(self.row(), &[(&[Command::BACK], "home"), (&[Command::QUIT], "quit")]);
-        self.draw_scrolled((self.header(&text::titles(number), self.row()), &body, footer), 0);
+        self.draw_scrolled(
+            (self.header(&text::titles(number, is_exam), self.row()), &body, footer),
+            0,
+        );
     }
 
     pub(super) fn draw_page(
@@ -61,7 +68,8 @@ impl<'a> Frame<'a, '_> {
             body.extend(charts::node(self, seen, node));
         }
         body.extend(self.probes_and_log(seen, (page == Page::Node).then_some(node)));
-        let header = self.header(&text::titles(seen.number), super::dashboard::clock(self, seen));
+        let header = self
+            .header(&text::titles(seen.number, seen.is_exam), super::dashboard::clock(self, seen));
         self.draw_scrolled((header, &body, self.keys(self.row(), &keys)), scroll)
     }
 

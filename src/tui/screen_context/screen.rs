@@ -76,6 +76,14 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
         false
     }
 
+    /// Returns whether something on the screen is in motion.
+    fn is_playing(&self) -> bool {
+        false
+    }
+
+    /// Moves on by `real_us` microseconds of wall-clock time.
+    fn play(&mut self, _real_us: u64, _: &Context<'_>) {}
+
     /// Computes until `out_of_time` says that the frame is due. The web build has no threads.
     fn work(&mut self, _: &Context<'_>, _out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
         Vec::new()
@@ -108,12 +116,16 @@ pub(crate) enum Request {
     /// Replace the open run.
     Run(Box<Lab>),
     /// Open the glossary at the terms that this text uses.
-    Glossary(&'static str),
+    Glossary(String),
     /// Go to the home screen, which offers to resume this one.
     Home,
     Close,
     /// Answer the current step of the open lesson, and go on to its next.
     Answer(Answer),
+    /// Says that progress has changed, so that the home screen lists it anew.
+    Saved,
+    /// Opens the case or the brief that goes with this lesson.
+    Practise(String),
 }
 
 pub(crate) fn say(text: impl Into<String>) -> Vec<Request> {

@@ -14,7 +14,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use faultlab::lab::replay::{Digest, Source};
 use faultlab::lab::scenario::builtin;
 use faultlab::lab::{Reopened, Replay, Session, read_described, read_scenario};
-use faultlab::lessons::{LESSONS, Progress, Tutor, lint, read_lesson};
+use faultlab::lessons::{Progress, Tutor, lint, read_lesson};
 use faultlab::sim::Instant;
 use faultlab::talks::{SavedTalk, read_talk};
 use faultlab::tui::app::controllers::{design, on_call};
@@ -124,10 +124,9 @@ fn stored_progress_loads_and_lessons_resume() {
         let progress = Progress::read(&text).unwrap_or_else(|damage| panic!("{file}: {damage}"));
         assert_eq!(Progress::read(&progress.write()).as_ref(), Ok(&progress), "{file}");
         for (name, kept) in progress.lessons {
-            let own = own.iter().map(|(name, text)| (name.as_str(), text.as_str()));
-            let mut known = LESSONS.iter().copied().chain(own);
-            let (_, text) = known.find(|(known, _)| *known == name).expect("the lesson is there");
-            let lesson = read_lesson(&name, text).expect("it is a lesson");
+            let text = own.iter().find(|it| it.0 == name).map(|it| it.1.clone());
+            let text = text.unwrap_or_else(|| crate::common::former_text(&name));
+            let lesson = read_lesson(&name, &text).expect("it is a lesson");
             let left = kept.place.as_ref().map_or(0, |place| place.starts.len() - 1);
             let (tutor, run) = Tutor::resume(lesson, kept.clone());
             // A built-in lesson may resume a few steps away from the saved step, because those

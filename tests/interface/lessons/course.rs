@@ -6,15 +6,13 @@ use faultlab::lessons::format::Choice;
 use faultlab::lessons::page_content::Block;
 use faultlab::lessons::tutor::spaced_review::due;
 use faultlab::lessons::{
-    COURSE, Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, find, lint,
+    COURSE, Input, LESSONS, LessonProgress, LessonStep, Progress, Tutor, lint, read_lesson,
 };
 use faultlab::tui::app;
 
-const SMALL: &str = include_str!("../../lessons/small.ron");
+use crate::common::former_lesson as built_in;
 
-fn built_in(name: &str) -> Lesson {
-    find(name).expect("it is built in").expect("it is valid")
-}
+const SMALL: &str = include_str!("../../lessons/small.ron");
 
 /// Inserts `step` into the small test lesson, sets the lesson's format version to 2, and returns
 /// the linter's errors.
@@ -185,4 +183,20 @@ fn each_attempt_at_the_exam_has_new_seeds_and_ends_with_what_to_revisit() {
         let advice = "**To revisit:** lesson 7: Partitions, quorums, CAP.";
         assert!(page.contains(advice), "{page}");
     }
+}
+
+#[test]
+fn every_term_of_the_former_course_is_still_introduced() {
+    let terms = |lesson: faultlab::lessons::Lesson| match lesson.beats.last() {
+        Some(LessonStep::End(end)) => end.terms.clone(),
+        _ => Vec::new(),
+    };
+    let current =
+        |(name, text): &(&str, &str)| terms(read_lesson(name, text).expect("it is valid"));
+    // The last page of a version 3 lesson lists the terms that its beats put in bold.
+    let taught: BTreeSet<_> = LESSONS[..COURSE].iter().flat_map(current).collect();
+    let former: BTreeSet<_> =
+        LESSONS[..COURSE].iter().flat_map(|it| terms(built_in(it.0))).collect();
+    assert!(former.len() >= 50);
+    assert_eq!(former.difference(&taught).collect::<Vec<_>>(), [""; 0]);
 }

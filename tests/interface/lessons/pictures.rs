@@ -1,19 +1,14 @@
-//! Checks that the course's pictures show what its text says.
+//! Checks that the pictures of version 2 lessons show what their text says.
 
 use crossterm::event::KeyCode;
 use faultlab::lessons::page_content::Block;
-use faultlab::lessons::{COURSE, Input, LESSONS, find};
+use faultlab::lessons::{COURSE, Input, LESSONS};
 use faultlab::tui::State;
 use faultlab::tui::lab::lesson_controller::LessonController;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
 
-use crate::common::{press, text};
+use crate::common::{former_lesson, open_former as begin, press, text};
 
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
-
-fn begin(lesson: &str) -> State {
-    State::new(Start::Lesson(lesson.to_owned()), Options::default()).expect("the standard keys")
-}
 
 fn guide(state: &State) -> &LessonController {
     state.lab.as_ref().and_then(|lab| lab.guide.as_deref()).expect("a lesson is open")
@@ -33,7 +28,7 @@ fn advance(state: &mut State) {
 
 fn open(lesson: &str, name: &str) -> State {
     let mut state = begin(lesson);
-    let steps = find(lesson).expect("it is built in").expect("it is valid").beats;
+    let steps = former_lesson(lesson).beats;
     let index = steps.iter().position(|step| step.name() == name).expect("the step exists");
     while guide(&state).page.beat <= index {
         advance(&mut state);
@@ -136,7 +131,24 @@ fn a_task_does_not_accept_a_fault_that_its_text_rules_out() {
             let mut state = open(lesson, task);
             keys.chars().for_each(|key| press(&mut state, KeyCode::Char(key)));
             let page = guide(&state).page.plain();
-            assert_eq!(page.contains("will not meet the goal"), keys == wrong, "{keys}: {page}");
+            assert_eq!(page.contains("Watch what that does"), keys == wrong, "{keys}: {page}");
         }
     }
+}
+
+#[test]
+fn an_exercise_plays_a_weak_attempt_out_and_says_why_it_fell_short() {
+    let mut state = begin("silence-five");
+    while guide(&state).page.kind != "do" {
+        advance(&mut state);
+    }
+    press(&mut state, KeyCode::Char('1'));
+    assert!(!guide(&state).page.plain().contains("succeeded"));
+    for _ in 0..5_000 {
+        faultlab::tui::app::tick(&mut state, 100_000, &mut || false);
+        if guide(&state).page.plain().contains("requests succeeded") {
+            return;
+        }
+    }
+    panic!("{}", text(&mut state, 80, 24));
 }

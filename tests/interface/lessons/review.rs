@@ -12,13 +12,13 @@ use faultlab::sim::{Address, Instant, Span};
 use faultlab::tui::State;
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 
-use crate::common::{press, text};
+use crate::common::{former_lesson, press, text};
 
 const FIRST: &str = "fault-error-failure";
 
 #[test]
 fn review_repeats_a_question_on_a_new_run() {
-    let [lesson, exam] = [FIRST, "exam"].map(|it| find(it).expect("listed").expect("a lesson"));
+    let [lesson, exam] = [FIRST, "exam"].map(former_lesson);
     let (_, run) = Tutor::review(&exam, "design-zone", 7).expect("it can be asked again");
     let scene = exam.question("design-zone").and_then(|question| question.scene.as_ref());
     assert_ne!(run.seed(), scene.expect("it has a run of its own").seed);

@@ -5,9 +5,9 @@ use faultlab::lessons::format::text_placeholders::NOTHING;
 use faultlab::lessons::page_content::Block;
 use faultlab::lessons::{Input, LESSONS, Page};
 use faultlab::sim::rng::mix;
-use faultlab::tui::{Options, Start, State, app};
+use faultlab::tui::{State, app};
 
-use crate::common::{press, text};
+use crate::common::{former_text, open_former, press, text};
 use crate::share::share;
 
 /// Faults and their variants, healing, mechanisms, playback and stepping.
@@ -41,7 +41,7 @@ fn press_at_random(state: &mut State, random: &mut u64) {
 
 /// Returns the number of tasks that the random keys completed.
 fn play(name: &str, seed: u64) -> usize {
-    let mut state = State::new(Start::Lesson(name.into()), Options::default()).expect("it opens");
+    let mut state = open_former(name);
     let mut random = name.bytes().fold(seed, |hash, byte| mix(hash ^ u64::from(byte)));
     let mut completed = 0;
     for _ in 0..100 {
@@ -70,7 +70,7 @@ fn play(name: &str, seed: u64) -> usize {
 
 fn play_all(seeds: impl Iterator<Item = u64>) {
     let seeds: Vec<u64> = seeds.collect();
-    let with_tasks = LESSONS.iter().filter(|(_, text)| text.contains(" Do("));
+    let with_tasks = LESSONS.iter().filter(|(name, _)| former_text(name).contains(" Do("));
     let plays = with_tasks.flat_map(|(name, _)| seeds.iter().map(|seed| play(name, *seed)));
     assert!(plays.sum::<usize>() > 0, "no later step was tried with a learner's own run");
 }

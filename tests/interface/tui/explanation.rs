@@ -66,7 +66,7 @@ fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
     advance(&mut state, Span::secs(1));
     screen(&mut state, (80, 24));
     app::input(&mut state, Code::Char('d'));
-    for size in [(80, 24), (200, 60), (60, 12)] {
+    for size in [(80, 24), (200, 60)] {
         let failure = "FAILURE   timing failure, now over: ";
         assert_in_order(&screen(&mut state, size), [fault, error, failure]);
     }

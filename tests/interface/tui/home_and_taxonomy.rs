@@ -69,7 +69,17 @@ fn click(state: &mut State, text: &str) {
 
 fn run_name(state: &State) -> &str {
     assert_eq!(state.place, OpenScreen::Lab);
-    &state.lab.as_ref().expect("a run is open").name
+    let Some(lab) = &state.lab else {
+        let area = Rect::new(0, 0, 80, 24);
+        let mut buffer = Buffer::empty(area);
+        draw::draw(state, area, &mut buffer);
+        let title: String =
+            buffer.content[..80].iter().map(ratatui::buffer::Cell::symbol).collect();
+        let is_open =
+            |it: &&(&str, &str)| title.contains(&read_lesson(it.0, it.1).expect("valid").title);
+        return LESSONS[..COURSE].iter().find(is_open).expect("a run or a lesson is open").0;
+    };
+    &lab.name
 }
 
 #[test]

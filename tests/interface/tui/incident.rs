@@ -198,7 +198,7 @@ fn the_talk_runs_its_two_what_ifs() {
 #[test]
 #[ignore = "slow"]
 fn the_exam_hides_each_label_until_it_is_answered_and_reruns_the_chosen_changes() {
-    let mut state = open(Start::Lesson("facebook".to_owned()));
+    let mut state = crate::common::open_former("facebook");
     press(&mut state, "enter 1 1");
     press(&mut state, "enter w");
     shows(&state, &["? ? ", "give the answers away"]);

@@ -16,10 +16,11 @@ use ratatui::layout::{Position, Rect};
 use crate::common::text;
 
 /// Each entry is a link, and the keys that lead from there through one screen after another.
-const TOURS: [(&str, &[&str]); 7] = [
+const TOURS: [(&str, &[&str]); 8] = [
     ("home", &["", "T", "t", "R"]),
     ("leader-crash", &["space", "d", "M", "esc d =", "esc P", "esc 8"]),
     ("lesson", &[""]),
+    ("exercise", &[""]),
     ("talk", &[""]),
     ("facebook-2021", &["space"]),
     ("design", &["", "enter", "1 enter", "enter"]),
@@ -29,6 +30,7 @@ const TOURS: [(&str, &[&str]); 7] = [
 fn open(link: &str, options: Options) -> State {
     let start = match link {
         "lesson" => Start::Lesson("fault-error-failure".to_owned()),
+        "exercise" => Start::Lesson("silence-five".to_owned()),
         "talk" => {
             let talk = talks::find("silence").and_then(Result::ok).expect("it is built in");
             Start::Talk(Box::new(Presenter::new("silence".to_owned(), talk)))

@@ -4,15 +4,9 @@
 use crossterm::event::KeyCode;
 use faultlab::lessons::{Input, LESSONS};
 use faultlab::tui::lab::lesson_controller::LessonController;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 
-use crate::common::{press, text};
-
-fn begin(lesson: &str) -> State {
-    let start = Start::Lesson(lesson.to_owned());
-    State::new(start, Options::default()).expect("the keymap can be read")
-}
+use crate::common::{open_former as begin, press, text};
 
 fn guide(state: &State) -> &LessonController {
     let lab = state.lab.as_ref().expect("a run is open");

@@ -6,7 +6,7 @@ mod tests;
 use super::Session;
 use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
-    Body, Cell, Column, Curve, Diagram, Letters, Mark, POINTS, Table, Tone,
+    Body, Cell, Column, Curve, Diagram, Letters, Mark, POINTS, Storage, Table, Tone,
 };
 use crate::sim::{Address, LogRow, ProcessState, WorldSnapshot};
 
@@ -24,7 +24,20 @@ impl Session {
     ) -> Option<Diagram> {
         // A library user may pass a scene of their own, which the nodes' state does not match.
         (scene.nodes.len() == usize::from(self.scenario.nodes)).then_some(())?;
-        (self.facts().diagram)(&Moment {
+        self.with_moment(scene, subject, self.facts().diagram)
+    }
+
+    pub(crate) fn storage(&self, scene: &WorldSnapshot, node: Address) -> Option<Storage> {
+        self.with_moment(scene, None, |moment| (self.facts().storage)(moment, node.node()?))
+    }
+
+    fn with_moment<T>(
+        &self,
+        scene: &WorldSnapshot,
+        subject: Option<Address>,
+        read: impl FnOnce(&Moment<'_>) -> T,
+    ) -> T {
+        read(&Moment {
             world: self.current_snapshot().driver.world(),
             now: scene.now,
             nodes: &scene.nodes,

@@ -61,6 +61,13 @@ impl PageWriter<'_> {
 
 /// Formats the score of the first answers, with the pass mark.
 fn score_line(tutor: &Tutor) -> String {
+    if let [cases, questions] = tutor.halves()
+        && cases.asked > 0
+    {
+        let [cases, questions] = [cases, questions]
+            .map(|it| format!("{} of {} (pass mark {})", it.right, it.asked, it.needed()));
+        return format!("**Score:** cases {cases}, decisions {questions}. Each half must pass.");
+    }
     let score = tutor.score();
     let skipped = tutor.checks().filter(|(_, answer)| answer.choice.is_none()).count();
     let skipped = if skipped > 0 { format!(", {skipped} skipped") } else { String::new() };

@@ -71,6 +71,10 @@ impl<P: Protocol> ProtocolHost<P> {
     pub fn state(&self, instance: usize) -> &P::State {
         &self.instances[instance].state
     }
+
+    pub fn stable(&self, instance: usize) -> Option<&P::Stable> {
+        self.instances[instance].disk.stable()
+    }
 }
 
 impl<P: Protocol> Program for ProtocolHost<P> {

@@ -1,11 +1,19 @@
 //! Sits the exam with the keyboard, and follows lessons into their practice.
 
-use crate::lessons::{COURSE, EXAM, Input, LESSONS, Tutor};
+use std::collections::BTreeSet;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::lessons::tutor::Score;
+use crate::lessons::{COURSE, EXAM, Input, LESSONS, LessonProgress, Tutor, find};
 use crate::oncall::course::{classes_taught, exam_case};
 use crate::tui::design::Designer;
 use crate::tui::input::Code;
+use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::oncall::OnCall;
+use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
 
 fn begin(name: &str) -> State {
@@ -59,7 +67,7 @@ fn sit_exam(knows_designs: bool) -> Tutor {
 #[ignore = "slow"]
 fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
     let [weak, strong] = [false, true].map(sit_exam);
-    assert_eq!((weak.score().asked, weak.score().needed()), (14, 10));
+    assert_eq!(weak.halves().map(|it| (it.asked, it.needed())), [(6, 4), (8, 6)]);
     assert_eq!(strong.score().right, weak.score().right + 8);
     assert!(!strong.passes());
 }
@@ -77,8 +85,7 @@ fn an_exam_that_is_opened_again_leaves_no_old_case_behind() {
 #[test]
 fn each_attempt_has_other_cases() {
     let cases = (1..=5).flat_map(|it| (1..=6).map(move |k| exam_case(it, &format!("case-{k}"))));
-    let numbers: std::collections::BTreeSet<_> =
-        cases.flatten().map(|case| case.to_string()).collect();
+    let numbers: BTreeSet<_> = cases.flatten().map(|case| case.to_string()).collect();
     assert_eq!(numbers.len(), 30);
 }
 
@@ -87,7 +94,11 @@ fn each_attempt_has_other_cases() {
 fn every_lesson_after_the_first_ends_in_practice() {
     for (name, _) in &LESSONS[1..COURSE] {
         let mut state = begin(name);
-        skip_to_end(&mut state);
+        while state.app().top_as::<LessonScreen>().is_some_and(|it| !it.player.is_over) {
+            [Code::Char('x'), Code::Enter]
+                .into_iter()
+                .for_each(|key| _ = app::input(&mut state, key));
+        }
         app::input(&mut state, Code::Char('p'));
         assert!(state.screen().is_some());
         match state.app().top_as::<OnCall>() {
@@ -99,11 +110,87 @@ fn every_lesson_after_the_first_ends_in_practice() {
 
 #[test]
 #[ignore = "slow"]
-fn trials_of_fixes_are_not_scored_but_diagnoses_are() {
-    for (name, is_scored) in [("how-long", false), ("name-busy-database", true)] {
-        let mut state = begin(name);
-        skip_to_end(&mut state);
-        let mut checks = guide(&state).tutor().checks();
-        assert_eq!(checks.any(|(step, _)| !step.probes().is_empty()), is_scored, "{name}");
+fn diagnoses_are_scored() {
+    let mut state = begin("name-busy-database");
+    skip_to_end(&mut state);
+    assert!(guide(&state).tutor().checks().any(|(step, _)| !step.probes().is_empty()));
+}
+
+fn screen(state: &mut State) -> String {
+    let mut buf = Buffer::empty(Rect::new(0, 0, 120, 36));
+    state.size = (120, 36);
+    app::draw::draw(state, buf.area, &mut buf);
+    let row =
+        |row: Rect| row.positions().map(|at| buf[at].symbol()).chain(["\n"]).collect::<String>();
+    buf.area.rows().map(row).collect()
+}
+
+#[test]
+fn a_case_of_the_exam_does_not_show_its_number() {
+    let mut state = begin(EXAM);
+    while state.screen().is_none() {
+        app::input(&mut state, Code::Enter);
     }
+    let number = state.app().top_as::<OnCall>().expect("a case").number.to_string();
+    assert!(number.len() > 3 && !screen(&mut state).contains(&number));
+    while state.is_busy() {
+        app::tick(&mut state, 33_000, &mut || true);
+    }
+    assert!(!screen(&mut state).contains(&number));
+}
+
+/// One decision of a sitting.
+struct Decision {
+    name: String,
+    screen: String,
+    answer: String,
+}
+
+fn decisions(learner: u64, finished: u32) -> Vec<Decision> {
+    let mut kept = LessonProgress { finished, ..LessonProgress::default() };
+    kept.add_salt(learner);
+    let (mut tutor, mut run) = Tutor::begin(find(EXAM).expect("listed").expect("valid"), kept);
+    let (mut state, mut all) = (begin(EXAM), Vec::new());
+    while !tutor.is_over() {
+        if let Some(asked) = tutor.current_step().asked() {
+            let mut lab = Lab::new(run.clone(), EXAM.to_owned());
+            lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
+            lab.reset_view();
+            state.open_run(lab);
+            let answer =
+                asked.options.iter().find(|it| it.is_right()).expect("one is").text().into();
+            all.push(Decision { name: asked.name.into(), screen: screen(&mut state), answer });
+            for input in [Input::Digit(1), Input::Digit(3), Input::Skip] {
+                _ = tutor.step(&mut run, input);
+            }
+        }
+        tutor.step(&mut run, Input::Next).expect("the step is done");
+    }
+    all
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_words_of_one_sitting_do_not_pass_the_next_and_name_no_cause() {
+    let words = |it: &Decision| -> BTreeSet<String> {
+        it.screen.split(|it: char| !it.is_alphabetic()).map(str::to_lowercase).collect()
+    };
+    let mut papers = BTreeSet::new();
+    for learner in 1..=4 {
+        let [first, second] = [0, 1].map(|finished| decisions(learner, finished));
+        // The rule answers as in the decision whose screen had the most similar words.
+        let is_guessed = |new: &&Decision| {
+            let distance = |old: &&Decision| words(old).symmetric_difference(&words(new)).count();
+            first.iter().min_by_key(distance).is_some_and(|old| old.answer == new.answer)
+        };
+        let right = second.iter().filter(is_guessed).count();
+        println!("learner {learner}: the rule scores {right} of {}", second.len());
+        assert!(right < Score { right, asked: second.len() }.needed());
+        for it in first.iter().chain(&second) {
+            let causes = ["bug", "power", "surge", "partition", "poison", "asymmetric"];
+            assert!(causes.iter().all(|cause| !words(it).contains(*cause)), "{}", it.screen);
+        }
+        papers.insert(first.into_iter().map(|it| it.name).collect::<BTreeSet<_>>());
+    }
+    assert_eq!(papers.len(), 4);
 }

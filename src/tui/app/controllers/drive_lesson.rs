@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::lessons::story::player::Player;
 use crate::lessons::{Exercise, Input, LessonProgress, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
@@ -14,6 +15,7 @@ use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::screen::PAGE_ROWS;
+use crate::tui::story::LessonScreen;
 use crate::tui::{home, lesson};
 use crate::{design, lessons};
 
@@ -30,10 +32,22 @@ pub fn open(state: &mut State, name: &str) {
             return state.say(wrong.unwrap_or_else(|| format!("there is no lesson `{name}`")));
         }
     };
-    let kept = (state.options.kept)(name).unwrap_or_else(|damaged| {
+    let mut kept = (state.options.kept)(name).unwrap_or_else(|damaged| {
         state.say(damaged);
         LessonProgress::default()
     });
+    if let Some(story) = lesson.story() {
+        let mut screen = LessonScreen::new(name.to_owned(), Player::resume(story, kept));
+        screen.file_error = wrong;
+        // Like a run, it keeps the screen that it was opened from.
+        controllers::navigate_talk::leave(state);
+        state.make_way_for_run();
+        state.lab = None;
+        return state.push_screen(screen);
+    }
+    if name == lessons::EXAM {
+        kept.add_salt(controllers::exam::random(state));
+    }
     let (tutor, session) = Tutor::resume(lesson, kept);
     let mut controller = LessonController::new(name.to_owned(), tutor);
     controller.file_error = wrong;
@@ -71,12 +85,9 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);
         }
-        Command::Practise if let Some(exercise) = lesson.exercise() => {
+        Command::Practise if lesson.exercise().is_some() => {
             let name = lesson.name.clone();
-            match exercise {
-                Exercise::OnCall => controllers::on_call::open_after(state, &name),
-                Exercise::Brief(it) => controllers::design::open(state, design::find(it).ok()),
-            }
+            practise(state, &name);
         }
         Command::Glossary => {
             state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
@@ -88,6 +99,15 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         _ => return false,
     }
     true
+}
+
+/// Opens the case or the brief that goes with a lesson.
+pub(in crate::tui) fn practise(state: &mut State, lesson: &str) {
+    match lessons::exercise_after(lesson) {
+        Some(Exercise::OnCall) => controllers::on_call::open_after(state, lesson),
+        Some(Exercise::Brief(it)) => controllers::design::open(state, design::find(it).ok()),
+        None => {}
+    }
 }
 
 /// Scrolls the lesson page by `rows`. Returns `false` if no lesson is open or its page fits on the
@@ -157,6 +177,17 @@ fn save_progress(state: &mut State) {
 
 /// Reloads the open lesson after its file has changed, if it is one of the user's own lessons.
 pub(crate) fn reload(state: &mut State) {
+    let open = state
+        .app()
+        .top_as::<LessonScreen>()
+        .and_then(|it| controllers::load_user_lessons::find(state, &it.name));
+    let edited =
+        open.map(|own| (own.lesson.as_ref().and_then(lessons::Lesson::story), own.wrong.clone()));
+    if let Some(((story, wrong), screen)) = edited.zip(state.app_mut().top_as_mut::<LessonScreen>())
+    {
+        screen.file_error = wrong;
+        story.into_iter().for_each(|story| screen.revise(story));
+    }
     let Some(lab) = &mut state.lab else { return };
     let Some(controller) = &mut lab.guide else { return };
     let Some(own) = state.own.iter().find(|own| own.name() == controller.name) else { return };

@@ -315,9 +315,13 @@ mod tests {
             shared.extend(rivals.map(|rival| (id(rival.command), id(one.command))));
         }
         shared.dedup();
-        // A lesson offers the incident only on its last page, which has no hint.
+        // A lesson offers the incident only on its last page, which has no hint. The same goes for
+        // its practice, and that page has nothing to replay.
         let right = ["class-lesson", "logs", "open-in-lab"].map(|own| ("right", own));
-        assert_eq!(shared, [&[("hint", "open-incident")], &right[..]].concat());
+        assert_eq!(
+            shared,
+            [&[("run", "practise"), ("hint", "open-incident")], &right[..]].concat()
+        );
     }
 
     #[test]

@@ -13,11 +13,15 @@ use crate::sim::collections::Sort;
 use crate::sim::{CallFailure, Instant};
 
 /// Returns the titles of a case, longest first.
-pub(crate) fn titles(number: CaseNumber) -> [String; 4] {
+pub(crate) fn titles(number: CaseNumber, is_exam: bool) -> [String; 4] {
     let (long, short) = match number.system() {
         System::Store => ("a key-value store on five Raft nodes", "Raft store"),
         System::Services => ("users call web, which calls api, which calls db", "web → api → db"),
     };
+    // The number would let `faultlab oncall --answer` solve the case.
+    if is_exam {
+        return [long, short, "", ""].map(str::to_owned);
+    }
     let faults = if number.level() == Level::Three { " (two faults)" } else { "" };
     let case = format!("case {number}, level {}{faults}", number.level() as u8);
     [format!("{case}: {long}"), format!("{case}: {short}"), case, format!("case {number}")]

@@ -5,7 +5,7 @@
 //! `partition_diagram` draws a partitioned cluster, and `diagram` the protocol's own state.
 
 pub mod dense_grid;
-mod diagram;
+pub(crate) mod diagram;
 mod layout;
 mod message_lines;
 pub mod node_box;

@@ -11,7 +11,7 @@ const EIGHTHS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '�
 /// The width of the labels of the vertical axis.
 const GUTTER: u16 = 5;
 
-pub(super) fn draw(curve: &Curve, area: Rect, canvas: &mut Canvas<'_>) {
+pub(crate) fn draw(curve: &Curve, area: Rect, canvas: &mut Canvas<'_>) {
     if area.height < 3 || area.width <= GUTTER {
         return;
     }

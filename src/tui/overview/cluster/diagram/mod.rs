@@ -1,8 +1,8 @@
 //! Draws a protocol's own diagram: a table as the nodes, and a curve beside them.
 
 mod arrows;
-mod curve;
-mod table;
+pub(crate) mod curve;
+pub(crate) mod table;
 
 use ratatui::layout::Rect;
 

@@ -27,7 +27,7 @@ const SQUARES_MAX: usize = 7;
 const PITCH_MAX: u16 = 4;
 const BAR_WIDTH: u64 = 10;
 
-fn line(cell: &Cell) -> Line {
+pub(crate) fn line(cell: &Cell) -> Line {
     match cell {
         Cell::Text(tone, text) => vec![(style(*tone), text.clone())],
         Cell::Votes { have, needed, label } => {

@@ -1,0 +1,281 @@
+//! Follows the trace of one run, and reads what a step's cast shows of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::format::{Member, Series, Step, View};
+use super::parts::Reader;
+use super::picture::{Actor, Chart, Line, Row, Scene, state_word};
+use super::tally::Tally;
+use crate::lab::Session;
+use crate::lab::incidents::{self, IncidentRun};
+use crate::lab::session::diagram::{Body, Cell};
+use crate::lab::text::decisions;
+use crate::lab::trace_queries::exchanges::{self, End};
+use crate::oracles::{Signal, display_names};
+use crate::sim::client::CALL;
+use crate::sim::{Address, EventId, EventKind, FaultId, Outcome, ProcessState, Record};
+
+/// The most rows that a scene keeps, which is more than any screen shows.
+const ROWS_MAX: usize = 60;
+const GAUGE_WIDTH: usize = 4;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Camera {
+    pub title: String,
+    /// The faults that moves have injected, with their names.
+    pub faults: Vec<(String, FaultId)>,
+    next: EventId,
+    tally: Tally,
+    rows: Vec<Row>,
+    /// The requests that have been sent at least once.
+    sent: BTreeSet<(Address, u64)>,
+    /// The clients that one node of a store has sent on to another.
+    redirected: BTreeSet<Address>,
+    /// What each part last showed.
+    shown: BTreeMap<String, String>,
+}
+
+fn actor(id: &str, column: usize, lines: Vec<Line>) -> Actor {
+    let (id, name) = (id.to_owned(), id.to_owned());
+    Actor { id, name, column, state: ProcessState::Up, is_walled: false, lines }
+}
+
+fn gauge(run: &IncidentRun, (label, name): &(String, String)) -> Line {
+    let [value, total] = ["", ".total"].map(|it| run.fill_template(&format!("{{{name}{it}}}")));
+    let (text, width) = match &*total {
+        "0" => (value, GAUGE_WIDTH),
+        _ => (format!("{value} of {total}"), 2 * total.len() + " of ".len()),
+    };
+    Line { id: label.clone(), label: label.clone(), cell: Cell::plain(text), width }
+}
+
+impl Camera {
+    pub fn new(title: String) -> Camera {
+        Camera { title, ..Camera::default() }
+    }
+
+    pub fn count_from_here(&mut self, session: &Session) {
+        self.tally.restart(session);
+    }
+
+    pub fn recast(&mut self, session: &Session) {
+        self.count_from_here(session);
+        (self.rows, self.shown) = Default::default();
+    }
+
+    pub fn age_rows(&mut self) {
+        self.rows.iter_mut().for_each(|row| row.is_new = false);
+    }
+
+    /// Turns a record into a row, if the cast has its message or event and both of its ends.
+    fn row(
+        &mut self,
+        session: &Session,
+        step: &Step,
+        actors: &[Actor],
+        record: &Record,
+    ) -> Option<Row> {
+        let index = |who: Address| {
+            let ids = [&*who.to_string(), if who.is_node() { "store" } else { "clients" }]
+                .map(str::to_owned);
+            ids.iter().find_map(|id| actors.iter().position(|it| it.id == *id))
+        };
+        let is_unseen = |who: Address| step.cast.contains(&Member::Unseen(who.to_string()));
+        let (who, mut label, ends, life) = if let Some((who, decision)) = record.decision() {
+            (who, decisions::label(decision.kind).to_owned(), Vec::new(), None)
+        } else {
+            let mut it = exchanges::exchange(session, record, &self.tally.values)
+                .filter(|_| !matches!(record.what, EventKind::Noted(_)))?;
+            (it.who, it.labels.swap_remove(0), it.ends, it.life)
+        };
+        if let EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } =
+            record.what
+            && detail.kind == &CALL
+            && !self.sent.insert((who, detail.values[0]))
+        {
+            label.push_str(", again");
+        }
+        // Seen from outside a store, a request that is sent on is still one attempt.
+        if let EventKind::Delivered { detail, .. } = record.what
+            && actors.iter().any(|it| it.id == "store")
+        {
+            if matches!(detail.answers(), Some(Outcome::Redirect(_))) {
+                self.redirected.extend(record.who);
+            } else if detail.kind == &CALL && self.redirected.remove(&who) {
+                return None;
+            }
+        }
+        if matches!(record.what, EventKind::Fired { .. }) && !label.ends_with("timeout") {
+            return None;
+        }
+        let is_chosen = step.cast.iter().any(|member| {
+            matches!(member, Member::Messages(words) if words.iter().any(|it| label.contains(it)))
+        });
+        let (from, to) = (index(who)?, ends.first().map(|(to, end)| (*to, *end == End::Lost)));
+        let to = match to {
+            Some((to, is_lost)) if is_chosen && !is_unseen(to) && !(is_lost && is_unseen(who)) => {
+                vec![(index(to).filter(|it| *it != from)?, is_lost)]
+            }
+            None if !is_unseen(who)
+                && (is_chosen || life.is_some() && actors[from].id != "store") =>
+            {
+                Vec::new()
+            }
+            _ => return None,
+        };
+        if let Some(life) = life {
+            if life == ProcessState::Up { "runs again" } else { state_word(life) }
+                .clone_into(&mut label);
+        } else if label.ends_with("timeout") {
+            "timeout".clone_into(&mut label);
+        }
+        Some(Row { from, to, label, part: None, life, is_new: true })
+    }
+
+    fn add(&mut self, mut row: Row) {
+        // A broadcast is one row.
+        if let Some(last) = self.rows.last_mut()
+            && (last.from, &last.label, last.is_new) == (row.from, &row.label, true)
+            && row.to.first().is_some_and(|new| last.to.iter().all(|it| it.0 != new.0))
+        {
+            return last.to.append(&mut row.to);
+        }
+        self.rows.push(row);
+        self.rows.drain(..self.rows.len().saturating_sub(ROWS_MAX));
+    }
+
+    /// Adds a row for each part that has changed, since a sequence diagram has no other place for it.
+    fn note_changes(&mut self, actors: &[Actor]) {
+        for (from, actor) in actors.iter().enumerate() {
+            for line in actor.lines.iter().filter(|_| actor.state != ProcessState::Down) {
+                let id = format!("{}.{}", actor.id, line.id);
+                let before = self.shown.insert(id.clone(), line.text());
+                if before.is_some_and(|it| it != line.text()) && !line.value().is_empty() {
+                    let (to, label) = (Vec::new(), line.text());
+                    self.add(Row { from, to, label, part: Some(id), life: None, is_new: true });
+                }
+            }
+        }
+    }
+
+    fn actors(&self, session: &Session, step: &Step, incident: Option<&IncidentRun>) -> Vec<Actor> {
+        let (reader, mut actors) = (Reader::new(session, &self.tally, &self.faults), Vec::new());
+        for member in &step.cast {
+            let column = actors.last().map_or(0, |it: &Actor| it.column + 1);
+            let one = |id: &str, column, parts| {
+                let who = id.parse().ok().filter(|it| reader.has(*it))?;
+                let lines = reader.lines(Some(who), parts);
+                Some(Actor { state: reader.state(who), ..actor(id, column, lines) })
+            };
+            match member {
+                Member::Client(id, parts) | Member::Node(id, parts) => {
+                    actors.extend(one(id, column, parts));
+                }
+                Member::Nodes(ids, parts) => {
+                    actors.extend(ids.iter().filter_map(|id| one(id, column, parts)));
+                }
+                Member::All(parts) => {
+                    let ids =
+                        (1..=session.scenario().nodes).map(|it| Address::Node(it).to_string());
+                    actors.extend(
+                        ids.zip(column..).filter_map(|(id, column)| one(&id, column, parts)),
+                    );
+                }
+                Member::Unseen(id) => actors.push(actor(id, column, Vec::new())),
+                Member::Store(parts) => {
+                    actors.push(actor("store", column, reader.lines(None, parts)));
+                }
+                Member::Clients(parts) => {
+                    actors.push(actor("clients", column, reader.lines(None, parts)));
+                }
+                Member::Place(name, gauges) => {
+                    let lines =
+                        incident.iter().flat_map(|run| gauges.iter().map(|it| gauge(run, it)));
+                    actors.push(actor(name, column, lines.collect()));
+                }
+                _ => {}
+            }
+        }
+        let mut before = None;
+        for actor in &mut actors {
+            let who = actor.id.parse().ok().filter(|it: &Address| it.is_node());
+            actor.is_walled = before.zip(who).is_some_and(|(a, b)| reader.is_cut(a, b));
+            before = who;
+            step.names.get(&actor.id).inspect(|name| actor.name.clone_from(name));
+        }
+        actors
+    }
+
+    fn chain(
+        &self,
+        session: &Session,
+        step: &Step,
+        [error, failure]: [&String; 2],
+    ) -> [Option<String>; 3] {
+        let found = |property: &String| {
+            let mut all = session.signals().filter_map(Signal::raised).map(|it| it.property);
+            let name = display_names::error_name(all.find(|it| it == property)?);
+            Some(step.names.get(property).map_or(name, String::as_str).to_owned())
+        };
+        [self.faults.first().map(|it| it.0.clone()), found(error), found(failure)]
+    }
+
+    pub fn shoot(&mut self, session: &Session, step: &Step) -> Scene {
+        let first = std::mem::replace(&mut self.next, session.next_record());
+        let records = (first.0..self.next.0).filter_map(|id| session.record(EventId(id)));
+        records.clone().for_each(|record| self.tally.observe(session, record));
+        let has = |is_meant: fn(&Member) -> bool| step.cast.iter().any(is_meant);
+        let incident =
+            has(|it| matches!(it, Member::Place(..))).then(|| incidents::of(session.scenario()));
+        let incident = incident.flatten().map(|it| IncidentRun::from_session(it, session));
+        let actors = self.actors(session, step, incident.as_ref());
+        let mut scene = Scene { title: self.title.clone(), ..Scene::default() };
+        if step.view == View::Sequence || has(|it| matches!(it, Member::Messages(_))) {
+            for record in records {
+                self.row(session, step, &actors, record).into_iter().for_each(|row| self.add(row));
+            }
+            if step.view == View::Sequence {
+                self.note_changes(&actors);
+            }
+            scene.rows = Some(self.rows.clone());
+        }
+        scene.clock = incident.as_ref().map(|it| it.incident.clock.label_at(it.current_sample()));
+        let mut places = 0;
+        for member in &step.cast {
+            match (member, &incident) {
+                (Member::Place(..), _) => places += 1,
+                (Member::Link(label, gauge), Some(run)) if (1..actors.len()).contains(&places) => {
+                    let to = vec![(places, run.value(gauge, run.current_sample()) <= 0.0)];
+                    let row = Row {
+                        from: places - 1,
+                        to,
+                        label: label.clone(),
+                        part: None,
+                        life: None,
+                        is_new: true,
+                    };
+                    scene.rows.get_or_insert_default().push(row);
+                }
+                (Member::Chart { of, over, top }, _) => {
+                    let seconds = (over.0 / 1_000_000).max(1) as usize;
+                    let series =
+                        |it: &Series| (it.name(), self.tally.rates(*it, session.clock(), seconds));
+                    scene.chart =
+                        Some(Chart { seconds, top: *top, series: of.iter().map(series).collect() });
+                }
+                (Member::Curve, _) => {
+                    if let Some(Body::Curve(curve)) =
+                        Reader::new(session, &self.tally, &self.faults).body()
+                    {
+                        scene.curve = Some(curve.clone());
+                    }
+                }
+                (Member::Chain { error, failure }, _) => {
+                    scene.chain = Some(self.chain(session, step, [error, failure]));
+                }
+                _ => {}
+            }
+        }
+        Scene { actors, ..scene }
+    }
+}

@@ -1,0 +1,271 @@
+//! The file format. `docs/writing-lessons.md` describes it for authors.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use super::markup;
+use crate::faults::FaultSpec;
+use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
+use crate::lessons::format::ScenarioRef;
+use crate::sim::Span;
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename = "Lesson", deny_unknown_fields)]
+pub(crate) struct Story {
+    pub version: u32,
+    pub title: String,
+    #[serde(default)]
+    pub question: Option<String>,
+    pub goal: String,
+    pub minutes: u32,
+    pub sources: Vec<String>,
+    pub scenario: ScenarioRef,
+    #[serde(default = "first_seed")]
+    pub seed: u64,
+    /// The faults that moves can inject, by the names that pictures show.
+    #[serde(default)]
+    pub faults: BTreeMap<String, FaultSpec>,
+    pub steps: Vec<Step>,
+    #[serde(default)]
+    pub takeaway: Option<String>,
+    #[serde(default)]
+    pub incident: Option<String>,
+    #[serde(default)]
+    pub next: Option<String>,
+}
+
+const fn first_seed() -> u64 {
+    1
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Step {
+    /// Starts new runs, with these moves. Without it, the step goes on with the runs before it.
+    pub setup: Option<Vec<String>>,
+    pub scenario: Option<ScenarioRef>,
+    pub with: String,
+    pub seed: Option<u64>,
+    pub runs: Vec<Variant>,
+    pub cast: Vec<Member>,
+    /// What the picture calls a client, a node or a property in the chain.
+    pub names: BTreeMap<String, String>,
+    pub view: View,
+    pub beats: Vec<Beat>,
+}
+
+/// One of several runs that are shown side by side.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Variant {
+    pub name: String,
+    #[serde(default)]
+    pub with: String,
+    #[serde(default)]
+    pub scenario: Option<ScenarioRef>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(crate) enum View {
+    #[default]
+    Boxes,
+    Sequence,
+    Table,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) enum Member {
+    Client(String, Vec<Part>),
+    Node(String, Vec<Part>),
+    /// Several nodes, one above the other.
+    Nodes(Vec<String>, Vec<Part>),
+    All(Vec<Part>),
+    /// A node of which only its messages can be seen.
+    Unseen(String),
+    /// The whole cluster as one.
+    Store(Vec<Part>),
+    /// All clients as one.
+    Clients(Vec<Part>),
+    /// The messages and events whose labels contain one of these words.
+    Messages(Vec<String>),
+    /// Requests per second, up to `top`.
+    Chart {
+        of: Vec<Series>,
+        over: Span,
+        top: u64,
+    },
+    /// The protocol's curve.
+    Curve,
+    /// The first fault, and the violations of these two properties once they occur.
+    Chain {
+        error: String,
+        failure: String,
+    },
+    /// A part of an incident, with the label and the name of each of its gauges.
+    Place(String, Vec<(String, String)>),
+    /// A connection between the places beside it, which is broken if its gauge is zero.
+    Link(String, String),
+    Hierarchy,
+    /// Panels of an on-call case, after a ping and real requests to the node `probed`.
+    Dashboard {
+        case: u32,
+        shows: Vec<Panel>,
+        #[serde(default)]
+        probed: Option<String>,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) enum Part {
+    Role,
+    Term,
+    Log,
+    Memory,
+    Disk,
+    Vote,
+    Queue,
+    Lease,
+    Timer,
+    Zone,
+    Version,
+    Suspects,
+    Health,
+    Fault,
+    /// A column of the protocol's table.
+    Column(String),
+    Columns,
+    /// A client's latest request.
+    Result,
+    Applied,
+    Leader,
+    Elections,
+    Served,
+    Failed,
+    Slow,
+    Slowest,
+    Alarms,
+    /// A label, and the property whose violations it counts.
+    Count(String, String),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+pub(crate) enum Series {
+    Requests,
+    Retries,
+    Served,
+    Failed,
+    Slow,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) enum Panel {
+    Page,
+    Clients,
+    Nodes,
+    Logs,
+    Probes,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) enum Beat {
+    Say {
+        text: String,
+        #[serde(default)]
+        play: Vec<String>,
+    },
+    /// A question. With `play`, it is a prediction, which the run then answers.
+    Ask {
+        name: String,
+        text: String,
+        options: Vec<Choice>,
+        #[serde(default)]
+        play: Vec<String>,
+    },
+    /// A task, which is solved by each action after which `goal` holds.
+    Try { name: String, text: String, goal: String, actions: Vec<Action> },
+}
+
+/// An option, and the reply to it.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) enum Choice {
+    Right(String, String),
+    Wrong(String, String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Action {
+    pub text: String,
+    /// Settings, with which the run starts again from the step's `setup`.
+    #[serde(default)]
+    pub with: String,
+    #[serde(default)]
+    pub scenario: Option<ScenarioRef>,
+    pub play: Vec<String>,
+    pub reply: String,
+}
+
+/// The indices of a step and of one of its beats.
+pub(crate) type Place = (usize, usize);
+
+pub(crate) fn path((step, beat): Place, inside: &[PathStep]) -> Vec<PathStep> {
+    [&[Field("steps"), Item(step), Field("beats"), Item(beat)], inside].concat()
+}
+
+impl Beat {
+    pub fn text(&self) -> &str {
+        let (Beat::Say { text, .. } | Beat::Ask { text, .. } | Beat::Try { text, .. }) = self;
+        text
+    }
+
+    /// Returns the name under which the answer is stored. The prefix keeps it apart from the answers
+    /// to a lesson of the same name in an earlier format.
+    pub fn key(&self) -> Option<String> {
+        let (Beat::Ask { name, .. } | Beat::Try { name, .. }) = self else { return None };
+        Some(format!("beat:{name}"))
+    }
+
+    /// Lists the label of each option or action, with its reply.
+    pub fn choices(&self) -> Vec<(&str, &str)> {
+        match self {
+            Beat::Say { .. } => Vec::new(),
+            Beat::Ask { options, .. } => options.iter().map(Choice::texts).collect(),
+            Beat::Try { actions, .. } => actions.iter().map(|it| (&*it.text, &*it.reply)).collect(),
+        }
+    }
+
+    pub fn choice_path(&self, index: usize) -> [PathStep; 2] {
+        [Field(if matches!(self, Beat::Try { .. }) { "actions" } else { "options" }), Item(index)]
+    }
+
+    /// Returns whether the answer counts. A prediction or a task comes before the teaching.
+    pub const fn is_scored(&self) -> bool {
+        matches!(self, Beat::Ask { play, .. } if play.is_empty())
+    }
+}
+
+impl Choice {
+    pub fn texts(&self) -> (&str, &str) {
+        let (Choice::Right(text, reply) | Choice::Wrong(text, reply)) = self;
+        (text, reply)
+    }
+
+    pub const fn is_right(&self) -> bool {
+        matches!(self, Choice::Right(..))
+    }
+}
+
+impl Story {
+    pub fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
+        let steps = self.steps.iter().enumerate();
+        steps.flat_map(|(k, step)| step.beats.iter().enumerate().map(move |(j, it)| ((k, j), it)))
+    }
+
+    /// Lists the words that the beats introduce in bold. A reply cannot, since it may never be seen.
+    pub fn terms(&self) -> Vec<String> {
+        self.beats().flat_map(|(_, beat)| markup::terms(beat.text())).collect()
+    }
+}

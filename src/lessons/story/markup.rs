@@ -1,0 +1,80 @@
+//! The text of a beat: `**terms**`, `{values}` and `[words](what they point at)`.
+
+use super::picture::{Claim, Picture};
+
+/// A run of text with one emphasis.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Piece {
+    pub text: String,
+    pub is_term: bool,
+    /// The index of its pointer.
+    pub pointer: Option<usize>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Phrase {
+    pub pieces: Vec<Piece>,
+    pub pointers: Vec<Vec<Claim>>,
+    /// The `{values}` that the picture lacks.
+    pub missing: Vec<String>,
+}
+
+/// Splits `words](targets)rest` into its three parts. Targets may contain brackets.
+fn split_pointer(text: &str) -> Option<[&str; 3]> {
+    let (words, rest) = text.split_once("](").filter(|it| !it.0.contains('['))?;
+    let mut depth = 1;
+    let end = rest.find(|c| {
+        depth += i32::from(c == '(') - i32::from(c == ')');
+        depth == 0
+    })?;
+    Some([words, &rest[..end], &rest[end + 1..]])
+}
+
+impl Phrase {
+    /// Reads a text, and fills its values in from `picture`.
+    pub fn of(mut text: &str, picture: &Picture) -> Phrase {
+        let mut phrase = Phrase::default();
+        while let Some((before, after)) = text.split_once('[') {
+            phrase.add(before, None, picture);
+            let Some([words, targets, rest]) = split_pointer(after) else {
+                phrase.add("[", None, picture);
+                text = after;
+                continue;
+            };
+            phrase.add(words, Some(phrase.pointers.len()), picture);
+            phrase.pointers.push(Claim::all(targets));
+            text = rest;
+        }
+        phrase.add(text, None, picture);
+        phrase
+    }
+
+    fn add(&mut self, text: &str, pointer: Option<usize>, picture: &Picture) {
+        for (index, mut part) in text.split("**").enumerate() {
+            let mut text = String::new();
+            while let Some((before, (id, rest))) = part
+                .split_once('{')
+                .and_then(|(before, rest)| Some((before, rest.split_once('}')?)))
+            {
+                let value = picture.values(id).next().flatten();
+                self.missing.extend(value.is_none().then(|| id.to_owned()));
+                text.extend([before, value.as_deref().unwrap_or("?")]);
+                part = rest;
+            }
+            self.pieces.push(Piece { text: text + part, is_term: index % 2 == 1, pointer });
+        }
+    }
+
+    pub fn plain(&self) -> String {
+        self.pieces.iter().map(|it| &*it.text).collect()
+    }
+}
+
+pub(crate) fn plain(text: &str) -> String {
+    Phrase::of(text, &Picture::default()).plain()
+}
+
+pub(crate) fn terms(text: &str) -> Vec<String> {
+    let pieces = Phrase::of(text, &Picture::default()).pieces.into_iter();
+    pieces.filter(|it| it.is_term).map(|it| it.text).collect()
+}

@@ -1,0 +1,23 @@
+//! Lessons of format version 3, which draw what they say.
+//!
+//! A step names its *cast*, and its text comes in *beats* that point at it. `stage` carries out a
+//! beat's moves on real runs, and `camera` reads each run into a `picture`, which is plain data.
+//! `player` leads a learner through the beats. The released `Lesson` type cannot hold any of this,
+//! so `carrier` wraps a story in one.
+
+mod camera;
+mod carrier;
+pub(crate) mod format;
+pub(crate) mod markup;
+mod moves;
+mod parts;
+pub(crate) mod picture;
+pub(crate) mod player;
+mod stage;
+mod tally;
+#[cfg(test)]
+mod tests;
+mod validate;
+
+pub(crate) use carrier::{is_story, read};
+pub(crate) use format::Story;

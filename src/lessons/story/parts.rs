@@ -1,0 +1,273 @@
+//! Reads each part of a client, a node or a whole cluster from the run.
+
+use std::cell::OnceCell;
+
+use super::format::{Part, Series};
+use super::picture::Line;
+use super::tally::{Fate, Tally};
+use crate::lab::session::diagram::{Body, Cell, Tone};
+use crate::lab::text::durations;
+use crate::lab::{FaultStatus, Session};
+use crate::oracles::Signal;
+use crate::protocols::facts::TimerPurpose;
+use crate::sim::kernel::director::Clock;
+use crate::sim::{Address, FaultId, Op, Outcome, ProcessState, WorldSnapshot};
+
+/// The key whose value `Memory` and `Disk` show.
+const KEY: u64 = 1;
+/// The number of writes that `Log` shows.
+const ENTRIES: usize = 3;
+const BAR: usize = 10;
+const ROLE: usize = "candidate".len();
+const NUMBER: usize = 3;
+
+pub(super) struct Reader<'a> {
+    session: &'a Session,
+    tally: &'a Tally,
+    faults: &'a [(String, FaultId)],
+    scene: WorldSnapshot,
+    body: OnceCell<Option<Body>>,
+}
+
+fn line(id: &str, label: &str, cell: Cell, width: usize) -> Line {
+    Line { id: id.to_owned(), label: label.to_owned(), cell, width }
+}
+
+fn labelled(label: &str, value: impl ToString, width: usize) -> Line {
+    line(label, label, Cell::plain(value), width)
+}
+
+fn or(words: impl Iterator<Item = String>, otherwise: &str) -> String {
+    words.reduce(|all, next| format!("{all} {next}")).unwrap_or_else(|| otherwise.to_owned())
+}
+
+impl<'a> Reader<'a> {
+    pub fn new(
+        session: &'a Session,
+        tally: &'a Tally,
+        faults: &'a [(String, FaultId)],
+    ) -> Reader<'a> {
+        Reader { session, tally, faults, scene: session.scene(), body: OnceCell::new() }
+    }
+
+    pub fn has(&self, who: Address) -> bool {
+        !who.is_node() || who.index() < self.scene.nodes.len()
+    }
+
+    pub fn state(&self, who: Address) -> ProcessState {
+        if who.is_node() { self.scene.nodes[who.index()].life } else { ProcessState::Up }
+    }
+
+    pub fn is_cut(&self, one: Address, other: Address) -> bool {
+        let is_cut = |ends| self.scene.links.iter().any(|it| it.cut && (it.from, it.to) == ends);
+        is_cut((one, other)) && is_cut((other, one))
+    }
+
+    /// Returns the protocol's own diagram, which is about the node that the latest fault hit.
+    pub fn body(&self) -> Option<&Body> {
+        let subject = || self.session.targets_of(self.faults.last()?.1)?.first().copied();
+        self.body.get_or_init(|| Some(self.session.diagram(&self.scene, subject())?.body)).as_ref()
+    }
+
+    fn value(&self, value: Option<u64>) -> String {
+        let letter = |it| {
+            self.tally.values.letter(it).map_or_else(|| "other value".to_owned(), String::from)
+        };
+        value.map_or_else(|| "empty".to_owned(), letter)
+    }
+
+    fn memory(&self, node: Address) -> Option<String> {
+        let store = self.session.inspect(node, ENTRIES)?.report.store;
+        Some(self.value(store.iter().find(|it| it.0 == KEY).map(|it| it.1)))
+    }
+
+    fn columns(&self, node: Address, heading: Option<&str>) -> Vec<Line> {
+        let Some(Body::Table(table)) = self.body() else { return Vec::new() };
+        let cells = table.rows.iter().find(|it| it.0 == node).map_or(&[][..], |it| &it.1);
+        let all = table
+            .columns
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| heading.is_none_or(|name| it.heading == name));
+        all.map(|(index, it)| {
+            line(
+                &it.heading,
+                &it.heading,
+                cells.get(index).cloned().unwrap_or(Cell::BLANK),
+                it.width,
+            )
+        })
+        .collect()
+    }
+
+    /// Returns how much of the election timeout is left. It stands still while the clock is stopped.
+    fn timer(&self, node: Address) -> Option<Cell> {
+        let mut timers = self.session.timers(node).into_iter();
+        let timer = timers.find(|it| TimerPurpose::of(it.name) == Some(TimerPurpose::Election))?;
+        let now = match self.session.director().map(|it| it.clock) {
+            Some(Clock::StoppedSince(since)) => since.max(timer.started),
+            _ => self.scene.now,
+        };
+        Some(Cell::Remaining(
+            (timer.due.since(now).0 * 100 / timer.due.since(timer.started).0.max(1)).min(100),
+        ))
+    }
+
+    fn fault(&self, who: Address) -> Line {
+        let all = self.session.faults();
+        let is_here = |id: FaultId| {
+            all.iter().any(|(it, status)| it.id == id && *status != FaultStatus::Healed)
+                && self.session.targets_of(id).is_some_and(|it| it.contains(&who))
+        };
+        let name = self.faults.iter().rfind(|it| is_here(it.1)).map_or("", |it| &it.0);
+        line("fault", "", Cell::of(Tone::Bad, name), ROLE)
+    }
+
+    fn of_node(&self, node: Address, part: &Part) -> Option<Line> {
+        let (status, place) = (&self.scene.nodes[node.index()], &self.scene.places[node.index()]);
+        let (words, storage) = (&self.session.scenario().protocol.entry().words, || {
+            self.session.storage(&self.scene, node)
+        });
+        let letters = |values: &[(u64, bool)]| {
+            let entry = |(value, is_committed): &(u64, bool)| {
+                let letter = self.value(Some(*value));
+                if *is_committed { letter } else { format!("({letter})") }
+            };
+            or(values[values.len().saturating_sub(ENTRIES)..].iter().map(entry), "empty")
+        };
+        let volatile = match part {
+            Part::Disk => {
+                return Some(labelled(
+                    "disk",
+                    self.value(storage()?.on_disk.get(&KEY).copied()),
+                    5,
+                ));
+            }
+            Part::Vote => {
+                let vote =
+                    storage()?.vote.map(|(node, term)| format!("{node}, {} {term}", words.epoch));
+                return Some(line(
+                    "vote",
+                    "vote",
+                    Cell::plain(vote.as_deref().unwrap_or("none")),
+                    BAR,
+                ));
+            }
+            Part::Zone => return Some(labelled("zone", &place.zone, 1)),
+            Part::Version => return Some(labelled("version", &place.version, NUMBER)),
+            Part::Fault => return Some(self.fault(node)),
+            Part::Health => {
+                return Some(labelled(
+                    "check",
+                    if self.tally.unhealthy.contains(&node) { "ALARM" } else { "ok" },
+                    5,
+                ));
+            }
+            Part::Role => line("role", "", Cell::plain(words.role(status.glance.role)), ROLE),
+            Part::Term => line("term", words.epoch, Cell::plain(status.glance.epoch), 2),
+            Part::Log => labelled("log", letters(&storage()?.log), 5),
+            Part::Memory => labelled("memory", self.memory(node)?, 5),
+            Part::Queue => labelled("queue", status.inbox, NUMBER),
+            Part::Timer => line("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR),
+            Part::Lease => {
+                line("lease", "lease", self.columns(node, Some("lease left")).pop()?.cell, 11)
+            }
+            Part::Column(heading) => self.columns(node, Some(heading)).pop()?,
+            Part::Suspects => {
+                let own = self.tally.suspicions.iter().filter(|it| it.0 == node);
+                labelled("suspects", or(own.map(|it| it.1.to_string()), "nobody"), 6)
+            }
+            _ => return None,
+        };
+        let is_down = status.life == ProcessState::Down;
+        Some(if is_down { Line { cell: Cell::BLANK, ..volatile } } else { volatile })
+    }
+
+    fn result(&self, client: Address) -> Line {
+        let Some((_, op, fate)) = self.tally.latest.get(&client) else {
+            return line("result", "", Cell::BLANK, "write A waiting".len());
+        };
+        let label = match op {
+            Op::Write { value, .. } => format!("write {}", self.value(Some(*value))),
+            Op::Read { .. } => "read   ".to_owned(),
+        };
+        let text = match fate {
+            Fate::Waiting => "waiting".to_owned(),
+            Fate::TimedOut => "timed out".to_owned(),
+            Fate::Answered(Outcome::Written) => "ok".to_owned(),
+            Fate::Answered(Outcome::Read(value)) => self.value(*value),
+            Fate::Answered(_) => "rejected".to_owned(),
+        };
+        line("result", &label, Cell::plain(text), "waiting".len())
+    }
+
+    fn applied(&self) -> Option<Line> {
+        let writes =
+            self.tally.applied.iter().filter(|it| self.tally.values.value_of(it.0).is_some());
+        let (request, _) = writes.clone().next_back()?;
+        let times = match writes.filter(|it| it.0 == *request).count() {
+            1 => "once".to_owned(),
+            2 => "twice".to_owned(),
+            times => format!("{times} times"),
+        };
+        let label = format!("{} applied", self.value(self.tally.values.value_of(*request)));
+        Some(line("applied", &label, Cell::plain(times), 5))
+    }
+
+    fn of_all(&self, part: &Part) -> Option<Line> {
+        let (counts, total) =
+            (&self.tally.counts, |it: Series| labelled(it.name(), self.tally.total(it), NUMBER));
+        let leaders = self
+            .scene
+            .nodes
+            .iter()
+            .filter(|it| it.life != ProcessState::Down && it.glance.role.is_alone());
+        let leader = leaders.clone().max_by_key(|it| it.glance.epoch).map(|it| it.address);
+        Some(match part {
+            Part::Served => total(Series::Served),
+            Part::Failed => total(Series::Failed),
+            Part::Slow => total(Series::Slow),
+            Part::Slowest => {
+                labelled("slowest", counts.slowest.map_or_else(String::new, durations::span), 6)
+            }
+            Part::Elections => line("elections", "new leaders", Cell::plain(counts.elections), 2),
+            Part::Alarms => labelled("alarms", counts.alarms, 2),
+            Part::Leader => {
+                labelled("leader", or(leaders.map(|it| it.address.to_string()), "none"), 5)
+            }
+            Part::Memory => line(
+                "memory",
+                "holds",
+                Cell::plain(leader.and_then(|it| self.memory(it)).unwrap_or_default()),
+                5,
+            ),
+            Part::Queue => {
+                labelled("queue", leader.map_or(0, |it| self.scene.nodes[it.index()].inbox), NUMBER)
+            }
+            Part::Applied => self.applied().unwrap_or_else(|| line("applied", "", Cell::BLANK, 5)),
+            Part::Count(label, property) => {
+                let found = self.session.signals().filter_map(Signal::raised);
+                labelled(
+                    label,
+                    found
+                        .filter(|it| it.event >= counts.since.1 && it.property == property)
+                        .count(),
+                    NUMBER,
+                )
+            }
+            _ => return None,
+        })
+    }
+
+    /// Reads the parts of `who`, or else those of the whole system. Leaves out a part that it lacks.
+    pub fn lines(&self, who: Option<Address>, parts: &[Part]) -> Vec<Line> {
+        let lines = |part: &Part| match (who, part) {
+            (Some(node), Part::Columns) if node.is_node() => self.columns(node, None),
+            (Some(node), _) if node.is_node() => Vec::from_iter(self.of_node(node, part)),
+            (Some(client), Part::Result) => vec![self.result(client)],
+            (Some(_), _) => Vec::new(),
+            (None, _) => Vec::from_iter(self.of_all(part)),
+        };
+        parts.iter().flat_map(lines).collect()
+    }
+}

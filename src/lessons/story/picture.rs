@@ -1,0 +1,227 @@
+//! What a cast shows at one moment, as plain data, and the claims that a lesson makes about it.
+
+use std::cmp::Ordering;
+use std::fmt;
+
+use super::format::View;
+use crate::lab::session::diagram::{Cell, Curve};
+use crate::sim::ProcessState;
+
+pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Picture {
+    pub view: View,
+    /// One for each run.
+    pub scenes: Vec<Scene>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Scene {
+    /// The name of the run, if there are several.
+    pub title: String,
+    pub actors: Vec<Actor>,
+    /// `None` if the cast has no messages.
+    pub rows: Option<Vec<Row>>,
+    pub chart: Option<Chart>,
+    pub curve: Option<Curve>,
+    /// The name of each of the `STAGES` that has occurred.
+    pub chain: Option<[Option<String>; 3]>,
+    /// The time of day in an incident.
+    pub clock: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Actor {
+    pub id: String,
+    pub name: String,
+    /// Actors with the same number are drawn one above the other.
+    pub column: usize,
+    pub state: ProcessState,
+    /// Whether a partition separates it from the actor before it.
+    pub is_walled: bool,
+    pub lines: Vec<Line>,
+}
+
+/// One part of an actor.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Line {
+    pub id: String,
+    pub label: String,
+    pub cell: Cell,
+    /// The room to keep for the value, so that nothing moves when it changes.
+    pub width: usize,
+}
+
+/// A message, or without `to`, something that happened to an actor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Row {
+    pub from: usize,
+    /// Each receiver, and whether the message to it was lost.
+    pub to: Vec<(usize, bool)>,
+    pub label: String,
+    /// The id of the part that changed.
+    pub part: Option<String>,
+    pub life: Option<ProcessState>,
+    /// Whether it belongs to the latest moves.
+    pub is_new: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Chart {
+    pub seconds: usize,
+    pub top: u64,
+    /// The name of each series, and its count in each whole second so far.
+    pub series: Vec<(&'static str, Vec<u64>)>,
+}
+
+impl Line {
+    pub fn value(&self) -> String {
+        match &self.cell {
+            Cell::Text(_, text) => text.clone(),
+            Cell::Remaining(percent) => format!("{percent}%"),
+            Cell::Votes { have, .. } => have.to_string(),
+            Cell::Log(entries) => entries.iter().flatten().count().to_string(),
+        }
+    }
+
+    pub fn text(&self) -> String {
+        format!("{} {}", self.label, self.value()).trim().to_owned()
+    }
+}
+
+pub(crate) const fn state_word(state: ProcessState) -> &'static str {
+    match state {
+        ProcessState::Up => "running",
+        ProcessState::Paused => "paused",
+        ProcessState::Down => "crashed",
+    }
+}
+
+impl Scene {
+    /// Returns the rest of `target`, unless it starts with the name of another run.
+    pub fn own<'a>(&self, target: &'a str) -> Option<&'a str> {
+        let named = target.split_once('/').filter(|_| !target.starts_with('\''));
+        named.map_or(Some(target), |(run, rest)| (run == self.title).then_some(rest))
+    }
+
+    pub fn value(&self, id: &str) -> Option<String> {
+        if let Some(stage) = STAGES.iter().position(|it| *it == id) {
+            return self.chain.as_ref()?[stage].clone();
+        }
+        let Some((who, part)) = id.rsplit_once('.') else {
+            return self.clock.clone().filter(|_| id == "clock");
+        };
+        if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
+            let (_, counts) = chart.series.iter().find(|it| it.0 == part)?;
+            return Some(counts.last()?.to_string());
+        }
+        let actor = self.actors.iter().find(|it| it.id == who)?;
+        let line = actor.lines.iter().find(|it| it.id == part).map(Line::value);
+        line.or_else(|| (part == "state").then(|| state_word(actor.state).to_owned()))
+    }
+
+    /// Puts the scene into words, for a screen reader or a handout.
+    fn describe(&self) -> String {
+        let actor = |it: &Actor| {
+            let state = (it.state != ProcessState::Up).then(|| state_word(it.state).to_owned());
+            let parts = it.lines.iter().filter(|it| !it.value().is_empty()).map(Line::text);
+            let all: Vec<_> = state.into_iter().chain(parts).collect();
+            (!all.is_empty()).then(|| format!("{}: {}.", it.name, all.join(", ")))
+        };
+        let row = |it: &Row| {
+            let end = |(to, is_lost): &(usize, bool)| {
+                format!(" to {}{}", self.actors[*to].name, if *is_lost { " (lost)" } else { "" })
+            };
+            let ends: String = it.to.iter().map(end).collect();
+            format!("{}: {}{ends}.", self.actors[it.from].name, it.label)
+        };
+        let rate =
+            |(name, counts): &(&str, Vec<u64>)| Some(format!("{name} {}/s.", counts.last()?));
+        let stages = self.chain.iter().flatten().zip(STAGES);
+        let title = (!self.title.is_empty()).then(|| format!("Run \"{}\".", self.title));
+        let all = title
+            .into_iter()
+            .chain(self.rows.iter().flatten().filter(|it| it.is_new && it.part.is_none()).map(row))
+            .chain(self.actors.iter().filter_map(actor))
+            .chain(self.chart.iter().flat_map(|it| &it.series).filter_map(rate))
+            .chain(
+                stages.filter_map(|(name, stage)| Some(format!("{stage}: {}.", name.as_ref()?))),
+            );
+        all.collect::<Vec<_>>().join(" ")
+    }
+}
+
+impl Picture {
+    /// Lists the value of `target` in each run that it is about.
+    pub fn values<'a>(&'a self, target: &'a str) -> impl Iterator<Item = Option<String>> + 'a {
+        self.scenes.iter().filter_map(move |scene| Some(scene.value(scene.own(target)?)))
+    }
+
+    pub fn describe(&self) -> String {
+        self.scenes.iter().map(Scene::describe).collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// Something in a picture, such as `n1.disk` or `'write A'`, and perhaps what it must show.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Claim {
+    pub target: String,
+    test: Option<(&'static str, String)>,
+}
+
+/// Reads the number that a value starts with. A duration is in milliseconds.
+fn number(value: &str) -> Option<f64> {
+    let digits = value.split([' ', '%', '×', 'x']).next()?.replace(',', "");
+    Some(digits.parse::<f64>().ok()? * if value.ends_with(" s") { 1e3 } else { 1.0 })
+}
+
+impl Claim {
+    /// Reads claims such as `n1.role = leader; clients.failed > 0`.
+    pub fn all(text: &str) -> Vec<Claim> {
+        let one = |text: &str| {
+            let split = |sign| Some((sign, text.split_once(&format!(" {sign} "))?));
+            match ["=", "!=", ">", "<"]
+                .into_iter()
+                .find_map(split)
+                .filter(|_| !text.ends_with('\''))
+            {
+                Some((sign, (target, value))) => {
+                    Claim { target: target.to_owned(), test: Some((sign, value.to_owned())) }
+                }
+                None => Claim { target: text.to_owned(), test: None },
+            }
+        };
+        text.split(';').map(str::trim).map(one).collect()
+    }
+
+    pub const fn has_test(&self) -> bool {
+        self.test.is_some()
+    }
+
+    /// Returns whether the value exists and passes the test, if there is one.
+    pub fn accepts(&self, value: Option<&str>) -> bool {
+        let (Some(value), Some((sign, wanted))) = (value, &self.test) else {
+            return value.is_some();
+        };
+        let order = || number(value)?.partial_cmp(&number(wanted)?);
+        match *sign {
+            "=" => value == wanted,
+            "!=" => value != wanted,
+            ">" => order() == Some(Ordering::Greater),
+            _ => order() == Some(Ordering::Less),
+        }
+    }
+
+    pub fn holds(&self, picture: &Picture) -> bool {
+        let mut values = picture.values(&self.target).peekable();
+        values.peek().is_some() && values.all(|it| self.accepts(it.as_deref()))
+    }
+}
+
+impl fmt::Display for Claim {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.target)?;
+        self.test.as_ref().map_or(Ok(()), |(sign, value)| write!(f, " {sign} {value}"))
+    }
+}

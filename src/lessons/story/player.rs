@@ -1,0 +1,278 @@
+//! Leads a learner through the beats of a lesson, and keeps their answers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::Story;
+use super::format::{Beat, Place, Step, Variant, path};
+use super::markup::Phrase;
+use super::picture::{Claim, Picture};
+use super::stage::Stage;
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::{Problem, Session};
+use crate::lessons::progress::{Answer, LessonProgress};
+use crate::lessons::tutor::Score;
+
+/// One beat as the learner has played it.
+#[derive(Clone, Debug)]
+pub(crate) struct Turn {
+    pub place: Place,
+    before: Stage,
+    after: Stage,
+    /// The motion of the latest moves. Never empty.
+    pub frames: Vec<Picture>,
+    /// The picture that the beat's own text is about.
+    pub subject: Picture,
+    /// The options or actions that were chosen, oldest first, each with whether it was right.
+    pub chosen: Vec<(usize, bool)>,
+    /// A move that did not work, which is a mistake in the lesson.
+    pub problem: Option<Problem>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Player {
+    pub story: Arc<Story>,
+    /// The beats so far. Never empty.
+    turns: Vec<Turn>,
+    pub progress: LessonProgress,
+    attempt: u32,
+    /// The first answer to each decision of this attempt, which is the one that counts.
+    answers: BTreeMap<String, Answer>,
+    pub is_over: bool,
+}
+
+impl Turn {
+    fn new(story: &Story, place @ (index, beat): Place, previous: Option<&Turn>) -> Turn {
+        let step = &story.steps[index];
+        let (before, problem) = match previous.filter(|_| beat > 0 || step.setup.is_none()) {
+            None => Stage::new(story, step, &step.runs),
+            Some(previous) => (previous.after.clone(), None),
+        };
+        let mut after = before;
+        if beat == 0 {
+            after.recast();
+        }
+        let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
+        let (frames, wrong) = after.play(story, step, moves, &path(place, &[Field("play")]));
+        let problem = problem.map(|it| it.under(&[Field("steps"), Item(index)])).or(wrong);
+        let subject = frames[frames.len() - 1].clone();
+        Turn { place, before: after.clone(), after, frames, subject, chosen: Vec::new(), problem }
+    }
+
+    pub fn picture(&self) -> &Picture {
+        &self.frames[self.frames.len() - 1]
+    }
+}
+
+impl Player {
+    /// Starts a lesson after the last decision that `progress` has from the current attempt.
+    pub fn resume(story: Arc<Story>, progress: LessonProgress) -> Player {
+        let (attempt, answers) = (progress.attempt(), progress.current_answers());
+        let keys = story.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
+        let last = keys.take_while(|(_, key)| answers.contains_key(key)).last().map(|it| it.0);
+        let turns = vec![Turn::new(&story, (0, 0), None)];
+        let mut player = Player { story, turns, progress, attempt, answers, is_over: false };
+        while last.is_some_and(|last| player.turn().place <= last) && player.following().is_some() {
+            player.replay_answer();
+        }
+        player
+    }
+
+    /// Answers as before, without recording anything, and goes on.
+    fn replay_answer(&mut self) {
+        let (progress, answers) = (self.progress.clone(), self.answers.clone());
+        let given = self.beat().key().and_then(|key| answers.get(&key)?.choice);
+        given.inspect(|index| self.choose(*index));
+        self.skip();
+        self.next();
+        (self.progress, self.answers) = (progress, answers);
+    }
+
+    /// Goes on with an edited lesson, as near to the same beat as it allows.
+    pub fn revise(&mut self, story: Arc<Story>) {
+        let place = self.turn().place;
+        (self.turns, self.story, self.is_over) =
+            (vec![Turn::new(&story, (0, 0), None)], story, false);
+        while self.following().is_some_and(|next| next <= place) {
+            self.replay_answer();
+        }
+    }
+
+    pub fn turn(&self) -> &Turn {
+        &self.turns[self.turns.len() - 1]
+    }
+
+    pub fn step(&self) -> &Step {
+        &self.story.steps[self.turn().place.0]
+    }
+
+    pub fn beat(&self) -> &Beat {
+        &self.step().beats[self.turn().place.1]
+    }
+
+    /// Returns the number of this beat, from 1, and of all.
+    pub fn position(&self) -> (usize, usize) {
+        (self.turns.len(), self.story.beats().count())
+    }
+
+    pub fn following(&self) -> Option<Place> {
+        self.story.beats().nth(self.turns.len()).map(|it| it.0)
+    }
+
+    /// Returns the first of the runs.
+    pub fn session(&self) -> &Session {
+        &self.turn().after.runs[0].session
+    }
+
+    pub fn text(&self) -> Phrase {
+        Phrase::of(self.beat().text(), &self.turn().subject)
+    }
+
+    /// Returns the reply to the latest choice, and whether that was right.
+    pub fn reply(&self) -> Option<(Phrase, bool)> {
+        let (index, is_right) = *self.turn().chosen.last()?;
+        Some((Phrase::of(self.beat().choices()[index].1, self.turn().picture()), is_right))
+    }
+
+    /// Returns whether the learner has yet to answer the question or solve the task.
+    pub fn is_open(&self) -> bool {
+        match (self.beat(), self.turn().chosen.last()) {
+            (Beat::Say { .. }, _) | (Beat::Ask { .. }, Some(_)) => false,
+            // A task without a solution must not trap the learner.
+            (beat, Some((_, is_right))) => {
+                !is_right
+                    && (0..beat.choices().len())
+                        .any(|it| !self.turn().chosen.contains(&(it, false)))
+            }
+            (_, None) => true,
+        }
+    }
+
+    fn record(&mut self, answer: Answer) {
+        let Some(key) = self.beat().key() else { return };
+        // A wrong action is an experiment, and no reason for a review.
+        let right = answer.right || matches!(self.beat(), Beat::Try { .. });
+        self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
+        self.answers.entry(key).or_insert(answer);
+    }
+
+    /// Plays a choice out. Returns whether it is right.
+    fn play(&mut self, index: usize) -> bool {
+        let (story, last) = (self.story.clone(), self.turns.len() - 1);
+        let turn = &mut self.turns[last];
+        let step = &story.steps[turn.place.0];
+        let (beat, mut problem) = (&step.beats[turn.place.1], None);
+        turn.after.clone_from(&turn.before);
+        let (moves, inside) = match beat {
+            Beat::Try { actions, .. } => {
+                let it = &actions[index];
+                if !it.with.is_empty() || it.scenario.is_some() {
+                    let run = Variant {
+                        with: it.with.clone(),
+                        scenario: it.scenario.clone(),
+                        ..Variant::default()
+                    };
+                    (turn.after, problem) = Stage::new(&story, step, &[run]);
+                }
+                (&it.play, [&beat.choice_path(index)[..], &[Field("play")]].concat())
+            }
+            Beat::Ask { play, .. } | Beat::Say { play, .. } => (play, vec![Field("play")]),
+        };
+        (turn.frames, turn.problem) =
+            turn.after.play(&story, step, moves, &path(turn.place, &inside));
+        turn.problem = problem
+            .map(|it| it.under(&[Field("steps"), Item(turn.place.0)]))
+            .or(turn.problem.take());
+        let is_right = match beat {
+            Beat::Try { goal, .. } => Claim::all(goal).iter().all(|it| it.holds(turn.picture())),
+            Beat::Ask { options, .. } => options[index].is_right(),
+            Beat::Say { .. } => true,
+        };
+        turn.chosen.push((index, is_right));
+        is_right
+    }
+
+    pub fn choose(&mut self, index: usize) {
+        // A solved task stays open to the other actions, since each has something to show.
+        let is_allowed = self.is_open() || matches!(self.beat(), Beat::Try { .. });
+        if is_allowed && !self.is_over && index < self.beat().choices().len() {
+            let right = self.play(index);
+            self.record(Answer { choice: Some(index), right, ..Answer::default() });
+        }
+    }
+
+    /// Plays the right answer for the learner, which counts as skipped.
+    pub fn skip(&mut self) {
+        if !self.is_open() {
+            return;
+        }
+        self.record(Answer::default());
+        let count = self.beat().choices().len();
+        match (0..count).find(|index| self.clone().play(*index)) {
+            Some(index) => _ = self.play(index),
+            None => (0..count).for_each(|index| _ = self.play(index)),
+        }
+    }
+
+    /// Goes to the next beat or to the end, unless the learner has yet to decide.
+    pub fn next(&mut self) {
+        // What follows a task starts from its solution, even if another action was tried after it.
+        if let Some(&(solution, _)) = self.turn().chosen.iter().rfind(|it| it.1)
+            && self.turn().chosen.last().is_some_and(|it| !it.1)
+        {
+            self.play(solution);
+        }
+        if self.is_open() || self.is_over {
+            return;
+        }
+        match self.following() {
+            Some(place) => self.turns.push(Turn::new(&self.story, place, Some(self.turn()))),
+            None => self.is_over = true,
+        }
+        self.progress.reached = self.progress.reached.max(self.turns.len() - 1);
+        // Going back from the last page does not begin another attempt.
+        if self.is_over && self.progress.finished < self.attempt {
+            self.progress.record_result(self.passes());
+        }
+    }
+
+    /// Returns whether the learner may go on.
+    pub fn may_go_on(&self) -> bool {
+        !self.is_open() || self.turn().chosen.iter().any(|it| it.1)
+    }
+
+    /// Returns whether there was a beat to go back to.
+    pub fn back(&mut self) -> bool {
+        std::mem::take(&mut self.is_over) || self.turns.len() > 1 && self.turns.pop().is_some()
+    }
+
+    pub fn score(&self) -> Score {
+        let keys = self.story.beats().filter(|it| it.1.is_scored()).filter_map(|it| it.1.key());
+        let results: Vec<_> =
+            keys.map(|key| self.answers.get(&key).is_some_and(|it| it.right)).collect();
+        Score { right: results.iter().filter(|it| **it).count(), asked: results.len() }
+    }
+
+    pub fn passes(&self) -> bool {
+        self.score().right >= self.score().needed()
+    }
+
+    /// Calls `visit` with each beat, before and after each of its choices. Goes on from the right one.
+    pub fn visit_all(story: Arc<Story>, visit: &mut dyn FnMut(&Player, &[Player])) {
+        let mut player = Player::resume(story, LessonProgress::default());
+        while !player.is_over {
+            let choose = |index| {
+                let mut player = player.clone();
+                player.choose(index);
+                player
+            };
+            let mut outcomes: Vec<_> = (0..player.beat().choices().len()).map(choose).collect();
+            visit(&player, &outcomes);
+            match outcomes.iter().position(|it| it.turn().chosen[0].1) {
+                Some(right) => player = outcomes.swap_remove(right),
+                None => player.skip(),
+            }
+            player.next();
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! Carries out moves on a step's runs, and films them.
+
+use super::Story;
+use super::camera::Camera;
+use super::format::{Step, Variant};
+use super::moves::Move;
+use super::picture::{Claim, Picture, Scene};
+use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
+use crate::lab::scenario::overrides;
+use crate::lab::{Problem, RunCommand, Scenario, Session};
+use crate::sim::kernel::director::Director;
+use crate::sim::script::Sentence;
+use crate::sim::{Instant, Span};
+
+/// While the clock runs, the picture is read this many times in one move.
+const SLICES: u64 = 200;
+/// While the clock is stopped, a move that has not come to rest after this many events is cut off.
+const EVENTS_MAX: usize = 5_000;
+const FRAMES_MAX: usize = 14;
+
+#[derive(Clone, Debug)]
+pub(super) struct Run {
+    pub session: Session,
+    camera: Camera,
+    /// The end of the move that lets the clock run, and the time between two pictures of it.
+    running: Option<(Instant, Span)>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Stage {
+    pub runs: Vec<Run>,
+}
+
+pub(super) fn scenario(story: &Story, step: &Step, run: &Variant) -> Result<Scenario, Problem> {
+    let base = run.scenario.as_ref().or(step.scenario.as_ref()).unwrap_or(&story.scenario);
+    let mut all = [&step.with, &run.with].into_iter().filter(|it| !it.is_empty());
+    all.try_fold(base.scenario().clone(), |scenario, settings| {
+        overrides::set(&scenario, settings).map_err(|wrong| {
+            Problem::at(&[Field("with")], wrong.wording.message, wrong.wording.expected)
+        })
+    })
+}
+
+impl Run {
+    fn say(&mut self, sentence: &Sentence) {
+        self.session.apply(RunCommand::say(sentence));
+    }
+
+    fn begin(&mut self, story: &Story, it: Move) -> Result<(), Problem> {
+        let from_now = |now, span: Span| Some((now + span, Span(span.0.div_ceil(SLICES))));
+        match it {
+            Move::Say(sentence) => {
+                self.session.try_sentence(&sentence.to_string())?;
+                self.say(&sentence);
+                if let Sentence::Wait(span) = sentence {
+                    self.running = from_now(self.session.clock(), span);
+                }
+            }
+            Move::Run(span) => {
+                if self.session.is_directed() {
+                    self.say(&Sentence::Resume);
+                }
+                self.running = from_now(self.session.clock(), span);
+            }
+            Move::Inject(name, heal_after) => {
+                let fault = story.faults[&name].clone();
+                if let Some(why) = self.session.refusal(&fault) {
+                    return Err(Problem::at(&[], why, "a fault that can act on this run"));
+                }
+                let id = self.session.apply(RunCommand::Inject { fault, heal_after });
+                self.camera.faults.extend(id.map(|id| (name, id)));
+            }
+            Move::Heal(name) => {
+                let found = self.camera.faults.iter().rfind(|it| it.0 == name).map(|it| it.1);
+                let wrong =
+                    || Problem::at(&[], "this fault was not injected", "`inject` before it");
+                self.session.apply(RunCommand::Heal(found.ok_or_else(wrong)?));
+            }
+            Move::Switch(switch, on) => {
+                let known = self.session.scene().switches.into_iter().map(|it| it.0);
+                if !known.clone().any(|it| it == switch) {
+                    return Err(unknown_name_error(&[], &switch, "a switch of this run", known));
+                }
+                self.session.apply(RunCommand::Set { switch, on });
+            }
+            Move::Count => self.camera.count_from_here(&self.session),
+            Move::Until(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Moves on a little. Returns whether the move had anything left to do.
+    fn advance(&mut self) -> bool {
+        let now = self.session.clock();
+        if let Some((end, slice)) = self.running.filter(|(end, _)| now < *end) {
+            return self.session.advance_to(end.min(now + slice), u64::MAX);
+        }
+        self.running = None;
+        self.session.is_directed()
+            && !self.session.director().is_some_and(Director::is_quiet)
+            && self.session.step()
+    }
+
+    /// Films the move that has begun, to its end or until the claims hold. Returns whether they do.
+    fn finish(&mut self, step: &Step, until: &[Claim], film: &mut Vec<Scene>) -> bool {
+        for _ in 0..EVENTS_MAX {
+            let scene = self.camera.shoot(&self.session, step);
+            let is_there = !until.is_empty()
+                && until.iter().all(|it| it.accepts(scene.value(&it.target).as_deref()));
+            film.extend((film.last() != Some(&scene)).then_some(scene));
+            if is_there && self.running.take().is_some() && self.session.is_directed() {
+                self.say(&Sentence::Stop);
+            }
+            if is_there || !self.advance() {
+                return is_there;
+            }
+        }
+        false
+    }
+
+    fn play(
+        &mut self,
+        (story, step): (&Story, &Step),
+        lines: &[String],
+        film: &mut Vec<Scene>,
+    ) -> Result<(), Problem> {
+        let mut is_under_way = false;
+        for (index, line) in lines.iter().enumerate() {
+            let here = |problem: Problem| Problem { path: vec![Item(index)], ..problem };
+            let (only, it) = Move::read(line, story).map_err(here)?;
+            match it {
+                _ if only.is_some_and(|name| name != self.camera.title) => {}
+                Move::Until(claims) => {
+                    is_under_way = false;
+                    if !self.finish(step, &claims, film) {
+                        let shown =
+                            Picture { view: step.view, scenes: vec![film[film.len() - 1].clone()] };
+                        let message = format!("this never holds. At the end: {}", shown.describe());
+                        return Err(here(Problem::at(
+                            &[],
+                            message,
+                            "a claim about the step's cast",
+                        )));
+                    }
+                }
+                it => {
+                    if is_under_way && !matches!(&it, Move::Say(it) if it.is_rule()) {
+                        self.finish(step, &[], film);
+                    }
+                    self.begin(story, it).map_err(here)?;
+                    is_under_way = true;
+                }
+            }
+        }
+        if is_under_way {
+            self.finish(step, &[], film);
+        }
+        match self.session.director().and_then(|it| it.idle_lines().next()) {
+            Some(_) => Err(Problem::at(&[], "a rule matches no message", "a message that is sent")),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Stage {
+    /// Starts the runs of a step, with the clock stopped, and plays its setup unseen.
+    pub fn new(story: &Story, step: &Step, runs: &[Variant]) -> (Stage, Option<Problem>) {
+        let start = |run: &Variant| {
+            let scenario = scenario(story, step, run).expect("reading the lesson has tried this");
+            let session = Session::new(scenario, step.seed.unwrap_or(story.seed));
+            let mut run = Run { camera: Camera::new(run.name.clone()), session, running: None };
+            // A service graph's clients must run from the start, for an incident to keep its times.
+            if run.session.scenario().services().is_none() {
+                run.say(&Sentence::Stop);
+            }
+            run
+        };
+        let only = [Variant::default()];
+        let runs = if runs.is_empty() { &only } else { runs };
+        let mut stage = Stage { runs: runs.iter().map(start).collect() };
+        let setup = step.setup.as_deref().unwrap_or_default();
+        let (_, problem) = stage.play(story, step, setup, &[Field("setup")]);
+        stage.recast();
+        (stage, problem)
+    }
+
+    /// Forgets the messages and counts of the step before.
+    pub fn recast(&mut self) {
+        self.runs.iter_mut().for_each(|run| run.camera.recast(&run.session));
+    }
+
+    /// Plays the moves at `path`. Returns at least one frame, and the first thing that went wrong.
+    pub fn play(
+        &mut self,
+        story: &Story,
+        step: &Step,
+        lines: &[String],
+        path: &[PathStep],
+    ) -> (Vec<Picture>, Option<Problem>) {
+        let (mut films, mut problem) = (Vec::new(), None);
+        for run in &mut self.runs {
+            if !lines.is_empty() {
+                run.camera.age_rows();
+            }
+            let mut film = vec![run.camera.shoot(&run.session, step)];
+            let wrong = run.play((story, step), lines, &mut film).err();
+            problem = problem.or(wrong.map(|it| it.under(path)));
+            films.push(film);
+        }
+        let last = films.iter().map(Vec::len).max().unwrap_or(1).min(FRAMES_MAX) - 1;
+        let frame = |index: usize| {
+            let scene = |film: &Vec<Scene>| film[index * (film.len() - 1) / last.max(1)].clone();
+            Picture { view: step.view, scenes: films.iter().map(scene).collect() }
+        };
+        ((0..=last).map(frame).collect(), problem)
+    }
+}

@@ -1,0 +1,198 @@
+//! Tests of the player and its checks, and of what every lesson of the course must meet.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::format::{Beat, Choice};
+use super::player::Player;
+use super::{Story, markup, read, stage};
+
+use crate::lessons::{COURSE, LESSONS, LessonProgress, Progress, START, lint, review_plan};
+
+fn story(name: &str, text: &str) -> Arc<Story> {
+    Arc::new(read(name, text).unwrap_or_else(|report| panic!("{report}")))
+}
+
+fn course() -> Vec<Arc<Story>> {
+    LESSONS[..COURSE].iter().map(|(name, text)| story(name, text)).collect()
+}
+
+fn template(progress: LessonProgress) -> Player {
+    Player::resume(story("start.ron", START), progress)
+}
+
+fn finish(player: &mut Player, knows: bool) {
+    while !player.is_over {
+        if let Beat::Ask { options, .. } = player.beat() {
+            player.choose(options.iter().position(|it| it.is_right() == knows).expect("both"));
+        }
+        player.skip();
+        player.next();
+    }
+}
+
+#[test]
+fn each_check_of_the_text_and_the_moves_can_fail() {
+    assert_eq!(lint("mine.ron", START).first().map(ToString::to_string), None);
+    let quorum = "Say(text: \"A write needs";
+    for (old, new, error) in [
+        ("(n1.role = leader)", "(n1.role = follower)", "the picture has `leader`"),
+        ("Make the next write wait.", &"word ".repeat(26), "26 words"),
+        (quorum, &("Say(text: \"More.\"),".repeat(4) + quorum), "without a decision"),
+        ("goal: \"c1.result = waiting", "goal: \"c1.result = B", "no action reaches"),
+        ("goal: \"c1.result = waiting", "goal: \"n1.role = leader", "every action reaches"),
+        ("\"inject cut\"", "\"inject cat\"", "`cat`"),
+        ("\"crash n3\"", "\"crash n3\", \"until n1.role = follower\"", "never holds"),
+        (
+            quorum,
+            &(format!("Say(text: \"{}\"),", "word ".repeat(25)).repeat(20) + quorum),
+            "take 4 minutes",
+        ),
+    ] {
+        assert!(START.contains(old), "{old}");
+        let found = lint("mine.ron", &START.replacen(old, new, 1));
+        assert!(found.iter().any(|it| it.message.contains(error)), "{error}: {found:?}");
+    }
+}
+
+#[test]
+fn a_wrong_action_plays_out_and_leaves_no_trace_on_the_next() {
+    let mut player = template(LessonProgress::default());
+    while !matches!(player.beat(), Beat::Try { .. }) {
+        player.skip();
+        player.next();
+    }
+    let mut direct = player.clone();
+    player.choose(0);
+    assert!(player.turn().frames.len() > 1 && player.reply().is_some_and(|it| !it.1));
+    player.next();
+    assert_eq!(player.position(), direct.position());
+    player.choose(1);
+    direct.choose(1);
+    assert!(player.may_go_on() && player.session().digest() == direct.session().digest());
+}
+
+#[test]
+fn going_back_shows_each_picture_again_and_the_first_answer_counts() {
+    let (mut player, mut pictures) = (template(LessonProgress::default()), Vec::new());
+    while !player.is_over {
+        player.choose(1);
+        pictures.push(player.turn().picture().clone());
+        player.next();
+    }
+    while player.back() {
+        assert_eq!(pictures.pop().as_ref(), Some(player.turn().picture()));
+    }
+    assert!(pictures.is_empty());
+    finish(&mut player, true);
+    assert!(!player.passes() && player.progress.finished == 1);
+}
+
+#[test]
+fn a_lesson_resumes_after_its_last_decision() {
+    let mut player = template(LessonProgress::default());
+    player.next();
+    player.choose(0);
+    let again = template(player.progress.clone());
+    player.next();
+    assert_eq!(again.turn().picture(), player.turn().picture());
+    assert_eq!(
+        (again.position(), again.progress.answers),
+        (player.position(), player.progress.answers)
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn ticks_and_review_dates_from_the_earlier_course_survive() {
+    let stored = [
+        include_str!("../../../tests/stored/progress/course.json"),
+        include_str!("../../../tests/stored/0024192f/progress.json"),
+    ];
+    let (mut ticks, mut dates) = (0, 0);
+    for mut saved in stored.map(|it| Progress::read(it).expect("it is valid").lessons) {
+        let due = review_plan::due(&saved, u32::MAX);
+        for (name, text) in &LESSONS[..COURSE] {
+            let Some(kept) = saved.get_mut(*name) else { continue };
+            let mut player = Player::resume(story(name, text), kept.clone());
+            assert_eq!(player.progress, *kept, "{name}");
+            finish(&mut player, false);
+            let now = player.progress;
+            assert_eq!(now.is_passed(), kept.is_passed(), "{name}");
+            assert!(kept.due.iter().all(|(key, due)| now.due.get(key) == Some(due)), "{name}");
+            (ticks, dates) = (ticks + usize::from(now.is_passed()), dates + kept.due.len());
+            *kept = now;
+        }
+        let after = review_plan::due(&saved, u32::MAX);
+        assert!(due.iter().all(|old| after.iter().any(|it| it.lesson == old.lesson)));
+    }
+    assert!(ticks > 0 && dates > 0);
+}
+
+#[test]
+fn each_lesson_is_short_has_a_task_and_uses_at_most_two_protocols() {
+    for it in course() {
+        let protocol = |step| {
+            let scenario = stage::scenario(&it, step, &super::format::Variant::default());
+            std::ptr::from_ref(scenario.expect("it is valid").protocol.entry())
+        };
+        let protocols: BTreeSet<_> = it.steps.iter().map(protocol).collect();
+        assert!(it.minutes <= 10 && protocols.len() <= 2, "{}", it.title);
+        assert!(it.beats().any(|it| matches!(it.1, Beat::Try { .. })), "{}", it.title);
+    }
+}
+
+fn questions() -> Vec<Vec<Choice>> {
+    let options = |(_, beat): (_, &Beat)| match beat {
+        Beat::Ask { options, .. } => Some(options.clone()),
+        _ => None,
+    };
+    course().iter().flat_map(|it| it.beats().filter_map(options).collect::<Vec<_>>()).collect()
+}
+
+#[test]
+fn most_right_answers_point_at_their_evidence_in_the_picture() {
+    let all = questions();
+    let points = |it: &&Choice| it.is_right() && it.texts().1.contains("](");
+    let count = all.iter().flatten().filter(points).count();
+    println!("{count} of {}", all.len());
+    assert!(2 * count >= all.len());
+}
+
+#[test]
+fn no_rule_about_the_options_alone_predicts_the_answer() {
+    const GLOOM: &str = "no not none nobody nothing never cannot neither fail fails failed failure \
+        lost stale wrong error unknown waiting stops abort aborts twice suspects amnesia";
+    fn count(text: &str, wanted: &str) -> usize {
+        let words = text.split(|it: char| !it.is_alphanumeric());
+        words.filter(|word| wanted.split(' ').any(|it| it.eq_ignore_ascii_case(word))).count()
+    }
+    type Rule = fn(usize, &str) -> usize;
+    let rules: [(&str, Rule); 7] = [
+        ("a reason", |_, text| count(text, "because as so since")),
+        ("the gloomiest", |_, text| count(text, GLOOM)),
+        ("the brightest", |_, text| 99 - count(text, GLOOM)),
+        ("the longest", |_, text| text.len()),
+        ("the shortest", |_, text| 999 - text.len()),
+        ("the first", |index, _| 9 - index),
+        ("the last", |index, _| index),
+    ];
+    let all = questions();
+    let mean =
+        |score: &dyn Fn(&Vec<Choice>) -> f64| all.iter().map(score).sum::<f64>() / all.len() as f64;
+    let chance = mean(&|it| 1.0 / it.len() as f64);
+    for (name, rule) in rules {
+        // A tie is broken at random.
+        let score = mean(&|options| {
+            let marks = options
+                .iter()
+                .enumerate()
+                .map(|(k, it)| (rule(k, &markup::plain(it.texts().0)), it));
+            let best = marks.clone().map(|it| it.0).max();
+            let picked: Vec<_> = marks.filter(|it| Some(it.0) == best).collect();
+            picked.iter().filter(|it| it.1.is_right()).count() as f64 / picked.len() as f64
+        });
+        println!("{name}: {score:.2}, by chance {chance:.2}");
+        assert!((score - chance).abs() < 0.12, "{name}: {score:.2}, by chance {chance:.2}");
+    }
+}

@@ -1,0 +1,193 @@
+//! Draws a cast: the few clients, nodes, messages and charts that a sentence is about.
+
+mod boxes;
+mod chart;
+mod pointer;
+mod sequence;
+mod table;
+
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
+
+pub(crate) use pointer::{Anchors, ink};
+
+use crate::lessons::story::format::View;
+use crate::lessons::story::picture::{Line, Picture, STAGES, Scene};
+use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::theme::StyleRole;
+
+const STAGE_INKS: [StyleRole; 3] = [StyleRole::Active, StyleRole::Error, StyleRole::Failure];
+/// The columns between two runs.
+const GUTTER: u16 = 3;
+/// The free columns to the left of a picture that has room to spare.
+const INDENT: u16 = 6;
+const CURVE_ROWS: u16 = 7;
+
+/// How far the latest motion has got.
+#[derive(Clone, Copy)]
+pub(crate) struct Motion<'a> {
+    /// The picture at its end, for which room is kept from the start.
+    pub last: &'a Picture,
+    /// The part of the newest message's way that it has covered, in percent.
+    pub percent: u16,
+}
+
+/// Draws one run, and notes where everything is.
+struct Painter<'a, 'b> {
+    canvas: &'a mut Canvas<'b>,
+    anchors: &'a mut Anchors,
+    scene: &'a Scene,
+    index: usize,
+    percent: u16,
+    is_roomy: bool,
+}
+
+fn width(text: &str) -> u16 {
+    text.width().min(1_000) as u16
+}
+
+fn value_width(line: &Line) -> u16 {
+    let drawn: u16 = protocol_table::line(&line.cell).iter().map(|it| width(&it.1)).sum();
+    drawn.max(line.width as u16)
+}
+
+impl Painter<'_, '_> {
+    fn put(&mut self, (x, y): (u16, u16), text: &str, style: StyleRole) -> Rect {
+        let at = Rect::new(x, y, width(text), 1);
+        self.anchors.overflows |= !at.is_empty() && at.intersection(self.canvas.area) != at;
+        self.canvas.put(x, y, text, style);
+        at
+    }
+
+    /// Draws a part's value. `edge` is where its box ends.
+    fn put_value(&mut self, (x, y): (u16, u16), owner: &str, line: &Line, edge: u16) {
+        let mut at = Rect::new(x, y, 0, 1);
+        for (style, text) in protocol_table::line(&line.cell) {
+            let style = if line.id == "fault" { StyleRole::Active } else { style };
+            at.width += self.put((at.right(), y), &text, style).width;
+        }
+        self.anchors.add(self.index, format!("{owner}.{}", line.id), at, edge);
+    }
+
+    /// Draws a message on its way from one column to another. Its label is next to the sender.
+    fn put_arrow(
+        &mut self,
+        (from, to): (u16, u16),
+        y: u16,
+        label: &str,
+        (is_lost, percent): (bool, u16),
+    ) {
+        let (whole, label) = (from.abs_diff(to), format!(" {label} "));
+        let reach = if is_lost { (whole * 2 / 3).max(width(&label) + 2).min(whole) } else { whole };
+        let (length, is_right) = (reach * percent / 100, to > from);
+        let x = |offset: u16| if is_right { from + offset } else { from - offset };
+        (0..length).for_each(|offset| _ = self.put((x(offset), y), "─", StyleRole::Text));
+        let (head, style) = match (is_lost && percent == 100, is_right) {
+            (true, _) => ("╳", StyleRole::Active),
+            (_, true) => ("►", StyleRole::Text),
+            _ => ("◄", StyleRole::Text),
+        };
+        self.put((x(length), y), head, style);
+        let label = if width(&label) > whole { label.trim() } else { &label };
+        self.anchors.overflows |= width(label) > whole;
+        let lead = whole.saturating_sub(width(label) + 1).min(2);
+        if lead + width(label) <= length && !label.trim().is_empty() {
+            self.put(
+                (x(if is_right { lead } else { lead + width(label) - 1 }), y),
+                label,
+                StyleRole::Title,
+            );
+        }
+    }
+
+    fn draw_chain(&mut self, chain: &[Option<String>; 3], area: Rect) {
+        let indent = if area.width >= 70 { INDENT } else { 0 };
+        let (pitch, mut before) = (((area.width - indent) / 3).min(26), None);
+        for (index, name) in chain.iter().enumerate() {
+            let (x, style) = (area.x + indent + index as u16 * pitch, STAGE_INKS[index]);
+            let Some(name) = name else { continue };
+            if let Some((from, style)) = before.filter(|(from, _)| from + 3 < x) {
+                let arrow = "━".repeat(usize::from(x - from - 3)) + "►";
+                let at = self.put((from + 1, area.y), &arrow, style);
+                self.anchors.kept.push(at);
+            }
+            let title = self.put((x, area.y), &STAGES[index].to_uppercase(), style);
+            let at = self.put((x, area.y + 1), name, style);
+            self.anchors.kept.extend([title, at]);
+            self.anchors.add(self.index, STAGES[index].to_owned(), at, at.right());
+            before = Some((title.right(), style));
+        }
+    }
+
+    /// Returns the number of rows used.
+    fn draw(&mut self, view: View, rows_max: usize, area: Rect) -> u16 {
+        let (scene, mut y) = (self.scene, area.y);
+        if !scene.title.is_empty() {
+            let at = self.put((area.x, y), &scene.title, StyleRole::Title);
+            let rule = "─".repeat(area.width.saturating_sub(at.width + 1).into());
+            self.put((at.right() + 1, y), &rule, StyleRole::Border);
+            self.anchors.kept.push(at);
+            y += 1;
+        }
+        if let Some(clock) = &scene.clock {
+            let at = self.put((area.x, y), &format!("{clock} UTC"), StyleRole::Text);
+            self.anchors.add(self.index, "clock".to_owned(), at, at.right());
+            y += 1;
+        }
+        let below = |y: u16| split_top(area, y - area.y).1;
+        if let Some(chart) = &scene.chart {
+            y += chart::draw(self, chart, below(y));
+        }
+        if let Some(curve) = &scene.curve {
+            let at = Rect { width: area.width.min(72), ..split_top(below(y), CURVE_ROWS).0 };
+            curve::draw(curve, at, self.canvas);
+            y += CURVE_ROWS;
+        }
+        let chain = if scene.chain.is_some() { 3 } else { 0 };
+        let room = Rect { height: below(y).height.saturating_sub(chain), ..below(y) };
+        y += match view {
+            _ if scene.actors.is_empty() => 0,
+            View::Boxes => boxes::draw(self, room),
+            View::Sequence => sequence::draw(self, rows_max, room),
+            View::Table => table::draw(self, room),
+        };
+        scene.chain.as_ref().inspect(|it| self.draw_chain(it, Rect { y: y + 1, ..area }));
+        y + chain - area.y
+    }
+}
+
+/// Draws the picture into the canvas's area. Several runs go side by side if they fit.
+pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_>) -> Anchors {
+    let (area, mut anchors) = (canvas.area, Anchors::default());
+    let count = picture.scenes.len().max(1) as u16;
+    let column = (area.width + GUTTER) / count - GUTTER.min((area.width + GUTTER) / count);
+    let fits = |scene: &Scene| match picture.view {
+        View::Boxes => boxes::least_width(scene) <= column,
+        View::Table => table::least_width(scene) <= column,
+        View::Sequence => true,
+    };
+    let (is_beside, mut top) = (motion.last.scenes.iter().all(fits), 0);
+    let rows_max = motion.last.scenes.iter().map(sequence::height).max().unwrap_or(0);
+    for (index, scene) in picture.scenes.iter().enumerate() {
+        let own = if is_beside {
+            Rect { x: area.x + index as u16 * (column + GUTTER), width: column, ..area }
+        } else {
+            split_top(area, top).1
+        };
+        let is_roomy = canvas.buf.area.height >= 34 && (is_beside || count == 1);
+        let mut painter = Painter {
+            canvas,
+            anchors: &mut anchors,
+            scene,
+            index,
+            percent: motion.percent,
+            is_roomy,
+        };
+        let used = painter.draw(picture.view, rows_max, own);
+        anchors.scenes.push(Rect { height: used, ..own }.intersection(area));
+        top += used;
+    }
+    anchors
+}

@@ -1,0 +1,76 @@
+//! Actors as the rows of a table, with a column for each part.
+
+use ratatui::layout::Rect;
+
+use super::{INDENT, Painter, value_width, width};
+use crate::lessons::story::picture::{Line, Scene, state_word};
+use crate::sim::ProcessState;
+use crate::tui::widgets::theme::StyleRole;
+
+/// The room after each column, which a pointer can use.
+const GAP: u16 = 3;
+
+/// Lists the first line of each kind, with the width of its column.
+fn columns(scene: &Scene) -> Vec<(&Line, u16)> {
+    let mut columns: Vec<(&Line, u16)> = Vec::new();
+    for line in scene.actors.iter().flat_map(|it| &it.lines) {
+        let wide = value_width(line).max(width(&line.label)) + GAP;
+        match columns.iter_mut().find(|it| it.0.id == line.id) {
+            Some(column) => column.1 = column.1.max(wide),
+            None => columns.push((line, wide)),
+        }
+    }
+    columns
+}
+
+fn name_width(scene: &Scene) -> u16 {
+    scene.actors.iter().map(|it| width(&it.name) + 2).max().unwrap_or(0)
+}
+
+pub(super) fn least_width(scene: &Scene) -> u16 {
+    let is_any_down = scene.actors.iter().any(|it| it.state != ProcessState::Up);
+    let state = if is_any_down { width("crashed") + GAP } else { 0 };
+    name_width(scene) + columns(scene).iter().map(|it| it.1).sum::<u16>() + state - 1
+}
+
+/// Returns the number of rows used.
+pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
+    let (scene, mut y) = (painter.scene, area.y);
+    let left = area.x
+        + if area.width >= 70 {
+            area.width.saturating_sub(least_width(scene)).min(INDENT)
+        } else {
+            0
+        };
+    let (mut end, mut places) = (left + name_width(scene), Vec::new());
+    for (line, wide) in columns(scene) {
+        let label = painter.put((end, y), &line.label, StyleRole::Muted);
+        painter.anchors.add(painter.index, line.id.clone(), label, label.right());
+        places.push((&line.id, end));
+        end += wide;
+    }
+    for actor in &scene.actors {
+        y += 1 + u16::from(painter.is_roomy && !actor.is_walled);
+        if actor.is_walled {
+            let wall = painter.put(
+                (left, y),
+                &"╳ ".repeat(usize::from(end - left) / 2),
+                StyleRole::Active,
+            );
+            painter.anchors.kept.push(wall);
+            y += 1;
+        }
+        let name = painter.put((left, y), &actor.name, StyleRole::Title);
+        painter.anchors.kept.push(name);
+        painter.anchors.add(painter.index, actor.id.clone(), name, end);
+        for line in &actor.lines {
+            let x = places.iter().find(|it| *it.0 == line.id).map_or(end, |it| it.1);
+            painter.put_value((x, y), &actor.id, line, x);
+        }
+        if actor.state != ProcessState::Up {
+            let state = painter.put((end, y), state_word(actor.state), StyleRole::Down);
+            painter.anchors.add(painter.index, format!("{}.state", actor.id), state, state.right());
+        }
+    }
+    y + 1 - area.y
+}

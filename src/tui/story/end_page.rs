@@ -1,0 +1,91 @@
+//! The last page of a lesson: the score, what it taught, and what to do next.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::LessonScreen;
+use super::page::{draw_footer, page_area};
+use crate::lab::incidents;
+use crate::lessons::{self, Exercise};
+use crate::tui::screen_context::Context;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
+use crate::tui::widgets::theme::StyleRole;
+
+const LABEL: u16 = 12;
+const SOURCES: &str = "Sources";
+
+/// Lists each label with its text.
+pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
+    let (story, score) = (&screen.player.story, screen.player.score());
+    let result = format!(
+        "{} of {} questions right, not counting predictions and tasks.",
+        score.right, score.asked
+    );
+    let verdict = match score.asked {
+        0 => ("Done", story.goal.clone()),
+        _ if screen.player.passes() => ("Passed", format!("{result} {}", story.goal)),
+        _ => ("Not passed", format!("{result} You need {}. ", score.needed())),
+    };
+    let practice = screen.exercise().map(|exercise| match exercise {
+        Exercise::OnCall => "An on-call case of a class that you have met.".to_owned(),
+        Exercise::Brief(name) => {
+            format!("A design challenge: {}.", crate::design::find(name).map_or("", |it| &it.title))
+        }
+    });
+    let incident = story.incident.as_deref().and_then(incidents::find);
+    let all = [
+        Some(verdict),
+        story.takeaway.clone().map(|it| ("Remember", it)),
+        Some(("Terms", story.terms().join(", "))).filter(|it| !it.1.is_empty()),
+        practice.map(|it| ("Practice", it)),
+        incident.map(|it| ("Real outage", it.title.clone())),
+        screen
+            .next_lesson()
+            .map(|it| ("Next", crate::tui::widgets::styled_row::capitalised(&lessons::label(it)))),
+        Some((SOURCES, story.sources.join("\n"))),
+    ];
+    all.into_iter().flatten().map(|(label, text)| (label.to_owned(), text)).collect()
+}
+
+/// Returns the number of rows that do not fit.
+pub(super) fn draw(
+    screen: &LessonScreen,
+    context: &Context<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) -> usize {
+    let page = page_area(area);
+    let mut canvas = Canvas { buf, theme: context.theme, area: page };
+    canvas.put(page.x, page.y, &screen.player.story.title, StyleRole::Title);
+    let (body, mut rows) =
+        (draw_footer(screen, context, split_top(page, 2).1, &mut canvas), Vec::new());
+    for (label, text) in paragraphs(screen) {
+        let style = if label == SOURCES { StyleRole::Muted } else { StyleRole::Text };
+        let lines = text
+            .lines()
+            .flat_map(|it| wrapped(it, page.width.saturating_sub(LABEL + 1).max(1).into()));
+        let labels = std::iter::once(label).chain(std::iter::repeat(String::new()));
+        rows.extend(
+            labels.zip(lines.chain([String::new()])).map(|(label, line)| (label, style, line)),
+        );
+    }
+    rows.pop();
+    let room =
+        usize::from(body.height) - usize::from(rows.len() > body.height.into() && body.height > 0);
+    let hidden = rows.len().saturating_sub(room);
+    let first = screen.scroll.min(hidden);
+    for (at, (label, style, line)) in body.rows().zip(&rows[first..]).take(room) {
+        canvas.put(at.x, at.y, label, StyleRole::Title);
+        canvas.put(at.x + LABEL + 1, at.y, line, *style);
+    }
+    if hidden > 0 {
+        canvas.put(
+            body.x,
+            body.bottom().saturating_sub(1),
+            &scroll_hint(first, hidden - first),
+            StyleRole::Accent,
+        );
+    }
+    hidden
+}

@@ -1,0 +1,174 @@
+//! What the keys do in a lesson.
+
+use super::{LEAD_US, LessonScreen};
+use crate::lessons::story::format::Beat;
+use crate::lessons::{self, Exercise};
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{CLASSES, Command, Scope};
+use crate::tui::lab::Lab;
+use crate::tui::screen_context::screen::{Commands, Offer, Request, say};
+use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::{Context, builtin_content};
+
+const REPLAY: Command = Command::Action(Action::Run);
+
+impl LessonScreen {
+    fn save(&self, context: &Context<'_>) -> Vec<Request> {
+        let wrong = (context.options.keep)(&self.name, &self.player.progress).err();
+        wrong.map(Request::Say).into_iter().chain([Request::Saved]).collect()
+    }
+
+    pub(super) fn choose(&mut self, index: usize, context: &Context<'_>) -> Vec<Request> {
+        let before = self.player.turn().chosen.len();
+        self.player.choose(index);
+        if self.player.turn().chosen.len() == before {
+            return say("There is no such choice here.");
+        }
+        self.begin_motion(LEAD_US);
+        self.save(context)
+    }
+
+    pub(super) fn next_lesson(&self) -> Option<&str> {
+        self.player.story.next.as_deref().or_else(|| lessons::after(&self.name))
+    }
+
+    pub(super) fn exercise(&self) -> Option<Exercise> {
+        lessons::exercise_after(&self.name)
+    }
+
+    fn perform_at_end(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        let open = |name: &str| vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))];
+        Some(match command {
+            Command::OPEN => self.next_lesson().map_or_else(|| vec![Request::Close], open),
+            Command::RestartStep => open(&self.name),
+            Command::Practise => {
+                vec![Request::Practise(self.exercise().map(|_| self.name.clone())?)]
+            }
+            Command::OpenIncident => {
+                let start = builtin_content::open_incident(self.player.story.incident.as_ref()?);
+                vec![start.map_or_else(Request::Say, Request::Open)]
+            }
+            Command::UP | Command::DOWN => {
+                crate::tui::screen_context::screen::Screen::scroll_by(
+                    self,
+                    if command == Command::UP { -1 } else { 1 },
+                    context,
+                );
+                Vec::new()
+            }
+            _ => return None,
+        })
+    }
+
+    fn go_on(&mut self, context: &Context<'_>) -> Vec<Request> {
+        match self.selected {
+            _ if self.played_us.take().is_some() => Vec::new(),
+            Some(index) => self.choose(index, context),
+            None if !self.player.may_go_on() => {
+                let hints = context.hints();
+                say(format!(
+                    "Press the number of a choice. {} shows the answer.",
+                    hints.name(Command::Skip)
+                ))
+            }
+            None => {
+                self.player.next();
+                self.begin_motion(0);
+                self.save(context)
+            }
+        }
+    }
+
+    fn has_choices(&self) -> bool {
+        !self.player.is_over
+            && (self.player.is_open() || matches!(self.player.beat(), Beat::Try { .. }))
+    }
+
+    pub(super) fn perform(
+        &mut self,
+        command: Command,
+        context: &Context<'_>,
+    ) -> Option<Vec<Request>> {
+        let count = self.player.beat().choices().len();
+        match command {
+            Command::BACK => return Some(vec![Request::Close]),
+            Command::Glossary => return Some(vec![Request::Glossary(self.player.text().plain())]),
+            Command::Undo if !self.player.back() => {
+                return Some(say("This is the start of the lesson."));
+            }
+            Command::Undo => {
+                self.begin_motion(0);
+                self.played_us = None;
+            }
+            _ if self.player.is_over => return self.perform_at_end(command, context),
+            Command::OPEN => return Some(self.go_on(context)),
+            REPLAY => self.begin_motion(LEAD_US * 2 / 3),
+            Command::FreePlay => {
+                let mut lab =
+                    Lab::new(self.player.session().clone(), self.player.story.title.clone());
+                lab.running = false;
+                let back =
+                    format!("{} returns to the lesson.", context.hints().name(Command::BACK));
+                return Some(vec![Request::Run(Box::new(lab)), Request::Say(back)]);
+            }
+            Command::Skip if self.player.is_open() => {
+                self.player.skip();
+                self.begin_motion(LEAD_US);
+                return Some(self.save(context));
+            }
+            Command::UP | Command::LEFT if self.has_choices() => {
+                self.selected = Some(self.selected.map_or(0, |it| it.saturating_sub(1)));
+            }
+            Command::DOWN | Command::RIGHT if self.has_choices() => {
+                self.selected = Some(self.selected.map_or(0, |it| (it + 1).min(count - 1)));
+            }
+            _ => {
+                let index =
+                    CLASSES.iter().position(|it| *it == command).filter(|_| self.has_choices())?;
+                return Some(self.choose(index, context));
+            }
+        }
+        Some(Vec::new())
+    }
+}
+
+impl Commands for LessonScreen {
+    fn scope(&self) -> Scope {
+        Scope::Story
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        let (player, count) = (&self.player, self.player.beat().choices().len());
+        let back = Offer::new(&[Command::Undo], "back", "Goes back one beat.");
+        let all = if player.is_over {
+            let next = if self.next_lesson().is_some() { "next lesson" } else { "finish" };
+            vec![
+                Some(Offer::new(&[Command::OPEN], next, "Leaves this lesson.")),
+                (!player.passes()).then(|| Offer::of(Command::RestartStep, "try again")),
+                self.exercise().map(|_| Offer::of(Command::Practise, "practise")),
+                player
+                    .story
+                    .incident
+                    .as_ref()
+                    .map(|_| Offer::of(Command::OpenIncident, "real outage")),
+                Some(back),
+            ]
+        } else {
+            let choose =
+                Offer::new(&CLASSES[..count], "choose", "Answers, or plays an action out.");
+            let replay = Offer::new(&[REPLAY], "replay", "Plays this beat's motion again.");
+            vec![
+                player.may_go_on().then(|| {
+                    Offer::new(&[Command::OPEN], "next", "Finishes the motion, or goes on.")
+                }),
+                self.has_choices().then_some(choose),
+                Some(back),
+                (player.turn().frames.len() > 1).then_some(replay),
+                Some(Offer::new(&[Command::FreePlay], "full lab", "Opens this run in the lab.")),
+                (!player.may_go_on()).then(|| Offer::of(Command::Skip, "show me")),
+            ]
+        };
+        let always = [Offer::of(Command::Glossary, "glossary"), Offer::of(Command::BACK, "leave")];
+        all.into_iter().flatten().chain(always).collect()
+    }
+}

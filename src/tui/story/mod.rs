@@ -1,0 +1,158 @@
+//! The screen of a lesson of format version 3: one beat, its picture, and the learner's choices.
+
+mod check;
+mod end_page;
+mod keys;
+mod page;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+pub(crate) use check::check;
+
+use crate::lessons::story::Story;
+use crate::lessons::story::format::Member;
+use crate::lessons::story::player::Player;
+use crate::oncall::investigation::Dashboard;
+use crate::tui::input::command::Command;
+use crate::tui::oncall::excerpt;
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::screen::{Request, Screen};
+use crate::tui::views::view_inputs::Drawn;
+
+/// The time to read the start of a sentence before its motion begins, in microseconds.
+const LEAD_US: u64 = 1_200_000;
+const FRAME_US: u64 = 500_000;
+/// A motion of many frames is sped up to take no longer than this.
+const MOTION_US_MAX: u64 = 4_000_000;
+
+#[derive(Debug)]
+pub(crate) struct LessonScreen {
+    pub name: String,
+    pub player: Player,
+    /// For how long the latest motion has played, or `None` once it is over.
+    played_us: Option<u64>,
+    selected: Option<usize>,
+    scroll: usize,
+    /// The on-call case in the cast, which takes a moment to deal.
+    dashboard: Option<(Member, Dashboard)>,
+    /// The error in the lesson's file, if an edit made it invalid.
+    pub file_error: Option<String>,
+}
+
+impl LessonScreen {
+    pub fn new(name: String, player: Player) -> LessonScreen {
+        let (played_us, selected, dashboard, file_error) = (None, None, None, None);
+        let mut screen =
+            LessonScreen { name, player, played_us, selected, scroll: 0, dashboard, file_error };
+        screen.begin_motion(0);
+        screen
+    }
+
+    pub fn revise(&mut self, story: Arc<Story>) {
+        if story != self.player.story {
+            self.player.revise(story);
+            self.begin_motion(0);
+        }
+    }
+
+    /// Plays the frames of the beat, as if `played_us` had passed already.
+    fn begin_motion(&mut self, played_us: u64) {
+        let moves = self.player.turn().frames.len() > 1 && !self.player.is_over;
+        (self.played_us, self.selected, self.scroll) = (moves.then_some(played_us), None, 0);
+        let case = self.player.step().cast.iter().find(|it| matches!(it, Member::Dashboard { .. }));
+        if let Some(case) =
+            case.filter(|it| self.dashboard.as_ref().is_none_or(|known| known.0 != **it))
+        {
+            self.dashboard = excerpt::deal(case).map(|seen| (case.clone(), seen));
+        }
+    }
+
+    fn frame_us(&self) -> u64 {
+        FRAME_US.min(MOTION_US_MAX / self.player.turn().frames.len() as u64)
+    }
+
+    /// Lists the last moment of each frame.
+    fn frame_ends(&self) -> Vec<u64> {
+        (0..self.player.turn().frames.len() as u64)
+            .map(|it| LEAD_US + it * self.frame_us() - 1)
+            .collect()
+    }
+
+    /// Returns the frame that is on its way in and how far it has got in percent, unless all are over.
+    fn motion(&self) -> Option<(usize, u16)> {
+        let count = self.player.turn().frames.len() as u64;
+        let Some(time) = self.played_us?.checked_sub(LEAD_US) else { return Some((0, 100)) };
+        let length = self.frame_us();
+        (1 + time / length < count)
+            .then(|| ((1 + time / length) as usize, (time % length * 100 / length) as u16))
+    }
+}
+
+impl Screen for LessonScreen {
+    fn name(&self) -> &str {
+        &self.player.story.title
+    }
+
+    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        self.perform(command, context)
+    }
+
+    fn click(&mut self, row: Option<usize>, context: &Context<'_>) -> Vec<Request> {
+        row.map(|index| self.choose(index, context)).unwrap_or_default()
+    }
+
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
+
+    fn is_playing(&self) -> bool {
+        self.played_us.is_some()
+    }
+
+    fn play(&mut self, real_us: u64, context: &Context<'_>) {
+        let played = self.played_us.filter(|_| !context.options.reduced_motion);
+        self.played_us = played.map(|it| it + real_us.min(FRAME_US));
+        self.played_us = self.played_us.filter(|_| self.motion().is_some());
+    }
+
+    fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> usize {
+        if self.player.is_over {
+            return end_page::draw(self, context, area, buf);
+        }
+        page::draw(self, context, area, buf, drawn);
+        0
+    }
+
+    fn aloud(&self) -> String {
+        let player = &self.player;
+        if player.is_over {
+            return end_page::paragraphs(self)
+                .into_iter()
+                .map(|it| it.0 + " " + &it.1)
+                .collect::<Vec<_>>()
+                .join(" ");
+        }
+        let choices = player.beat().choices().into_iter().zip(1..).filter(|_| player.is_open());
+        let choices = choices.map(|((text, _), key)| format!("{key}: {text}."));
+        let text = player.reply().map_or_else(
+            || player.text().plain(),
+            |(it, is_right)| format!("{} {}", if is_right { "Right." } else { "No." }, it.plain()),
+        );
+        [text, player.turn().picture().describe()]
+            .into_iter()
+            .chain(choices)
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+}
