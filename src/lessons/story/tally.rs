@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::format::Series;
+use super::picture::Chart;
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::finding_facts::Request;
@@ -53,6 +54,23 @@ impl Series {
             Series::Failed => "failed",
             Series::Slow => "slow",
         }
+    }
+}
+
+impl Chart {
+    /// Reads the new requests, the retries and the requests served in a period of any run.
+    pub(crate) fn of_load(session: &Session, (start, end): (Instant, Instant)) -> Chart {
+        let mut tally = Tally::default();
+        tally.counts.since.0 = start;
+        let records: Vec<_> = session.newest_records().take_while(|it| it.at >= start).collect();
+        for record in records.into_iter().rev() {
+            tally.observe(session, record);
+        }
+        let seconds = (end.since(start).0 / 1_000_000).max(1) as usize;
+        let series = [Series::Requests, Series::Retries, Series::Served]
+            .map(|it| (it.name(), tally.rates(it, session.clock().min(end), seconds)));
+        let top = series.iter().flat_map(|it| &it.1).copied().max().unwrap_or(0);
+        Chart { seconds, top, series: series.into() }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Draws a cast: the few clients, nodes, messages and charts that a sentence is about.
 
 mod boxes;
-mod chart;
+
 mod pointer;
 mod sequence;
 mod table;
@@ -12,8 +12,9 @@ use unicode_width::UnicodeWidthStr;
 pub(crate) use pointer::{Anchors, ink};
 
 use crate::lessons::story::format::View;
-use crate::lessons::story::picture::{Line, Picture, STAGES, Scene};
+use crate::lessons::story::picture::{Chart, Line, Picture, STAGES, Scene};
 use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
+use crate::tui::overview::rate_chart;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::StyleRole;
@@ -102,6 +103,20 @@ impl Painter<'_, '_> {
         }
     }
 
+    /// Returns the number of rows used.
+    fn draw_chart(&mut self, chart: &Chart, area: Rect) -> u16 {
+        let height = chart.series.len() as u16 * if self.is_roomy { 3 } else { 2 };
+        self.anchors.overflows |= height > area.height;
+        let bands = rate_chart::draw(chart, Rect { height, ..area }, self.canvas);
+        for ((name, _), band) in chart.series.iter().zip(bands) {
+            let id = format!("chart.{name}");
+            self.anchors.kept.push(band.name);
+            self.anchors.tinted.push((self.index, id.clone(), band.bars));
+            self.anchors.add(self.index, id, band.rate, band.rate.right());
+        }
+        height + u16::from(self.is_roomy)
+    }
+
     fn draw_chain(&mut self, chain: &[Option<String>; 3], area: Rect) {
         let indent = if area.width >= 70 { INDENT } else { 0 };
         let (pitch, mut before) = (((area.width - indent) / 3).min(26), None);
@@ -138,7 +153,7 @@ impl Painter<'_, '_> {
         }
         let below = |y: u16| split_top(area, y - area.y).1;
         if let Some(chart) = &scene.chart {
-            y += chart::draw(self, chart, below(y));
+            y += self.draw_chart(chart, below(y));
         }
         if let Some(curve) = &scene.curve {
             let at = Rect { width: area.width.min(72), ..split_top(below(y), CURVE_ROWS).0 };

@@ -17,6 +17,7 @@ pub(crate) mod lane_chart;
 mod latency_chart;
 pub(crate) mod lesson_figure;
 pub mod observer_view;
+pub(crate) mod rate_chart;
 pub(crate) mod service_graph;
 mod service_levels;
 pub mod side_by_side;

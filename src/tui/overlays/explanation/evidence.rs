@@ -4,12 +4,12 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::causes::{Exhibit, Line};
+use crate::lessons::story::picture::Chart;
 use crate::sim::{Instant, Span};
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::Diagram;
-use crate::tui::overview::lane_chart;
-use crate::tui::overview::lesson_figure::load_chart;
 use crate::tui::overview::summary::RunSummary;
+use crate::tui::overview::{lane_chart, rate_chart};
 use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::message_chart::Columns;
 use crate::tui::views::time_axis::Axis;
@@ -68,14 +68,16 @@ fn chart(
         let from = Instant(line.at.0.saturating_sub(LOAD_BEFORE.0) / 1_000_000 * 1_000_000);
         let seconds = lab.session().clock().since(from).0 / 1_000_000;
         if line.exhibit == Exhibit::Load && seconds >= 2 {
-            let (end, area) =
-                (from + Span::secs(seconds), Rect { height: area.height.min(13), ..area });
-            let rows = area.height.saturating_sub(1) / 3 * 3;
-            load_chart::draw(&run, ((from, end), load_chart::peak(&run, from)), options, area, buf);
-            let width = u64::from(area.width.saturating_sub(load_chart::LABEL));
+            let end = from + Span::secs(seconds);
+            // The last row is for the mark.
+            let area = Rect { height: area.height - 1, ..area };
+            let mut canvas = Canvas { buf, theme: context.theme, area };
+            let load = Chart::of_load(lab.session(), (from, end));
+            let bars = rate_chart::draw(&load, area, &mut canvas).pop()?.bars;
+            let width = u64::from(bars.width);
             let column =
                 (line.at.since(from).0 * width / end.since(from).0).min(width.saturating_sub(1));
-            return Some((area.x + load_chart::LABEL + column as u16, area.y + rows + 1));
+            return Some((bars.x + column as u16, bars.bottom()));
         }
         let (area, mut hits) = (Rect { height: area.height.min(14), ..area }, Vec::new());
         lane_chart::draw(&RunSummary::read(&run), lab.session(), options, area, buf, &mut hits);

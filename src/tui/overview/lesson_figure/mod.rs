@@ -2,7 +2,6 @@
 //!
 //! The overview shows everything about a run. A figure shows only what the step's text is about.
 
-pub(crate) mod load_chart;
 mod measured_values;
 mod monitor_vs_clients;
 mod queue_length_bars;
@@ -15,10 +14,11 @@ use super::headline::Headline;
 use super::summary::RunSummary;
 use super::{
     RowAllocator, cluster, draw_headline, draw_topology, fault_error_failure_strip, latency_chart,
-    observer_view,
+    observer_view, rate_chart,
 };
 use crate::lab::assessment::{Assessment, BACKLOG_MIN, State};
 use crate::lessons::format::diagrams_and_metrics::Picture;
+use crate::lessons::story::picture::Chart;
 use crate::lessons::tutor::diagrams_and_metrics::MetricReading;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
@@ -32,6 +32,7 @@ use crate::tui::widgets::theme::StyleRole;
 const CHART_MIN: u16 = 5;
 const DIAGRAM_MIN: u16 = 7;
 const GRAPH_MIN: u16 = 8;
+const LOAD_MIN: u16 = 3;
 /// Minimum panel width for a sequence diagram. A narrower panel shows the cluster diagram instead.
 const DIAGRAM_WIDTH_MIN: u16 = 34;
 /// Two heights of the cluster diagram, in rows: the height at which node boxes show every detail,
@@ -123,7 +124,7 @@ impl Figure<'_> {
         match self.picture {
             _ if self.observers.is_some() => nodes + 1,
             Picture::Latency => CHART_MIN,
-            Picture::Load => load_chart::HEIGHT,
+            Picture::Load => LOAD_MIN,
             Picture::Alarms => monitor_vs_clients::HEIGHT,
             Picture::Symptoms => monitor_vs_clients::HEIGHT + CHART_MIN,
             Picture::Messages => DIAGRAM_MIN,
@@ -342,12 +343,13 @@ impl Figure<'_> {
         hits: &mut Vec<Hit>,
     ) {
         let nodes = summary.moment.scene.nodes.len() as u16;
-        if rows.remaining.height >= load_chart::HEIGHT + nodes {
+        if rows.remaining.height >= LOAD_MIN + nodes {
             queue_length_bars::draw(summary, self.target, options, rows.top(nodes), buf, hits);
         }
-        let peaks = self.panels.iter().map(|panel| load_chart::peak(&panel.run, self.period.0));
-        let scale = (self.period, peaks.max().unwrap_or(0));
-        load_chart::draw(summary.moment, scale, options, rows.remaining, buf);
+        let load = |run: &RunView<'_>| Chart::of_load(run.session, self.period);
+        let top = self.panels.iter().map(|panel| load(&panel.run).top).max().unwrap_or(0);
+        let mut canvas = Canvas { buf, theme: options.theme, area: rows.remaining };
+        rate_chart::draw(&Chart { top, ..load(summary.moment) }, rows.remaining, &mut canvas);
     }
 
     fn draw_nodes(
