@@ -38,6 +38,7 @@ fn each_check_of_the_text_and_the_moves_can_fail() {
     for (old, new, error) in [
         ("(n1.role = leader)", "(n1.role = follower)", "the picture has `leader`"),
         ("Make the next write wait.", &"word ".repeat(26), "26 words"),
+        (quorum, &("Say(text: \"More.\"),".repeat(100) + quorum), "105 beats"),
         (quorum, &("Say(text: \"More.\"),".repeat(4) + quorum), "without a decision"),
         ("goal: \"c1.result = waiting", "goal: \"c1.result = B", "no action reaches"),
         ("goal: \"c1.result = waiting", "goal: \"n1.role = leader", "every action reaches"),

@@ -21,6 +21,7 @@ type Checked = Result<(), Problem>;
 
 const WORDS_MAX: usize = 25;
 const BEATS_WITHOUT_DECISION_MAX: usize = 4;
+const BEATS_MAX: usize = 100;
 const RUNS_MAX: usize = 3;
 const NODES_MAX: u16 = 16;
 const WORDS_PER_MINUTE: usize = 180;
@@ -164,6 +165,13 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
 impl Story {
     /// Puts the named scenarios in place, and refuses a lesson that could not be played.
     pub(super) fn prepare(&mut self) -> Checked {
+        let beats = self.beats().count();
+        require(
+            beats <= BEATS_MAX,
+            &[Field("steps")],
+            format!("the lesson has {beats} beats"),
+            format!("at most {BEATS_MAX}"),
+        )?;
         resolve(Some(&mut self.scenario), &[])?;
         for (k, step) in self.steps.iter_mut().enumerate() {
             let outer = [Field("steps"), Item(k)];

@@ -198,5 +198,8 @@ fn every_term_of_the_former_course_is_still_introduced() {
     let former: BTreeSet<_> =
         LESSONS[..COURSE].iter().flat_map(|it| terms(built_in(it.0))).collect();
     assert!(former.len() >= 50);
-    assert_eq!(former.difference(&taught).collect::<Vec<_>>(), [""; 0]);
+    // A lesson may use another of the glossary's names for a term.
+    let is_bold =
+        |term: &str| LESSONS[..COURSE].iter().any(|it| it.1.contains(&format!("**{term}**")));
+    assert_eq!(former.difference(&taught).find(|it| !is_bold(it)), None);
 }
