@@ -54,7 +54,7 @@ async function theFirstMinute(page) {
   await sees(page, "screen", /n1 CRASHED/);
   // Stepping back may rewind to before the fault, when there is nothing to explain.
   await page.keyboard.press("w");
-  await sees(page, "screen", /crash-stop[^]*no leader/i);
+  await sees(page, "screen", /n1 crashes[^]*no leader/);
   await page.keyboard.press("Escape");
   await page.keyboard.press(",");
   await sees(page, "screen", /paused/);
