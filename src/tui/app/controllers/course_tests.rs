@@ -68,7 +68,7 @@ fn sit_exam(knows_designs: bool) -> Tutor {
 fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
     let [weak, strong] = [false, true].map(sit_exam);
     assert_eq!(weak.halves().map(|it| (it.asked, it.needed())), [(6, 4), (8, 6)]);
-    assert_eq!(strong.score().right, weak.score().right + 8);
+    assert_eq!([&weak, &strong].map(|it| it.halves()[1].right), [0, 8]);
     assert!(!strong.passes());
 }
 
