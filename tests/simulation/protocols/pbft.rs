@@ -135,9 +135,10 @@ fn random_scenario(seed: u64) -> Scenario {
         );
     }
     let loss = [0, 0, 5, 15, 25][rng.below(5) as usize];
+    // The partition lasts three seconds, and a view change on a lossy network can take over one more.
     let rest = format!(
         "network: (latency: Uniform(\"1ms..10ms\"), loss: 0.{loss:02}, duplicate: 0.05, reorder: \
-         0.05), faults: [{faults}], bounds: (progress_within: \"4s\"), until: \"16s\""
+         0.05), faults: [{faults}], bounds: (progress_within: \"5s\"), until: \"16s\""
     );
     scenario(nodes as u16, &rest)
 }
