@@ -56,7 +56,7 @@ impl Totals {
 }
 
 impl ConditionDetector {
-    /// Returns when a state ended for good, going on through its successors that differ in details.
+    /// Returns when a state ended permanently, going on through its successors that differ in details.
     fn end_of(&self, first: &Condition) -> Option<Instant> {
         let key = |it: &Fact| (it.kind.id(), it.node, it.peer, it.label);
         let same = self.log.conditions.iter().filter(|it| key(&it.fact) == key(&first.fact));
