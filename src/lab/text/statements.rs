@@ -260,7 +260,7 @@ pub(crate) fn of(session: &Session, finding: &Finding, values: &ValueNames) -> S
         ("locked out", _) => said("Why can the operators not repair it?",
             format!("{who} cannot start the repair, because its tools depend on a failed service")),
         ("proven culprit", _) => said(format!("Why is {other} accused?"), super::findings::headline(&evidence)),
-        ("available", _) => of_outage(Harm::Failed, 1),
+        ("available", _) => said("Why did requests fail?", "a request fails"),
         ("on time", _) => said("Why was a request slow?", format!("a request of {who} misses the latency SLO")),
         ("served", _) => said("Why did requests fail?", "too many requests fail"),
         ("fresh", _) => said("Why were responses stale?", "clients get data that is out of date"),

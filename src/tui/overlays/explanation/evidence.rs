@@ -67,7 +67,9 @@ fn chart(
     with_run_view(context, lab, |run, options| {
         let from = Instant(line.at.0.saturating_sub(LOAD_BEFORE.0) / 1_000_000 * 1_000_000);
         let seconds = lab.session().clock().since(from).0 / 1_000_000;
-        if line.exhibit == Exhibit::Load && seconds >= 2 {
+        // A long run forgets its oldest records, and the chart would show no load for them.
+        let is_kept = || lab.session().newest_records().any(|it| it.at <= from || it.id.0 == 0);
+        if line.exhibit == Exhibit::Load && seconds >= 2 && is_kept() {
             let end = from + Span::secs(seconds);
             // The last row is for the mark.
             let area = Rect { height: area.height - 1, ..area };
