@@ -1,9 +1,9 @@
-//! Generates the pictures in this folder by pressing keys in real runs.
+//! Generates the stills in this folder by pressing keys in real runs.
 //!
 //! `screenshots/render.sh [FOLDER]` runs it. The output is the same bytes every time.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
+
 use std::path::PathBuf;
 
 use faultlab::lab::read_scenario;
@@ -18,26 +18,6 @@ use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-
-/// The size of a character cell in the output of [`svg`].
-const CELL: (u16, u16) = (9, 19);
-
-/// The frames of the animated demo. Each gives the keys to press, the milliseconds to simulate, and
-/// the milliseconds for which it is shown.
-const DEMO: &[(&str, u64, u64)] = &[
-    ("", 4_950, 1_200),
-    ("", 50, 1_200),
-    ("1", 20, 1_500),
-    ("", 80, 700),
-    ("", 80, 700),
-    ("", 26, 900),
-    ("", 4, 900),
-    ("", 4, 900),
-    ("", 6, 1_200),
-    ("", 100, 1_200),
-    ("", 500, 2_500),
-    ("w", 0, 5_000),
-];
 
 /// Stills of built-in scenarios: file name, scenario, simulated milliseconds and terminal size.
 const STILLS: &[(&str, &str, u64, (u16, u16))] = &[
@@ -104,43 +84,6 @@ fn screen(state: &mut State, (width, height): (u16, u16)) -> Buffer {
     buffer
 }
 
-/// Joins frames into a looping SVG animation. A row that occurs in several frames is stored once.
-fn animation(frames: &[(Buffer, u64)], paper: &ExportPalette) -> Result<String, std::fmt::Error> {
-    let area = frames[0].0.area;
-    let total: u64 = frames.iter().map(|(_, millis)| millis).sum();
-    let (mut rows, mut definitions, mut body) = (BTreeMap::new(), String::new(), String::new());
-    let mut start = 0;
-    for (buffer, millis) in frames {
-        let [from, to] = [start, start + millis].map(|at| at as f64 / total as f64);
-        // Make only the first frame visible initially, for SVG viewers that cannot animate.
-        writeln!(
-            body,
-            "<g visibility=\"{}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" \
-             values=\"hidden;visible;hidden\" keyTimes=\"0;{from:.4};{to:.4}\" dur=\"{total}ms\" \
-             repeatCount=\"indefinite\"/>",
-            if start == 0 { "visible" } else { "hidden" }
-        )?;
-        for (y, cells) in (0..).zip(buffer.content.chunks(usize::from(area.width))) {
-            let row = Buffer { area: Rect { height: 1, ..area }, content: cells.to_vec() };
-            let (picture, next) = (svg(&row, paper), rows.len());
-            let id = *rows.entry(picture.clone()).or_insert(next);
-            if id == next {
-                writeln!(definitions, "<g id=\"r{id}\">{picture}</g>")?;
-            }
-            writeln!(body, "<use href=\"#r{id}\" y=\"{}\"/>", y * CELL.1)?;
-        }
-        body.push_str("</g>\n");
-        start += millis;
-    }
-    let (width, height) = (area.width * CELL.0, area.height * CELL.1);
-    Ok(format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
-         width=\"{width}\" height=\"{height}\">\n<rect width=\"100%\" height=\"100%\" \
-         fill=\"#{:06x}\"/>\n<defs>\n{definitions}</defs>\n{body}</svg>\n",
-        paper.background
-    ))
-}
-
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let folder = PathBuf::from(std::env::args_os().nth(1).ok_or("usage: screenshots FOLDER")?);
     let write =
@@ -158,10 +101,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut moment = open(builtin_content::named("paxos-adopts")?);
     play(&mut moment, &format!("{}j", ".".repeat(18)), 0);
     write("manual", svg(&screen(&mut moment, (120, 30)), &paper))?;
-    let mut incident = open(builtin_content::named("facebook-2021")?);
-    play(&mut incident, "g16:30", 0);
-    app::input(&mut incident, Code::Enter);
-    write("facebook", svg(&screen(&mut incident, (120, 36)), &paper))?;
+
     let mut lesson = open(Start::Lesson("fault-error-failure".to_owned()));
     // On to the failure. In a beat with motion, the first Enter finishes that.
     for key in "....2...3....".chars() {
@@ -174,11 +114,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     play(&mut case, ON_CALL.1, 0);
     write("on-call", svg(&screen(&mut case, (120, 36)), &paper))?;
     write("design", svg(&screen(&mut defeated_design()?, (120, 36)), &paper))?;
-    let mut state = lab(builtin::DEFAULT);
-    let frames = DEMO.iter().map(|(keys, simulated, shown)| {
-        play(&mut state, keys, *simulated);
-        (screen(&mut state, (120, 36)), *shown)
-    });
-    write("demo", animation(&frames.collect::<Vec<_>>(), &paper)?)?;
+
     Ok(())
 }

@@ -2,6 +2,9 @@
 # Regenerates the screenshots from real runs, into the given folder (default: this one).
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+folder=${1:-$here}
 # This profile reuses what `cargo slow` has built.
-cargo run --quiet --locked --manifest-path "$here/../Cargo.toml" --profile slow \
-    --example screenshots -- "${1:-$here}"
+run() { cargo run --quiet --locked --manifest-path "$here/../Cargo.toml" --profile slow "$@"; }
+run --example screenshots -- "$folder"
+run -- render leader-crash --from 4900ms --to 5500ms --svg "$folder/demo.svg"
+run -- render facebook-2021 --size 100x29 --svg "$folder/facebook.svg"

@@ -115,6 +115,18 @@ async function manualMode(page, address) {
   await sees(page, "screen", /drop #1 call c1/);
 }
 
+// Opens a talk at a poll and reveals the answer, then a textbook moment as slides, then a homework.
+async function aTalk(page, address) {
+  await page.goto(`${address}?talk#talk/blocking/3`);
+  await sees(page, "screen", /3 of 8[^]*What will n2 do/);
+  await page.keyboard.press("PageDown");
+  await sees(page, "screen", /Keep waiting ✓/);
+  await page.goto(`${address}?moment#talk/paxos-adopts/2`);
+  await sees(page, "says", /n3 never sees it/);
+  await page.goto(`${address}?homework#homework/silence`);
+  await sees(page, "screen", /NOT SOLVED/);
+}
+
 // Plays a shared on-call case with the buttons; the browser saves the result.
 async function anOnCallCase(page, address) {
   await page.goto(`${address}?oncall#oncall-4817`);
@@ -212,6 +224,7 @@ async function main() {
     await aLesson(page, address);
     await anOnCallCase(page, address);
     await manualMode(page, address);
+    await aTalk(page, address);
     await aDesign(page, address);
     await page.keyboard.press("q");
     await aFile(page);

@@ -99,7 +99,7 @@ enum Command {
     New(commands::new::Args),
     /// Validate lessons, talks and scenarios, and check their expectations
     Check(commands::check::Args),
-    /// Render one frame of a run as SVG
+    /// Write a run or a talk as SVG, or as an asciinema recording
     Render(commands::render::Args),
     /// Run an experiment and compare it with published results
     Experiment(commands::experiment::Args),

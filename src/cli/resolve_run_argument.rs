@@ -19,6 +19,7 @@ use crate::lab::{Replay, Scenario, ScenarioFile, decode, incidents};
 use crate::mechanisms::setting_id;
 use crate::protocols;
 use crate::sim::{Instant, Span};
+use crate::talks::{Talk, TalkPosition};
 
 /// The longest run that can be requested. Equal to the maximum length of a scenario.
 const UNTIL_MAX: Span = Span::secs(3_600);
@@ -182,6 +183,40 @@ impl Until {
                  as 60s"
             ))),
         }
+    }
+}
+
+/// A time in a run, or the number of a step in a talk.
+#[derive(Clone, Debug)]
+pub enum Position {
+    Time(Until),
+    Step(usize),
+}
+
+impl Position {
+    pub fn parse(text: &str) -> std::result::Result<Position, String> {
+        let step = text.parse().ok().filter(|it| *it > 0).map(Position::Step);
+        step.map_or_else(|| Until::parse(text).map(Position::Time), Ok)
+    }
+
+    pub fn time(&self, incident: Option<&Incident>) -> Result<Instant> {
+        match self {
+            Position::Time(time) => time.resolve(incident),
+            Position::Step(step) => {
+                Err(format!("`{step}` has no unit; expected a duration such as {step}s").into())
+            }
+        }
+    }
+
+    pub fn step(&self, talk: &Talk) -> Result<TalkPosition> {
+        let Position::Step(step) = self else {
+            return Err(format!(
+                "a talk has steps instead of times; expected a number from 1 to {}",
+                talk.beats.len()
+            )
+            .into());
+        };
+        Ok(talk.numbered(*step)?)
     }
 }
 

@@ -74,7 +74,7 @@ pub fn is_lesson(text: &str) -> bool {
 /// Returns whether a file's text is a talk (a prepared presentation): it starts with `Talk` or has
 /// a `runs` field.
 pub fn is_talk(text: &str) -> bool {
-    text[locate(text, &[])] == *"Talk" || has_field(text, "runs")
+    text[locate(text, &[])] == *"Talk" || has_field(text, "runs") || has_field(text, "slides")
 }
 
 /// Returns whether a file's text is an incident (a model of a real outage): it starts with

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::validate;
+use super::{deck, validate};
 #[doc(hidden)]
 pub use crate::compat::types::talks_format::*;
 use crate::lab::parse::source_map::Step::{Field, Item};
@@ -291,7 +291,16 @@ impl Talk {
 /// Fails if the text is malformed or invalid. The report gives the file, line, column, offending
 /// text and what was expected.
 pub fn read_talk(name: &str, text: &str) -> Result<Talk, Report> {
+    if deck::is_deck(text) {
+        return deck::read(name, text);
+    }
     let mut talk: Talk = read_ron(name, text)?;
+    // This is a talk of slides that a program has serialised.
+    if talk.runs.first().is_some_and(|it| matches!(it.scenario, ScenarioRef::Inline(_)))
+        && talk.deck().is_some()
+    {
+        return Ok(talk);
+    }
     for (k, run) in talk.runs.iter_mut().enumerate() {
         run.resolve().map_err(|wrong| wrong.under(&[Field("runs"), Item(k)]).report(name, text))?;
     }

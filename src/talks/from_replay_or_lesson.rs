@@ -1,16 +1,14 @@
 //! Generates a talk from a replay, with one step per user command, or from a lesson, with one step
 //! per question.
 
-use std::sync::Arc;
+use super::deck;
 
 use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::{RunCommand, Scenario, Session};
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::format::text_placeholders::Filling;
-use crate::lessons::story::format::{Beat, Choice};
-use crate::lessons::story::player::Player;
-use crate::lessons::story::{Story, markup};
+
 use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
 use crate::sim::{Instant, Span};
 
@@ -18,8 +16,6 @@ use crate::sim::{Instant, Span};
 const DEFAULT_STEP_TIME: Span = Span::secs(60);
 /// Name of the run in a generated talk that has only one.
 const RUN_NAME: &str = "run";
-/// The longest description of a picture that fits on a slide beside its question, in bytes.
-const DESCRIPTION_MAX: usize = 130;
 
 /// Generates a talk from a replay. The talk pauses before each user command and at the end of the
 /// replay.
@@ -27,6 +23,9 @@ const DESCRIPTION_MAX: usize = 130;
 /// # Errors
 /// Fails if the scenario no longer exists or has changed.
 pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
+    if replay.acts.iter().any(|it| it.1.sentence().is_some()) {
+        return Ok(deck::of_script(replay.open()?.to_script(), replay.seed));
+    }
     let scenario = replay.scenario.scenario()?;
     let goal = "Review the actions in this run and their effects.";
     Ok(talk_from_commands(
@@ -42,8 +41,8 @@ pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
 /// Generates a talk from a lesson, showing the run before and after each question. Tasks between
 /// the questions are completed with their first solution.
 pub fn of_lesson(lesson: &Lesson) -> Talk {
-    if let Some(story) = lesson.story() {
-        return of_story(story);
+    if let Some((story, source)) = lesson.story().zip(lesson.story_source()) {
+        return deck::of_story(&story, source);
     }
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
     let (title, goal) = (lesson.title.clone(), lesson.goal.clone());
@@ -65,38 +64,6 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
         }
     }
     push_question_step(open, &newest, &mut talk);
-    talk
-}
-
-/// Makes a poll of each question about a single run. A slide shows that run without the lesson's cast,
-/// so the question also says what the cast shows.
-fn of_story(story: Arc<Story>) -> Talk {
-    let mut talk = Talk {
-        sources: story.sources.clone(),
-        ..empty_talk(story.title.clone(), story.goal.clone())
-    };
-    Player::visit_all(story, &mut |open, outcomes| {
-        let Beat::Ask { name, options, .. } = open.beat() else { return };
-        let (picture, asked) = (open.turn().picture(), open.session());
-        let Some(right) = options.iter().position(Choice::is_right).map(|it| &outcomes[it]) else {
-            return;
-        };
-        let (text, reply) = (open.text().plain(), right.reply().map(|it| it.0).unwrap_or_default());
-        let shown = if reply.pointers.is_empty() { None } else { Some(picture.describe()) };
-        if shown.as_ref().is_some_and(|it| {
-            picture.scenes.len() > 1 || !(1..=DESCRIPTION_MAX).contains(&it.len())
-        }) {
-            return;
-        }
-        let answer = |it: &Choice| match it {
-            Choice::Right(text, _) => Answer::Right(text.clone(), String::new()),
-            Choice::Wrong(text, reply) => Answer::Wrong(text.clone(), markup::plain(reply)),
-        };
-        let question = shown.map_or_else(|| text.clone(), |shown| format!("{shown} {text}"));
-        let asks = Some(Question { question, answers: options.iter().map(answer).collect() });
-        let step = TalkStep { asks, ..caption_step(name, Span(asked.clock().0), &reply.plain()) };
-        push_question_step(Some((step, asked.clone())), right.session(), &mut talk);
-    });
     talk
 }
 

@@ -59,6 +59,17 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
     Ok(Marked { lacks, faults: how.len(), how, broke })
 }
 
+impl Homework {
+    /// Returns whether a run of the exercise's scenario would pass if it were handed in now.
+    pub(crate) fn is_solved_by(&self, session: &Session) -> bool {
+        let by_hand =
+            session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
+        let switches =
+            session.commands().iter().filter_map(|(_, command)| describe_switch(command));
+        unmet_requirements(session, self, by_hand.count() + switches.count()).is_empty()
+    }
+}
+
 /// Describes a command that changes a feature toggle, such as `retry off`. Grading counts each such
 /// change as a fault.
 ///

@@ -4,6 +4,8 @@
 //! between steps (`navigation`), `audience_votes`, the state saved for a notes window and for
 //! resuming after a crash (`saved_state`), and the grading of homework (`homework_grading`).
 //!
+//! A talk of version 2, a lesson or a script is a `deck` of slides.
+//!
 //! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. A step names a run, a
 //! time and the commands to apply. The simulation determines what happens next, and a rehearsal
 //! reports steps whose outcome differs from what the talk says.
@@ -11,6 +13,7 @@
 //! To add a talk, put a file in `assets/talks` and list it in `TALKS`.
 
 pub mod audience_votes;
+pub(crate) mod deck;
 pub mod format;
 #[cfg(feature = "terminal")]
 pub(crate) mod from_incident;
@@ -30,13 +33,16 @@ pub use saved_state::SavedTalk;
 pub use crate::compat::modules::talks::*;
 #[doc(hidden)]
 pub use crate::compat::types::talks::*;
-use crate::lab::Report;
+use crate::lab::scenario::script::{SEED, moments::MOMENTS};
+use crate::lab::{Report, read_scenario};
+use crate::lessons::{self, LESSONS};
 
 /// The built-in talks, as (name, file contents) pairs.
 pub const TALKS: &[(&str, &str)] = &[
     ("silence", include_str!("../../assets/talks/silence.ron")),
     ("assumptions", include_str!("../../assets/talks/assumptions.ron")),
     ("facebook-2021", include_str!("../../assets/talks/facebook-2021.ron")),
+    ("blocking", include_str!("../../assets/talks/blocking.ron")),
 ];
 
 /// The commented file that `faultlab new talk` writes.
@@ -50,4 +56,19 @@ pub(crate) const TEMPLATE: &str = include_str!("../../assets/start/talk.ron");
 pub fn find(name: &str) -> Option<Result<Talk, Report>> {
     let (_, text) = TALKS.iter().find(|(known, _)| *known == name)?;
     Some(read_talk(name, text))
+}
+
+/// Lists the built-in talks, and the lessons and textbook moments that can be presented as talks.
+pub(crate) fn presentable() -> impl Iterator<Item = &'static str> + Clone {
+    TALKS.iter().chain(LESSONS).chain(MOMENTS).map(|it| it.0)
+}
+
+/// Makes the talk for a name that `presentable` lists.
+pub(crate) fn present(name: &str) -> Option<Result<Talk, Report>> {
+    let lesson = || Some(lessons::find(name)?.map(|it| from_replay_or_lesson::of_lesson(&it)));
+    let moment = || {
+        let (_, text) = MOMENTS.iter().find(|it| it.0 == name)?;
+        Some(read_scenario(name, text).map(|it| deck::of_script(it, SEED)))
+    };
+    find(name).or_else(lesson).or_else(moment)
 }

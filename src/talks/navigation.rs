@@ -60,6 +60,14 @@ impl Talk {
         (!self.beats.is_empty()).then_some(TalkPosition::OPENS).into_iter().chain(steps)
     }
 
+    /// Returns the first position of the step with this number, counting from 1.
+    pub(crate) fn numbered(&self, number: usize) -> Result<TalkPosition, String> {
+        let found = self.stops().find(|it| it.phase != Phase::Opens && it.beat + 1 == number);
+        found.ok_or_else(|| {
+            format!("the talk has no step {number}; expected 1 to {}", self.beats.len())
+        })
+    }
+
     /// Returns the next position at which the talk pauses.
     pub fn after(&self, stop: TalkPosition) -> Option<TalkPosition> {
         self.stops().find(|next| *next > stop)
@@ -96,6 +104,9 @@ impl Talk {
     /// Simulates the displayed run up to a position in the talk. To continue instead of starting
     /// from time zero, pass the same run at an earlier position as `before`.
     pub fn reach(&self, stop: TalkPosition, before: Option<Session>) -> Session {
+        if let Some(mut deck) = self.deck() {
+            return deck.show(stop).session;
+        }
         let mut session = before.unwrap_or_else(|| {
             let run = self.run(&self.beats[stop.beat].run).expect("reading a talk finds its runs");
             Session::new(run.scenario().clone(), run.seed)

@@ -25,6 +25,7 @@ pub(crate) mod oncall;
 pub mod overlays;
 pub mod overview;
 pub mod screen_context;
+mod slide;
 pub(crate) mod story;
 pub mod talk;
 #[cfg(feature = "terminal")]

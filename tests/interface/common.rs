@@ -53,3 +53,18 @@ pub fn open_former(name: &str) -> State {
     let start = Start::Lesson(own.first().map_or(name.into(), |it| it.display().to_string()));
     State::new(start, Options { own, read_own, ..Options::default() }).expect("the standard keys")
 }
+
+/// The first three built-in talks as they were in format version 1, which stand for users' own.
+pub const FORMER_TALKS: [&str; 3] = ["silence", "assumptions", "facebook-2021"];
+
+pub fn former_talk_file(name: &str) -> String {
+    format!("{}/tests/stored/talks-1/{name}.ron", env!("CARGO_MANIFEST_DIR"))
+}
+
+pub fn former_talk_text(name: &str) -> String {
+    std::fs::read_to_string(former_talk_file(name)).expect(name)
+}
+
+pub fn former_talk(name: &str) -> faultlab::talks::Talk {
+    faultlab::talks::read_talk(name, &former_talk_text(name)).expect("it is valid")
+}

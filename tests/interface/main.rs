@@ -18,6 +18,7 @@ mod cli {
     mod limits;
     mod oncall;
     mod output_width;
+    mod render;
     mod report;
     mod service_levels;
     mod silent_passes;
@@ -63,4 +64,5 @@ mod tui {
     mod screens;
     mod sequence_diagram;
     mod service_graph;
+    mod slides;
 }

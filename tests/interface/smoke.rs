@@ -63,7 +63,7 @@ const OPENING: [(&str, &str); 8] = [
     ("oncall 4", "case 4"),
     ("design", "0 of 9 passed"),
     ("review", "nothing is due"),
-    ("replay facebook-2021", "THE CASCADE"),
+    ("replay facebook-2021", "AT STAKE"),
     ("notes", "No talk is running"),
     ("present silence", "Timeouts"),
 ];

@@ -90,7 +90,9 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
         require_fit(name, &scenario, seed, scenario.until)?;
         let file = ScenarioFile { scenario, what_if: Vec::new() };
         let mut unmet = unmet_expectations(&file, &Spellings::read(""), seed);
-        for miss in incident.actual_run().source_mismatches() {
+        let run =
+            incidents::Rerun::new(incident, incident.scenario().clone(), incident.seed).finish();
+        for miss in run.source_mismatches() {
             unmet.push(miss.message.clone());
             print_error(&miss.report(name, &text));
         }

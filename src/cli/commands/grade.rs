@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
@@ -14,9 +14,12 @@ use crate::cli::output::control_characters::single_line;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::{WIDTH, join_with_and, wrap_hanging};
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, print, print_error};
+use crate::lab::parse::source_map::locate_field;
 use crate::lab::replay::{ReplayError, token};
+use crate::lab::run_source::stem;
 use crate::lab::scenario::Scenario;
-use crate::lab::{Replay, RunCommand};
+use crate::lab::scenario::script;
+use crate::lab::{Replay, RunCommand, RunSource, Session, decode};
 use crate::oracles::display_names;
 use crate::sim::Instant;
 use crate::talks::format::Homework;
@@ -25,9 +28,10 @@ use crate::talks::homework_grading::{Marked, mark, normalize_scenario};
 /// The arguments of `grade`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A list of names and replay tokens or links: CSV, a table, plain text or saved email
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
+    /// A list of names and replay tokens or links (CSV, a table, plain text or saved email), files
+    /// that the lab saved, or a folder of those
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
     /// The talk that set the homework; without it, a run passes if it violates a guarantee
     #[arg(long, value_name = "TALK|FILE")]
     talk: Option<String>,
@@ -78,11 +82,6 @@ type DuplicateKey = (u64, Vec<(Instant, RunCommand)>, Scenario);
 
 /// Grades each submission. Exits with 1 if any is wrong, missing or unreadable.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let file = args.file.display();
-    let bytes = files::read_bytes(&args.file, files::FILE_MAX_BYTES)?;
-    if bytes.len() as u64 > files::FILE_MAX_BYTES {
-        return Err(format!("{file} is larger than {} bytes", files::FILE_MAX_BYTES).into());
-    }
     let talk = args.talk.as_deref().map(present::talk).transpose()?;
     let homework = match &talk {
         None => None,
@@ -91,15 +90,60 @@ pub fn run(args: &Args) -> Result<ExitCode> {
             None => return Err(CliError::from(format!("the talk {name} has no homework"))),
         },
     };
-    let submissions =
-        homework_import::read(&bytes, &args.columns).map_err(|why| format!("{file}: {why}"))?;
-    for note in &submissions.notes {
-        print_error(&format_args!("note: {note}"));
+    let mut entries = Vec::new();
+    for path in &args.files {
+        let all = if path.is_dir() { files::by_name(path, ".ron")? } else { vec![path.clone()] };
+        if all.is_empty() {
+            return Err(format!(
+                "{} has no .ron file; expected files that the lab saved",
+                path.display()
+            )
+            .into());
+        }
+        for path in all {
+            entries.extend(read(&path, &args.columns)?);
+        }
     }
-    let rows = grade_all(&submissions.entries, homework);
+    let rows = grade_all(&entries, homework);
     print(if args.csv { csv(&rows)? } else { table(&rows) })?;
     let is_solved = rows.iter().all(|row| row.solved == GradeOutcome::Yes);
     Ok(ExitCode::from(if is_solved { 0 } else { NOT_AS_EXPECTED }))
+}
+
+/// Reads a list, or a file that the lab saved, which is named after its student.
+fn read(path: &Path, columns: &homework_import::ChosenColumns) -> Result<Vec<Submission>> {
+    let (file, bytes) =
+        (path.display().to_string(), files::read_bytes(path, files::FILE_MAX_BYTES)?);
+    if bytes.len() as u64 > files::FILE_MAX_BYTES {
+        return Err(format!("{file} is larger than {} bytes", files::FILE_MAX_BYTES).into());
+    }
+    if let Ok(text) = decode(&file, &bytes)
+        && let Some(token) = saved_token(&file, &text)
+    {
+        return Ok(vec![Submission::of_file(stem(path), token)]);
+    }
+    let list = homework_import::read(&bytes, columns).map_err(|why| format!("{file}: {why}"))?;
+    list.notes.iter().for_each(|note| print_error(&format_args!("note: {note}")));
+    Ok(list.entries)
+}
+
+/// Returns the token of a replay file or a saved script, or why the file is damaged.
+fn saved_token(file: &str, text: &str) -> Option<std::result::Result<String, String>> {
+    let seed = script::saved_seed(text);
+    // The end of a damaged file may be missing, so its start decides.
+    let starts_as_replay = text
+        .lines()
+        .find(|it| !it.starts_with("//"))
+        .is_some_and(|it| it.starts_with("Replay(") || it == "(");
+    (seed.is_some() || starts_as_replay || locate_field(text, "digest").is_some()).then_some(())?;
+    Some(match RunSource::read(file, text) {
+        Ok(RunSource::Replay(replay)) => Ok(replay.to_token()),
+        Ok(RunSource::Scenario(_, it)) => {
+            Ok(Replay::of(&Session::new(it.scenario, seed?)).to_token())
+        }
+        Err(ReplayError::Unreadable(report)) => Err(report.message.to_string()),
+        Err(error) => Err(error.to_string()),
+    })
 }
 
 fn grade_all<'a>(entries: &'a [Submission], homework: Option<&Homework>) -> Vec<Row<'a>> {
@@ -144,6 +188,9 @@ fn grade<'a>(
 ) -> Row<'a> {
     let marked = replay.map(|replay| mark(replay.as_ref().map_err(Clone::clone)?, homework));
     let (solved, sentence) = match &marked {
+        None if let Some(why) = &entry.damage => {
+            (GradeOutcome::Unreadable, format!("The file cannot be read: {why}."))
+        }
         None => (GradeOutcome::Missing, "No replay token was submitted.".to_owned()),
         Some(Err(error)) => {
             let why = match error {

@@ -10,7 +10,7 @@ use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::{Result, print, print_error};
 use crate::talks::Phase;
 use crate::tui::app::talk_rehearsal::KeyTiming;
-use crate::tui::app::{question_sheet_diagram, talk_rehearsal};
+use crate::tui::app::{recording, talk_rehearsal};
 use crate::tui::export::svg::{ExportPalette, svg};
 
 /// HTML that starts a new printed page, since Markdown has no page break syntax.
@@ -24,7 +24,7 @@ const DIAGRAM_FILE: &str = "system.svg";
 #[command(after_help = "Without --questions or --answers, both sheets are written, with a page \
                         break between them.")]
 pub struct Args {
-    /// A built-in talk (see `faultlab present`) or lesson, or a talk, lesson or incident file
+    /// Anything that `faultlab present` takes, such as a talk, a lesson or a script
     #[arg(value_name = "TALK|FILE")]
     talk: String,
     /// Write only the question sheet, which has room to write and no answers
@@ -44,13 +44,14 @@ pub struct Args {
 
 /// Prints the requested sheets, or writes them and their images to the `--pictures` directory.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let (_, talk) = present::talk(&args.talk)?;
+    let (name, talk) = present::talk(&args.talk)?;
+    let name = if name == args.talk { &name } else { "FILE" };
     let needs_screens = !args.questions || args.pictures.is_some();
     let screens = needs_screens.then(|| talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {}));
     let mut screens = screens.unwrap_or_default();
     // Skip the title screen, since the handout has its own title.
     screens.retain(|shown| shown.stop.phase != Phase::Opens);
-    let system = question_sheet_diagram::draw(&talk);
+    let system = recording::handout_diagram(&talk);
     let picture = svg(&system, &ExportPalette::LIGHT);
     let links_screens = args.pictures.is_some();
     let diagram = match (args.html, links_screens) {
@@ -59,8 +60,14 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         (false, true) => format!("![The system at the start of the talk]({DIAGRAM_FILE})"),
         (false, false) => format!("````text\n{}````", talk_rehearsal::text_of(&system)),
     };
-    let handout =
-        Handout { talk: &talk, screens: &screens, diagram, is_html: args.html, links_screens };
+    let handout = Handout {
+        talk: &talk,
+        name,
+        screens: &screens,
+        diagram,
+        is_html: args.html,
+        links_screens,
+    };
     let (questions, answers) = (handout.question_sheet(), handout.answer_sheet());
     let sheets = match (args.questions, args.answers) {
         (true, _) => vec![("questions", questions)],

@@ -2,6 +2,7 @@
 
 use crate::cli::{CliError, Result, launch_tui};
 use crate::lab::scenario::builtin;
+use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::startup_options::Start;
 
 /// The arguments of `lab`.
@@ -17,12 +18,18 @@ pub struct Args {
     /// Override a setting, such as "api.db.pool=20"; see `faultlab run --help`
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<String>,
+    /// Open the homework of this talk, and show whether the run solves it
+    #[arg(long, value_name = "TALK|FILE", conflicts_with_all = ["what", "set"])]
+    talk: Option<String>,
     #[command(flatten)]
     pub look: launch_tui::DisplayOptions,
 }
 
 /// Resolves the arguments to the run that the lab opens.
 pub fn start(args: &Args) -> Result<Start> {
+    if let Some(talk) = &args.talk {
+        return Ok(builtin_content::open_homework(&super::present::talk(talk)?.1, args.seed)?);
+    }
     match launch_tui::resolve_start(&args.what, args.seed, &args.set)? {
         Start::Replay { .. } | Start::Reopened { .. } => Err(CliError::from(
             "expected a scenario, found a replay; use `faultlab replay`".to_owned(),

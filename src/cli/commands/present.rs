@@ -10,17 +10,19 @@ use crate::cli::output::text_layout::{count, paragraph, wrap_hanging, wrap_long_
 use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::run_within_event_limit::{require_fit, require_talk_fit};
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
+use crate::lab::parse::source_map::locate_field;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
-use crate::lab::run_source::{is_incident, is_lesson};
-use crate::lab::{Replay, decode, incidents, read_ron, write_ron};
-use crate::lessons::{LESSONS, read_lesson};
+use crate::lab::run_source::{is_incident, is_lesson, is_talk};
+use crate::lab::scenario::script;
+use crate::lab::{Replay, RunSource, decode, incidents, read_ron, write_ron};
+use crate::lessons::read_lesson;
 use crate::sim::Span;
+use crate::talks;
 use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
-use crate::{lessons, talks};
 
 /// The file in the data directory that stores how far the current talk has advanced.
 const STATE_FILE: &str = "talk.ron";
@@ -33,8 +35,8 @@ const RESUME_WINDOW_SECS: u64 = 2 * 3_600;
 /// The arguments of `present`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A talk or lesson by name or file, an incident file, or a replay token; if omitted, the
-    /// talks are listed
+    /// A talk, lesson, textbook moment or incident by name or file, a script, or a saved run; if
+    /// omitted, the talks are listed
     #[arg(value_name = "TALK|FILE|TOKEN")]
     talk: Option<String>,
     /// Do a dry run: print the outline, and report steps that do not go as written
@@ -47,31 +49,27 @@ pub struct Args {
 /// Loads a talk and returns it with a name that can be used to load it again.
 pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     if token::is_meant(wanted) {
-        return Ok((
+        return require_steps(
             wanted.to_owned(),
             from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?,
-        ));
+        );
     }
-    let names = TALKS.iter().chain(LESSONS).map(|(name, _)| *name);
-    let names = names.chain(
+    let names = talks::presentable().chain(
         incidents::INCIDENTS
             .iter()
             .map(|(name, _)| *name)
             .filter(|name| talks::find(name).is_none()),
     );
     if let Some(name) = name_lookup::find(wanted, names.clone()).filter(|_| !is_file(wanted)) {
-        let lesson = lessons::find(name)
-            .transpose()?
-            .map(|lesson| from_replay_or_lesson::of_lesson(&lesson));
-        let talk = talks::find(name).transpose()?.or(lesson);
+        let talk = talks::present(name).transpose()?;
         let talk = talk.or_else(|| incidents::find(name).map(talks::from_incident::build_talk));
         let talk = talk.expect("the name is in one of the lists");
         return require_steps(name.to_owned(), talk);
     }
     if !is_file(wanted) {
         let names: Vec<&str> = names.collect();
-        let expected = format!("a file, a replay token, or one of {}", names.join(", "));
-        return Err(CliError::from(name_lookup::unknown("talk", wanted, &expected, &names)));
+        let expected = "a file, a replay token, a textbook moment, or a name from `faultlab present` or `faultlab lessons`";
+        return Err(CliError::from(name_lookup::unknown("talk", wanted, expected, &names)));
     }
     let bytes = files::read_bytes(Path::new(wanted), FILE_BYTES_MAX as u64)?;
     let text = decode(wanted, &bytes)?;
@@ -81,6 +79,8 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
         let incident = incidents::read(wanted, &text)?;
         require_fit(wanted, incident.scenario(), incident.seed, incident.scenario().until)?;
         talks::from_incident::build_talk(incident)
+    } else if let Some(talk) = of_saved_run(wanted, &text)? {
+        talk
     } else {
         require_kind(wanted, &text, "Talk")?;
         read_talk(wanted, &text)?
@@ -90,13 +90,27 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     require_steps(path.display().to_string(), talk)
 }
 
+/// Makes a talk of a replay file, or of a scenario that has a script.
+fn of_saved_run(name: &str, text: &str) -> Result<Option<Talk>> {
+    let is_run = ["script", "digest"].iter().any(|it| locate_field(text, it).is_some());
+    if !is_run || is_talk(text) {
+        return Ok(None);
+    }
+    Ok(Some(match RunSource::read(name, text)? {
+        RunSource::Replay(replay) => from_replay_or_lesson::of_run(&replay)?,
+        RunSource::Scenario(_, file) => {
+            let seed = script::saved_seed(text).unwrap_or(script::SEED);
+            require_fit(name, &file.scenario, seed, file.scenario.until)?;
+            talks::deck::of_script(file.scenario, seed)
+        }
+    }))
+}
+
 /// Fails if the talk has no steps, which happens when it was generated from a lesson without
 /// questions.
 fn require_steps(name: String, talk: Talk) -> Result<(String, Talk)> {
     if talk.beats.is_empty() {
-        return Err(CliError::from(format!(
-            "{name} has no questions to present; open it with `faultlab learn`"
-        )));
+        return Err(CliError::from(format!("{name} has no questions or actions to present")));
     }
     Ok((name, talk))
 }

@@ -37,6 +37,20 @@ pub(crate) struct Submission {
     id: String,
     /// The replay token, which may be damaged.
     pub(crate) token: Option<String>,
+    /// Why the file that was handed in cannot be read.
+    pub(crate) damage: Option<String>,
+}
+
+impl Submission {
+    pub(crate) fn of_file(name: String, token: Result<String, String>) -> Submission {
+        Submission {
+            line: 1,
+            name,
+            id: String::new(),
+            token: token.clone().ok(),
+            damage: token.err(),
+        }
+    }
 }
 
 /// The columns that the teacher named, each by its heading or its number.
@@ -74,6 +88,7 @@ impl SubmissionList {
         let known = [name, id].into_iter().find(|text| !text.is_empty());
         let name = known.map_or_else(|| format!("line {line}"), str::to_owned);
         self.entries.push(Submission {
+            damage: None,
             line,
             name,
             id: id.to_owned(),

@@ -26,6 +26,8 @@ const GLOSSARY_TERMS_MAX: usize = 8;
 /// The contents of a handout.
 pub(crate) struct Handout<'a> {
     pub(crate) talk: &'a Talk,
+    /// How a command names the talk.
+    pub(crate) name: &'a str,
     /// The screens at which the talk pauses, without the title slide.
     pub(crate) screens: &'a [RehearsedScreen],
     /// The diagram of the system, as Markdown.
@@ -127,10 +129,10 @@ impl Handout<'_> {
         if let Some(homework) = &self.talk.homework {
             blocks.push("### Homework".to_owned());
             blocks.push(format!(
-                "{} Start with `faultlab lab {}` and inject at most {}. Then press `s` and submit \
+                "{} Start with `faultlab lab --talk {}` and inject at most {}. Then press `s` and submit \
                  the replay token.",
                 escape(&homework.task),
-                homework.scenario,
+                self.name,
                 count(homework.faults.into(), "fault")
             ));
         }
@@ -187,7 +189,7 @@ impl Handout<'_> {
         }
         // `step.beside` lists other runs that are shown side by side for comparison. The verdict
         // describes a single run, so print it only if there are no others.
-        if step.beside.is_empty() {
+        if step.beside.is_empty() && !shown.verdict.is_empty() {
             format!("*{}*: {caption}", escape(&shown.verdict))
         } else {
             caption
@@ -200,7 +202,9 @@ impl Handout<'_> {
         let without_question = steps.filter(|(_, step)| step.asks.is_none());
         let results: Vec<String> =
             without_question.map(|(step_index, _)| self.step_outcome(step_index)).collect();
-        let heading = (!results.is_empty()).then(|| "### Other results".to_owned());
+        let title =
+            if self.question_steps().is_empty() { "### The steps" } else { "### Other results" };
+        let heading = (!results.is_empty()).then(|| title.to_owned());
         heading.into_iter().chain(results).collect()
     }
 

@@ -4,7 +4,6 @@ use super::{IncidentRun, Rerun, Test};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::protocols::mesh::CheckSpec;
-use crate::sim::Instant;
 
 impl IncidentRun {
     /// Lists the documented times and facts that the run fails to reproduce, and the what-ifs that
@@ -51,7 +50,7 @@ impl IncidentRun {
             let help = format!(
                 "a scenario's durations are simulated time, so the default health check takes {} \
                  on this clock to notice a failure",
-                incident.real_duration(CheckSpec::default().within().0, Instant::ZERO)
+                incident.real_duration(CheckSpec::default().within().0)
             );
             return problem("when", "never appears".into(), expected)
                 .map(|problem| Problem { help: Some(help), ..problem })

@@ -24,6 +24,12 @@ pub struct Incident {
     pub seed_is_chosen: bool,
     pub clock: Clock,
     pub sources: Vec<Source>,
+    /// What was at stake. Without it, the story opens with the summary.
+    #[serde(default)]
+    pub opening: Option<Opening>,
+    /// What the story ends with.
+    #[serde(default)]
+    pub conclusions: Vec<String>,
     /// A glossary of the technical terms used in the incident's descriptions.
     #[serde(default)]
     pub terms: Named<String>,
@@ -35,6 +41,9 @@ pub struct Incident {
     pub headlines: Vec<Case>,
     /// The diagram of the system: its boxes and the links between them, from left to right.
     pub map: Vec<Element>,
+    /// Where on the map a user's request ends. The first entry whose condition holds applies.
+    #[serde(default)]
+    pub request: Vec<Fate>,
     /// Labelled status rows shown below the system diagram. Each cell of a row is a list of
     /// conditional texts, and shows the first one whose condition holds.
     #[serde(default)]
@@ -104,6 +113,25 @@ pub struct Source {
     pub url: Option<String>,
 }
 
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Opening {
+    pub says: String,
+    pub by: String,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Fate {
+    #[serde(default)]
+    pub when: Condition,
+    /// The label of an element of the map.
+    pub ends_at: String,
+    pub says: String,
+    #[serde(default)]
+    pub succeeds: bool,
+}
+
 /// A quantity that is measured in the run.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -113,6 +141,10 @@ pub struct Gauge {
     /// The number of simulated seconds over which a rate is averaged.
     #[serde(default = "one")]
     pub over: usize,
+    /// For a load, the number of seconds over which requests are averaged. An attempt can belong to a
+    /// request that began long before it.
+    #[serde(default)]
+    pub requests_over: Option<usize>,
     /// A scale factor for counts: how many real items (such as servers) one simulated item
     /// represents.
     #[serde(default = "one")]
@@ -247,7 +279,7 @@ pub enum Element {
         #[serde(default)]
         short: Option<String>,
         lines: Vec<Vec<Case>>,
-        /// Where the box's numbers come from, such as `12 assumed`.
+        /// Where the box's numbers come from, such as `12 assumed`. The page of sources lists it.
         #[serde(default)]
         note: String,
         /// The services that the box stands for, so that it can mark a user's fault.
@@ -267,6 +299,13 @@ pub enum Element {
     },
 }
 
+impl Element {
+    pub fn label(&self) -> &str {
+        let (Element::Place { label, .. } | Element::Link { label, .. }) = self;
+        label
+    }
+}
+
 /// One event in the incident's timeline, either in the failure cascade or in the recovery. It
 /// occurs when its condition first holds.
 #[derive(Debug, Deserialize)]
@@ -283,6 +322,12 @@ pub struct Step {
     pub short: Option<String>,
     /// What happened in this event of the incident, in a sentence or two.
     pub details: String,
+    /// The same in one sentence, for the story.
+    #[serde(default)]
+    pub tells: Option<String>,
+    /// What the story says on the way to the next step.
+    #[serde(default)]
+    pub meanwhile: Vec<String>,
     /// Explains why this event belongs to its failure class (such as omission) and why it counts as
     /// a fault, an error or a failure.
     #[serde(default)]

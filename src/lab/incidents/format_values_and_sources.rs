@@ -2,9 +2,10 @@
 //! line.
 
 use super::IncidentRun;
-use super::format::{Class, Condition, Fact, Incident, Measure, Role, Statistic, Step, Test};
-use crate::lab::session::service_samples::PERIOD;
-use crate::sim::Instant;
+use super::format::{
+    Class, Condition, Element, Fact, Incident, Measure, Role, Statistic, Step, Test,
+};
+
 use crate::sim::event_and_timer_text::format_thousands;
 
 /// A segment of a text template: literal text or a placeholder.
@@ -108,7 +109,14 @@ impl Incident {
     pub fn modelling_notes(&self) -> Vec<String> {
         let seed =
             format!("Seed {} was chosen because its run is close to the sources.", self.seed);
-        self.seed_is_chosen.then_some(seed).into_iter().chain(self.fitted.clone()).collect()
+        let note = |element: &Element| match element {
+            Element::Place { label, note, .. } if !note.is_empty() => {
+                Some(format!("{label}: {note}."))
+            }
+            _ => None,
+        };
+        let own = self.seed_is_chosen.then_some(seed).into_iter().chain(self.fitted.clone());
+        own.chain(self.map.iter().filter_map(note)).collect()
     }
 
     /// Joins the titles of the what-ifs (hypothetical changes) at `indices` with ` + `.
@@ -143,10 +151,9 @@ impl Incident {
         }
     }
 
-    /// Converts `micros` simulated microseconds to a duration in the real incident, and formats it.
-    /// It uses the time scale in effect at `now`.
-    pub fn real_duration(&self, micros: u64, now: Instant) -> String {
-        let scale = self.clock.seconds_per_sample((now.0 / PERIOD.0) as usize);
+    /// Formats how long `micros` simulated microseconds are at the start of the real incident.
+    pub(super) fn real_duration(&self, micros: u64) -> String {
+        let scale = self.clock.seconds_per_sample(0);
         format_duration((u128::from(micros) * u128::from(scale)).div_ceil(1_000_000) as u64)
     }
 

@@ -14,8 +14,10 @@ mod format_values_and_sources;
 mod measure_gauges;
 #[cfg(test)]
 mod outcome_tests;
+mod playhead;
 pub(crate) mod scenario_reference;
 mod script;
+mod stored_samples;
 mod utc_conversion;
 mod validate;
 mod what_if_run;
@@ -23,10 +25,9 @@ mod what_if_text;
 
 use std::sync::OnceLock;
 
-pub use format::{
-    Case, Class, Condition, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone,
-};
+pub use format::{Case, Class, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone};
 pub use measure_gauges::IncidentRun;
+pub use playhead::{Line, Playhead, TRIP_US, reading_us};
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};

@@ -73,7 +73,8 @@ pub(super) fn check_incident(incident: &Incident) -> Checked {
     check_entries("terms", &incident.terms.0, |_| Ok(()))?;
     check_entries("gauges", &incident.gauges.0, |gauge| {
         check_count(&[Field("over")], gauge.over, 3_600, "seconds")?;
-        check_count(&[Field("each")], gauge.each, 1_000_000_000, "real items")?;
+        check_count(&[Field("requests_over")], gauge.requests_over.unwrap_or(1), 3_600, "seconds")?;
+check_count(&[Field("each")], gauge.each, 1_000_000_000, "real items")?;
         let is_count = !gauge.is.is_fraction() && !matches!(gauge.is, Measure::Load(..));
         require(is_count || gauge.each == 1, &[Field("each")], "this is a ratio", "a count")?;
         check_measure(&gauge.is, graph).map_err(|problem| problem.under(&[Field("is")]))
@@ -81,6 +82,15 @@ pub(super) fn check_incident(incident: &Incident) -> Checked {
     let names = NameChecker { incident, visible_steps: incident.steps().count() };
     names.cascade()?;
     names.display()?;
+    incident
+        .opening
+        .iter()
+        .try_for_each(|it| names.source(&[Field("opening"), Field("by")], &it.by))?;
+    check_each(&[Field("request")], &incident.request, |fate| {
+        names.condition(&[Field("when")], &fate.when)?;
+        let labels = incident.map.iter().map(Element::label).filter(|it| !it.is_empty());
+        require_known(&[Field("ends_at")], &fate.ends_at, "a label on the map", labels)
+    })?;
     check_entries("figures", &incident.figures.0, |figure| names.statistic(&figure.is))?;
     check_columns(incident)?;
     check_each(&[Field("facts")], &incident.facts, |fact| {

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use super::format::Measure;
 use super::scenario_reference::unknown_name_error;
-use super::{Incident, IncidentRun};
+use super::{Incident, IncidentRun, stored_samples};
 use crate::lab::parse::source_map::Step;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::OverrideError;
@@ -47,7 +47,12 @@ impl Rerun {
         self.now == self.incident.end()
     }
 
-    fn samples(&mut self) -> Samples {
+    /// Returns the measurements so far.
+    pub fn so_far(&self) -> IncidentRun {
+        IncidentRun::new(self.incident, &self.scenario, self.meter.samples_until(self.now))
+    }
+
+    pub(super) fn samples(&mut self) -> Samples {
         while !self.advance() {}
         self.meter.samples_until(self.now)
     }
@@ -63,7 +68,8 @@ impl Incident {
     /// Returns the complete run that models the actual outage: no what-ifs, and the seed from the
     /// incident file.
     pub fn actual_run(&'static self) -> IncidentRun {
-        let run = || Rerun::new(self, self.scenario().clone(), self.seed).samples();
+        let simulate = || Rerun::new(self, self.scenario().clone(), self.seed).samples();
+        let run = || stored_samples::find(self.scenario(), self.seed).unwrap_or_else(simulate);
         IncidentRun::new(self, self.scenario(), self.samples.get_or_init(run).clone())
     }
 

@@ -21,6 +21,24 @@ impl WhatIf {
 }
 
 impl IncidentRun {
+    /// Explains why a step that one of the what-ifs brings about alone does not occur in this run.
+    fn averted_step(&self, what_ifs: &[usize]) -> Option<String> {
+        let incident = self.incident;
+        let alone = |index: &usize| {
+            incident.stored_run(&incident.scenario_with(&[*index]).ok()?, incident.seed)
+        };
+        let steps = what_ifs.iter().filter_map(alone).flat_map(|run| run.timeline());
+        let mut absent =
+            steps.filter(|it| self.occurred_at(it.0).is_none()).map(|it| incident.step(it.0));
+        let step = absent.find(|it| it.only_in_what_ifs)?;
+        let mut causes = step.because.iter().filter_map(|id| incident.step_index(id));
+        let cause = incident.step(causes.find(|it| self.occurred_at(*it).is_none())?);
+        Some(format!(
+            "\"{}\" does not occur, because its cause does not: \"{}\".",
+            step.says, cause.says
+        ))
+    }
+
     /// Explains the result of this complete run, to which `what_ifs` were applied. The file's own
     /// sentence is checked only for its what-if alone, so others get one from their steps.
     pub fn what_if_result(&self, what_ifs: &[usize]) -> String {
@@ -29,6 +47,9 @@ impl IncidentRun {
             && let Some(result) = &incident.what_ifs[*only].result
         {
             return result.says.clone();
+        }
+        if let Some(averted) = self.averted_step(what_ifs) {
+            return averted;
         }
         let baseline = incident.actual_run();
         let first_only_in = |run: &IncidentRun, other: &IncidentRun| {

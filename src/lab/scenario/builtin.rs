@@ -231,6 +231,7 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
 /// Earlier released versions of built-in scenarios, as (name, text) pairs. Old replays and `--set`
 /// paths may refer to them. A test fails if a released version is missing.
 pub const FORMER: &[(&str, &str)] = scenarios![
+    "former/0024192f" / "facebook-2021",
     "former" / "facebook-2021",
     "former" / "generals-steady",
     "former" / "gossip-steady",

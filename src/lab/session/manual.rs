@@ -3,9 +3,10 @@
 use super::Session;
 use super::command::{Fault, Origin, RunCommand};
 use crate::lab::parse::Problem;
-use crate::lab::scenario::PlannedSwitch;
+use crate::lab::scenario::script::SEED_COMMENT;
 use crate::lab::scenario::script::validate::{self, LINES_MAX};
 use crate::lab::scenario::validate::{RUN_MAX, require};
+use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::sim::Address;
 use crate::sim::kernel::director::{Clock, Director, Waiting};
 use crate::sim::script::Sentence;
@@ -48,6 +49,15 @@ impl Session {
         self.journal().get(self.current_snapshot().driver.applied())
     }
 
+    /// Returns whether nothing happens before the next input. Without one, whether nothing happens.
+    pub(crate) fn is_next_step_an_input(&self) -> bool {
+        let Some(input) = self.next_input() else {
+            return self.director().is_none_or(Director::is_quiet);
+        };
+        let event = self.current_snapshot().driver.world().next_at();
+        self.director().is_some_and(Director::is_quiet) || event.is_none_or(|at| at >= input.at)
+    }
+
     /// Returns the first line of the script that has done nothing so far.
     pub(crate) fn idle_line(&self) -> Option<Problem> {
         validate::idle_line(&self.scenario, self.current_snapshot().driver.world())
@@ -62,6 +72,10 @@ impl Session {
 
     /// Writes the run so far as a scenario file, to be run with the same seed.
     pub(crate) fn to_script_file(&self) -> String {
+        format!("{SEED_COMMENT}{}`.\n{}\n", self.seed, self.to_script().to_ron())
+    }
+
+    pub(crate) fn to_script(&self) -> Scenario {
         let mut here = self.clone();
         here.forget_undone();
         let mut scenario = super::scenario_variant::as_written(&here);
@@ -76,7 +90,7 @@ impl Session {
         }
         scenario.until =
             scenario.until.max(Span(self.clock.0) + scenario.bounds.progress_within).min(RUN_MAX);
-        format!("// Run this with `--seed {}`.\n{}\n", self.seed, scenario.to_ron())
+        scenario
     }
 
     /// Returns whether a client has an open request.

@@ -136,6 +136,43 @@ impl Service {
     pub const fn instances(&self, state: State) -> u16 {
         self.instances[state as usize]
     }
+
+    /// Lists every count, in the order in which `from_numbers` reads them.
+    #[cfg(test)]
+    pub fn numbers(&self) -> Vec<u32> {
+        let Totals { backlog, dead_lettered, unreplicated_writes, actions } = self.totals;
+        let (responses, stale) = self.responses;
+        let own = [self.started, self.succeeded, self.failed, responses, stale, self.within_slo];
+        let calls = self
+            .dependencies
+            .iter()
+            .flat_map(|it| [it.in_rotation.into(), it.attempts, it.answered]);
+        let totals = [backlog, dead_lettered, unreplicated_writes, actions];
+        self.instances.map(u32::from).into_iter().chain(own).chain(totals).chain(calls).collect()
+    }
+
+    pub fn from_numbers(numbers: &[u32]) -> Option<Service> {
+        let (instances, rest) = numbers.split_first_chunk()?;
+        let (&[started, succeeded, failed, responses, stale, within_slo], rest) =
+            rest.split_first_chunk()?;
+        let (&[backlog, dead_lettered, unreplicated_writes, actions], rest) =
+            rest.split_first_chunk()?;
+        let dependency = |&[in_rotation, attempts, answered]: &[u32; 3]| Dependency {
+            in_rotation: in_rotation as u16,
+            attempts,
+            answered,
+        };
+        Some(Service {
+            instances: instances.map(|it| it as u16),
+            started,
+            succeeded,
+            failed,
+            responses: (responses, stale),
+            within_slo,
+            totals: Totals { backlog, dead_lettered, unreplicated_writes, actions },
+            dependencies: rest.as_chunks().0.iter().map(dependency).collect(),
+        })
+    }
 }
 
 /// Counters of a service that are not reset between samples.

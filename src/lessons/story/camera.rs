@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::format::{Member, Series, Step, View};
 use super::parts::Reader;
-use super::picture::{Actor, Chart, Line, Row, Scene, state_word};
+use super::picture::{Actor, Chart, Day, Line, Row, Scene, state_word};
 use super::tally::Tally;
 use crate::lab::Session;
 use crate::lab::incidents::{self, IncidentRun};
-use crate::lab::session::diagram::{Body, Cell};
+use crate::lab::session::diagram::{Body, Cell, Tone};
 use crate::lab::text::decisions;
 use crate::lab::trace_queries::exchanges::{self, End};
 use crate::oracles::{Signal, display_names};
@@ -81,11 +81,13 @@ impl Camera {
             ids.iter().find_map(|id| actors.iter().position(|it| it.id == *id))
         };
         let is_unseen = |who: Address| step.cast.contains(&Member::Unseen(who.to_string()));
+        let mut short = None;
         let (who, mut label, ends, life) = if let Some((who, decision)) = record.decision() {
             (who, decisions::label(decision.kind).to_owned(), Vec::new(), None)
         } else {
             let mut it = exchanges::exchange(session, record, &self.tally.values)
                 .filter(|_| !matches!(record.what, EventKind::Noted(_)))?;
+            short = it.labels.last().cloned();
             (it.who, it.labels.swap_remove(0), it.ends, it.life)
         };
         if let EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } =
@@ -129,7 +131,7 @@ impl Camera {
         } else if label.ends_with("timeout") {
             "timeout".clone_into(&mut label);
         }
-        Some(Row { from, to, label, part: None, life, is_new: true })
+        Some(Row { short, life, ..Row::new(from, to, label) })
     }
 
     fn add(&mut self, mut row: Row) {
@@ -150,9 +152,10 @@ impl Camera {
             for line in actor.lines.iter().filter(|_| actor.state != ProcessState::Down) {
                 let id = format!("{}.{}", actor.id, line.id);
                 let before = self.shown.insert(id.clone(), line.text());
-                if before.is_some_and(|it| it != line.text()) && !line.value().is_empty() {
-                    let (to, label) = (Vec::new(), line.text());
-                    self.add(Row { from, to, label, part: Some(id), life: None, is_new: true });
+                let is_idle =
+                    line.value().is_empty() || matches!(line.cell, Cell::Text(Tone::Muted, _));
+                if before.is_some_and(|it| it != line.text()) && !is_idle {
+                    self.add(Row { part: Some(id), ..Row::new(from, Vec::new(), line.text()) });
                 }
             }
         }
@@ -220,14 +223,17 @@ impl Camera {
         [self.faults.first().map(|it| it.0.clone()), found(error), found(failure)]
     }
 
-    pub fn shoot(&mut self, session: &Session, step: &Step) -> Scene {
+    /// `stored` is the incident so far, if the session has been left behind.
+    pub fn shoot(&mut self, session: &Session, step: &Step, stored: Option<IncidentRun>) -> Scene {
         let first = std::mem::replace(&mut self.next, session.next_record());
         let records = (first.0..self.next.0).filter_map(|id| session.record(EventId(id)));
         records.clone().for_each(|record| self.tally.observe(session, record));
         let has = |is_meant: fn(&Member) -> bool| step.cast.iter().any(is_meant);
-        let incident =
-            has(|it| matches!(it, Member::Place(..))).then(|| incidents::of(session.scenario()));
-        let incident = incident.flatten().map(|it| IncidentRun::from_session(it, session));
+        let incident = stored.or_else(|| {
+            let incident =
+                has(Member::is_of_incident).then(|| incidents::of(session.scenario()))??;
+            Some(IncidentRun::from_session(incident, session))
+        });
         let actors = self.actors(session, step, incident.as_ref());
         let mut scene = Scene { title: self.title.clone(), ..Scene::default() };
         if step.view == View::Sequence || has(|it| matches!(it, Member::Messages(_))) {
@@ -239,21 +245,14 @@ impl Camera {
             }
             scene.rows = Some(self.rows.clone());
         }
-        scene.clock = incident.as_ref().map(|it| it.incident.clock.label_at(it.current_sample()));
+
         let mut places = 0;
         for member in &step.cast {
             match (member, &incident) {
                 (Member::Place(..), _) => places += 1,
                 (Member::Link(label, gauge), Some(run)) if (1..actors.len()).contains(&places) => {
                     let to = vec![(places, run.value(gauge, run.current_sample()) <= 0.0)];
-                    let row = Row {
-                        from: places - 1,
-                        to,
-                        label: label.clone(),
-                        part: None,
-                        life: None,
-                        is_new: true,
-                    };
+                    let row = Row::new(places - 1, to, label.clone());
                     scene.rows.get_or_insert_default().push(row);
                 }
                 (Member::Chart { of, over, top }, _) => {
@@ -276,6 +275,7 @@ impl Camera {
                 _ => {}
             }
         }
-        Scene { actors, ..scene }
+        let day = incident.map(|run| Day { run });
+        Scene { actors, day, ..scene }
     }
 }

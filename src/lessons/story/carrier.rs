@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use super::format::{Beat, Choice};
 use super::{Story, markup};
-use crate::lab::parse::source_map;
+use crate::lab::parse::source_map::{self, Step::Field};
+use crate::lab::scenario::validate::require;
 use crate::lab::{Report, read_ron};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::format::{self as released, End, Lesson, LessonStep, Question, Say};
 use crate::lessons::glossary;
 use crate::sim::Span;
-use crate::sim::script::directive;
+use crate::sim::script::directive::Payload;
 
 pub(crate) fn is_story(text: &str) -> bool {
     source_map::locate_field(text, "version").is_some_and(|[_, value]| text[value].trim() == "3")
@@ -21,7 +22,10 @@ pub(crate) fn is_story(text: &str) -> bool {
 
 pub(crate) fn read(name: &str, text: &str) -> Result<Story, Report> {
     let mut story: Story = read_ron(name, text)?;
-    story.prepare().map_err(|problem| problem.report(name, text))?;
+    let has_sources = !story.sources.is_empty();
+    let cited =
+        require(has_sources, &[Field("sources")], "the lesson has no sources", "at least one");
+    story.prepare().and(cited).map_err(|problem| problem.report(name, text))?;
     Ok(story)
 }
 
@@ -85,7 +89,7 @@ impl Story {
                 .map(|(index, it)| step(index, it.1))
                 .chain([end])
                 .collect(),
-            figures: vec![directive::wrap_lesson(source)],
+            figures: vec![Payload::Lesson.wrap(source)],
             title: self.title,
             goal: self.goal,
             minutes: self.minutes,
@@ -104,7 +108,10 @@ impl Story {
 impl Lesson {
     /// Returns the lesson of format version 3 that this one carries, if any.
     pub(crate) fn story(&self) -> Option<Arc<Story>> {
-        let source = directive::unwrap_lesson(self.figures.first()?)?;
-        read(&self.title, source).ok().map(Arc::new)
+        read(&self.title, self.story_source()?).ok().map(Arc::new)
+    }
+
+    pub(crate) fn story_source(&self) -> Option<&str> {
+        Payload::Lesson.unwrap(self.figures.first()?)
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct Story {
     pub next: Option<String>,
 }
 
-const fn first_seed() -> u64 {
+pub(crate) const fn first_seed() -> u64 {
     1
 }
 
@@ -72,6 +72,8 @@ pub(crate) enum View {
     Boxes,
     Sequence,
     Table,
+    /// The messages, and the nodes' parts below them if there is room.
+    SequenceAndTable,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -107,6 +109,8 @@ pub(crate) enum Member {
     Place(String, Vec<(String, String)>),
     /// A connection between the places beside it, which is broken if its gauge is zero.
     Link(String, String),
+    /// The whole map of an incident.
+    Map,
     Hierarchy,
     /// Panels of an on-call case, after a ping and real requests to the node `probed`.
     Dashboard {
@@ -136,6 +140,8 @@ pub(crate) enum Part {
     /// A column of the protocol's table.
     Column(String),
     Columns,
+    /// The main columns of that table, or else the role, the term and the log.
+    State,
     /// A client's latest request.
     Result,
     Applied,
@@ -213,6 +219,13 @@ pub(crate) type Place = (usize, usize);
 
 pub(crate) fn path((step, beat): Place, inside: &[PathStep]) -> Vec<PathStep> {
     [&[Field("steps"), Item(step), Field("beats"), Item(beat)], inside].concat()
+}
+
+impl Member {
+    /// Returns whether it draws only the gauges of an incident.
+    pub const fn is_of_incident(&self) -> bool {
+        matches!(self, Member::Place(..) | Member::Link(..) | Member::Map)
+    }
 }
 
 impl Beat {

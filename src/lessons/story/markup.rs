@@ -31,6 +31,14 @@ fn split_pointer(text: &str) -> Option<[&str; 3]> {
 }
 
 impl Phrase {
+    /// Takes a text as it is.
+    pub fn literal(text: &str) -> Phrase {
+        Phrase {
+            pieces: vec![Piece { text: text.to_owned(), is_term: false, pointer: None }],
+            ..Phrase::default()
+        }
+    }
+
     /// Reads a text, and fills its values in from `picture`.
     pub fn of(mut text: &str, picture: &Picture) -> Phrase {
         let mut phrase = Phrase::default();

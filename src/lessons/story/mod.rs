@@ -13,6 +13,7 @@ mod moves;
 mod parts;
 pub(crate) mod picture;
 pub(crate) mod player;
+pub(crate) mod script;
 mod stage;
 mod tally;
 #[cfg(test)]
@@ -21,3 +22,4 @@ mod validate;
 
 pub(crate) use carrier::{is_story, read};
 pub(crate) use format::Story;
+pub(crate) use validate::{WORDS_MAX, untrue};

@@ -31,7 +31,7 @@ impl Move {
         let (run, text) = named.map_or((None, line), |(run, text)| (Some(run), text));
         let fault = |name: &str| {
             let known = story.faults.keys().map(String::as_str);
-            let wrong = || unknown_name_error(&[], name, "one of the lesson's `faults`", known);
+            let wrong = || unknown_name_error(&[], name, "one of the file's `faults`", known);
             story.faults.contains_key(name).then(|| name.to_owned()).ok_or_else(wrong)
         };
         let span = |text| Span::parse(text).ok();

@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 use super::format::{Part, Series};
 use super::picture::Line;
 use super::tally::{Fate, Tally};
-use crate::lab::session::diagram::{Body, Cell, Tone};
+use crate::lab::session::diagram::{Body, Cell, Column, Tone};
 use crate::lab::text::durations;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::Signal;
@@ -39,6 +39,14 @@ fn labelled(label: &str, value: impl ToString, width: usize) -> Line {
 
 fn or(words: impl Iterator<Item = String>, otherwise: &str) -> String {
     words.reduce(|all, next| format!("{all} {next}")).unwrap_or_else(|| otherwise.to_owned())
+}
+
+fn columns(body: Option<&Body>, node: Address, is_wanted: impl Fn(&Column) -> bool) -> Vec<Line> {
+    let Some(Body::Table(table)) = body else { return Vec::new() };
+    let cells = table.rows.iter().find(|it| it.0 == node).map_or(&[][..], |it| &it.1);
+    let cell = |index: usize| cells.get(index).cloned().unwrap_or(Cell::BLANK);
+    let wanted = table.columns.iter().enumerate().filter(|it| is_wanted(it.1));
+    wanted.map(|(index, it)| line(&it.heading, &it.heading, cell(index), it.width)).collect()
 }
 
 impl<'a> Reader<'a> {
@@ -82,22 +90,17 @@ impl<'a> Reader<'a> {
     }
 
     fn columns(&self, node: Address, heading: Option<&str>) -> Vec<Line> {
-        let Some(Body::Table(table)) = self.body() else { return Vec::new() };
-        let cells = table.rows.iter().find(|it| it.0 == node).map_or(&[][..], |it| &it.1);
-        let all = table
-            .columns
-            .iter()
-            .enumerate()
-            .filter(|(_, it)| heading.is_none_or(|name| it.heading == name));
-        all.map(|(index, it)| {
-            line(
-                &it.heading,
-                &it.heading,
-                cells.get(index).cloned().unwrap_or(Cell::BLANK),
-                it.width,
-            )
-        })
-        .collect()
+        columns(self.body(), node, |it| heading.is_none_or(|name| it.heading == name))
+    }
+
+    fn main_columns(&self, node: Address) -> Vec<Line> {
+        let (mut lines, log) =
+            (Vec::new(), self.session.log_diagram(&self.scene).map(|it| it.body));
+        if self.body().is_none() && log.is_some() {
+            lines.extend([Part::Role, Part::Term].iter().filter_map(|it| self.of_node(node, it)));
+        }
+        lines.extend(columns(self.body().or(log.as_ref()), node, |it| !it.is_optional));
+        lines
     }
 
     /// Returns how much of the election timeout is left. It stands still while the clock is stopped.
@@ -263,6 +266,7 @@ impl<'a> Reader<'a> {
     pub fn lines(&self, who: Option<Address>, parts: &[Part]) -> Vec<Line> {
         let lines = |part: &Part| match (who, part) {
             (Some(node), Part::Columns) if node.is_node() => self.columns(node, None),
+            (Some(node), Part::State) if node.is_node() => self.main_columns(node),
             (Some(node), _) if node.is_node() => Vec::from_iter(self.of_node(node, part)),
             (Some(client), Part::Result) => vec![self.result(client)],
             (Some(_), _) => Vec::new(),

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::fmt;
 
 use super::format::View;
+use crate::lab::incidents::IncidentRun;
 use crate::lab::session::diagram::{Cell, Curve};
 use crate::sim::ProcessState;
 
@@ -27,8 +28,25 @@ pub(crate) struct Scene {
     pub curve: Option<Curve>,
     /// The name of each of the `STAGES` that has occurred.
     pub chain: Option<[Option<String>; 3]>,
-    /// The time of day in an incident.
-    pub clock: Option<String>,
+    pub day: Option<Day>,
+}
+
+/// An incident up to the minute that is shown.
+#[derive(Clone, Debug)]
+pub(crate) struct Day {
+    pub run: IncidentRun,
+}
+
+impl PartialEq for Day {
+    fn eq(&self, other: &Day) -> bool {
+        self.run.current_sample() == other.run.current_sample()
+    }
+}
+
+impl Day {
+    pub fn clock(&self) -> String {
+        self.run.incident.clock.label_at(self.run.current_sample())
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -60,6 +78,8 @@ pub(crate) struct Row {
     /// Each receiver, and whether the message to it was lost.
     pub to: Vec<(usize, bool)>,
     pub label: String,
+    /// The label for a narrow space, if there is one.
+    pub short: Option<String>,
     /// The id of the part that changed.
     pub part: Option<String>,
     pub life: Option<ProcessState>,
@@ -73,6 +93,12 @@ pub(crate) struct Chart {
     pub top: u64,
     /// The name of each series, and its count in each whole second so far.
     pub series: Vec<(&'static str, Vec<u64>)>,
+}
+
+impl Row {
+    pub fn new(from: usize, to: Vec<(usize, bool)>, label: String) -> Row {
+        Row { from, to, label, short: None, part: None, life: None, is_new: true }
+    }
 }
 
 impl Line {
@@ -110,7 +136,7 @@ impl Scene {
             return self.chain.as_ref()?[stage].clone();
         }
         let Some((who, part)) = id.rsplit_once('.') else {
-            return self.clock.clone().filter(|_| id == "clock");
+            return self.day.as_ref().filter(|_| id == "clock").map(Day::clock);
         };
         if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
             let (_, counts) = chart.series.iter().find(|it| it.0 == part)?;
@@ -156,6 +182,11 @@ impl Picture {
     /// Lists the value of `target` in each run that it is about.
     pub fn values<'a>(&'a self, target: &'a str) -> impl Iterator<Item = Option<String>> + 'a {
         self.scenes.iter().filter_map(move |scene| Some(scene.value(scene.own(target)?)))
+    }
+
+    /// Returns the sample of the incident that the first run shows, if it shows one.
+    pub fn sample(&self) -> Option<usize> {
+        Some(self.scenes.first()?.day.as_ref()?.run.current_sample())
     }
 
     pub fn describe(&self) -> String {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::Story;
-use super::format::{Beat, Place, Step, Variant, path};
+use super::format::{Beat, Choice, Place, Step, Variant, path};
 use super::markup::Phrase;
 use super::picture::{Claim, Picture};
 use super::stage::Stage;
@@ -59,6 +59,11 @@ impl Turn {
         Turn { place, before: after.clone(), after, frames, subject, chosen: Vec::new(), problem }
     }
 
+    /// Returns the first of the runs, before or after the choice that was played.
+    pub fn session(&self, is_before: bool) -> &Session {
+        &if is_before { &self.before } else { &self.after }.runs[0].session
+    }
+
     pub fn picture(&self) -> &Picture {
         &self.frames[self.frames.len() - 1]
     }
@@ -102,6 +107,20 @@ impl Player {
         &self.turns[self.turns.len() - 1]
     }
 
+    /// Plays on to a beat with the right answers, and returns it with its own answer played.
+    pub fn solved_turn(&mut self, index: usize) -> &Turn {
+        loop {
+            if let Beat::Ask { options, .. } = self.beat() {
+                options.iter().position(Choice::is_right).inspect(|it| self.choose(*it));
+            }
+            self.skip();
+            if index < self.turns.len() || self.is_over {
+                return &self.turns[index.min(self.turns.len() - 1)];
+            }
+            self.next();
+        }
+    }
+
     pub fn step(&self) -> &Step {
         &self.story.steps[self.turn().place.0]
     }
@@ -121,7 +140,7 @@ impl Player {
 
     /// Returns the first of the runs.
     pub fn session(&self) -> &Session {
-        &self.turn().after.runs[0].session
+        self.turn().session(false)
     }
 
     pub fn text(&self) -> Phrase {

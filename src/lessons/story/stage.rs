@@ -2,12 +2,14 @@
 
 use super::Story;
 use super::camera::Camera;
-use super::format::{Step, Variant};
+use super::format::{Member, Step, Variant};
 use super::moves::Move;
 use super::picture::{Claim, Picture, Scene};
 use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::lab::incidents::{self, IncidentRun};
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lab::scenario::overrides;
+use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Problem, RunCommand, Scenario, Session};
 use crate::sim::kernel::director::Director;
 use crate::sim::script::Sentence;
@@ -25,6 +27,8 @@ pub(super) struct Run {
     camera: Camera,
     /// The end of the move that lets the clock run, and the time between two pictures of it.
     running: Option<(Instant, Span)>,
+    /// The stored run of an incident, and the time in it. While only that is shown, the session waits.
+    stored: Option<(IncidentRun, Instant)>,
 }
 
 #[derive(Clone, Debug)]
@@ -47,7 +51,30 @@ impl Run {
         self.session.apply(RunCommand::say(sentence));
     }
 
+    fn clock(&self) -> Instant {
+        self.stored.as_ref().map_or(self.session.clock(), |it| it.1)
+    }
+
+    fn leave_stored_run(&mut self) {
+        if let Some((_, now)) = self.stored.take() {
+            self.session.advance_to(now, u64::MAX);
+        }
+    }
+
+    fn shoot(&mut self, step: &Step) -> Scene {
+        let is_beyond = self.stored.as_ref().is_some_and(|(run, now)| *now > run.incident.end());
+        if is_beyond || !step.cast.iter().all(Member::is_of_incident) {
+            self.leave_stored_run();
+        }
+        let stored = self.stored.as_ref().filter(|_| !step.cast.is_empty());
+        let stored = stored.map(|(run, now)| run.clone().until((now.0 / PERIOD.0) as usize));
+        self.camera.shoot(&self.session, step, stored)
+    }
+
     fn begin(&mut self, story: &Story, it: Move) -> Result<(), Problem> {
+        if !matches!(it, Move::Run(_)) {
+            self.leave_stored_run();
+        }
         let from_now = |now, span: Span| Some((now + span, Span(span.0.div_ceil(SLICES))));
         match it {
             Move::Say(sentence) => {
@@ -61,7 +88,7 @@ impl Run {
                 if self.session.is_directed() {
                     self.say(&Sentence::Resume);
                 }
-                self.running = from_now(self.session.clock(), span);
+                self.running = from_now(self.clock(), span);
             }
             Move::Inject(name, heal_after) => {
                 let fault = story.faults[&name].clone();
@@ -92,8 +119,12 @@ impl Run {
 
     /// Moves on a little. Returns whether the move had anything left to do.
     fn advance(&mut self) -> bool {
-        let now = self.session.clock();
+        let now = self.clock();
         if let Some((end, slice)) = self.running.filter(|(end, _)| now < *end) {
+            if let Some((_, clock)) = &mut self.stored {
+                *clock = end.min(now + slice);
+                return true;
+            }
             return self.session.advance_to(end.min(now + slice), u64::MAX);
         }
         self.running = None;
@@ -105,7 +136,7 @@ impl Run {
     /// Films the move that has begun, to its end or until the claims hold. Returns whether they do.
     fn finish(&mut self, step: &Step, until: &[Claim], film: &mut Vec<Scene>) -> bool {
         for _ in 0..EVENTS_MAX {
-            let scene = self.camera.shoot(&self.session, step);
+            let scene = self.shoot(step);
             let is_there = !until.is_empty()
                 && until.iter().all(|it| it.accepts(scene.value(&it.target).as_deref()));
             film.extend((film.last() != Some(&scene)).then_some(scene));
@@ -168,8 +199,12 @@ impl Stage {
     pub fn new(story: &Story, step: &Step, runs: &[Variant]) -> (Stage, Option<Problem>) {
         let start = |run: &Variant| {
             let scenario = scenario(story, step, run).expect("reading the lesson has tried this");
-            let session = Session::new(scenario, step.seed.unwrap_or(story.seed));
-            let mut run = Run { camera: Camera::new(run.name.clone()), session, running: None };
+            let seed = step.seed.unwrap_or(story.seed);
+            let stored = incidents::of(&scenario).and_then(|it| it.stored_run(&scenario, seed));
+            let (session, stored) =
+                (Session::new(scenario, seed), stored.map(|it| (it, Instant::ZERO)));
+            let mut run =
+                Run { camera: Camera::new(run.name.clone()), session, running: None, stored };
             // A service graph's clients must run from the start, for an incident to keep its times.
             if run.session.scenario().services().is_none() {
                 run.say(&Sentence::Stop);
@@ -203,16 +238,21 @@ impl Stage {
             if !lines.is_empty() {
                 run.camera.age_rows();
             }
-            let mut film = vec![run.camera.shoot(&run.session, step)];
+            let mut film = vec![run.shoot(step)];
             let wrong = run.play((story, step), lines, &mut film).err();
             problem = problem.or(wrong.map(|it| it.under(path)));
             films.push(film);
         }
-        let last = films.iter().map(Vec::len).max().unwrap_or(1).min(FRAMES_MAX) - 1;
-        let frame = |index: usize| {
-            let scene = |film: &Vec<Scene>| film[index * (film.len() - 1) / last.max(1)].clone();
-            Picture { view: step.view, scenes: films.iter().map(scene).collect() }
-        };
-        ((0..=last).map(frame).collect(), problem)
+        (frames(step, &films), problem)
     }
+}
+
+/// Picks a few frames from the films of one or more runs, including the first and the last.
+pub(super) fn frames(step: &Step, films: &[Vec<Scene>]) -> Vec<Picture> {
+    let last = films.iter().map(Vec::len).max().unwrap_or(1).min(FRAMES_MAX) - 1;
+    let frame = |index: usize| {
+        let scene = |film: &Vec<Scene>| film[index * (film.len() - 1) / last.max(1)].clone();
+        Picture { view: step.view, scenes: films.iter().map(scene).collect() }
+    };
+    (0..=last).map(frame).collect()
 }

@@ -19,7 +19,7 @@ use crate::sim::Address;
 
 type Checked = Result<(), Problem>;
 
-const WORDS_MAX: usize = 25;
+pub(crate) const WORDS_MAX: usize = 25;
 const BEATS_WITHOUT_DECISION_MAX: usize = 4;
 const BEATS_MAX: usize = 100;
 const RUNS_MAX: usize = 3;
@@ -83,6 +83,12 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
         }
         Member::Place(_, gauges) => gauges.iter().try_for_each(|it| gauge(&it.1)),
         Member::Link(_, name) => gauge(name),
+        Member::Map => require(
+            incidents::of(scenario).is_some(),
+            &[],
+            "this scenario has no map",
+            "a built-in incident",
+        ),
         Member::Chain { error, failure } => property(error).and(property(failure)),
         _ => Ok(()),
     }
@@ -164,7 +170,7 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
 
 impl Story {
     /// Puts the named scenarios in place, and refuses a lesson that could not be played.
-    pub(super) fn prepare(&mut self) -> Checked {
+    pub fn prepare(&mut self) -> Checked {
         let beats = self.beats().count();
         require(
             beats <= BEATS_MAX,
@@ -192,12 +198,7 @@ impl Story {
             "the lesson has no steps",
             "at least one",
         )?;
-        require(
-            !self.sources.is_empty(),
-            &[Field("sources")],
-            "the lesson has no sources",
-            "at least one",
-        )?;
+
         if let Some(name) = self.incident.as_deref().filter(|it| incidents::find(it).is_none()) {
             return Err(unknown_name_error(
                 &[Field("incident")],
@@ -309,7 +310,8 @@ impl Story {
     }
 }
 
-fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
+/// Finds the first claim or value of a phrase that the picture does not bear out.
+pub(crate) fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
     let wrong = phrase.pointers.iter().flatten().find(|it| it.has_test() && !it.holds(picture));
     let message = match (phrase.missing.first(), wrong) {
         (Some(id), _) => format!("the picture has no `{id}`"),

@@ -8,8 +8,6 @@ use crate::sim::{FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan, St
 
 const PREFIX: &str = "script:";
 
-const LESSON_PREFIX: &str = "lesson:";
-
 /// The id of a line that is not a fault. Every rerun keeps it.
 pub(crate) const NO_FAULT: FaultId = FaultId(0);
 
@@ -21,13 +19,33 @@ pub(crate) fn unwrap(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
 }
 
-/// Wraps the source of a lesson of format version 3.
-pub(crate) fn wrap_lesson(source: &str) -> String {
-    format!("{LESSON_PREFIX}{source}")
+/// A whole text that travels as a directive.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Payload {
+    /// The source of a lesson of format version 3.
+    Lesson,
+    /// The source of a talk of format version 2.
+    Talk,
+    /// The exercise that a run is meant to solve.
+    Homework,
 }
 
-pub(crate) fn unwrap_lesson(figure: &str) -> Option<&str> {
-    figure.strip_prefix(LESSON_PREFIX)
+impl Payload {
+    const fn prefix(self) -> &'static str {
+        match self {
+            Payload::Lesson => "lesson:",
+            Payload::Talk => "talk:",
+            Payload::Homework => "homework:",
+        }
+    }
+
+    pub fn wrap(self, text: &str) -> String {
+        format!("{}{text}", self.prefix())
+    }
+
+    pub fn unwrap(self, carrier: &str) -> Option<&str> {
+        carrier.strip_prefix(self.prefix())
+    }
 }
 
 /// A sentence as the kernel receives it.

@@ -6,6 +6,7 @@ use ratatui::style::{Color, Style};
 use unicode_width::UnicodeWidthStr;
 
 use super::state::{Overlay, State};
+use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes;
 use crate::tui::input::action::{ACTIONS, Action, Entry};
 use crate::tui::lab::{Lab, choose_overview};
@@ -22,9 +23,9 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{clear_area, put, put_measured};
 use crate::tui::widgets::menu;
 use crate::tui::widgets::paragraphs::{Prose, split_top, wrapped};
-use crate::tui::widgets::styled_row::clip;
+use crate::tui::widgets::styled_row::{clip, count};
 use crate::tui::widgets::theme::{StyleRole, Theme};
-use crate::tui::{boards, home, incident, lesson, overview, views};
+use crate::tui::{boards, home, incident, lesson, overview, slide, views};
 
 /// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
 /// at least `.1` rows tall.
@@ -45,6 +46,7 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         return drawn;
     }
     buf.set_style(area, state.theme.ink(StyleRole::Text));
+    let (screen, area) = (area, draw_homework(state, area, buf));
     // Reserve one row at the bottom for the footer and one for the status message (two if the
     // terminal is narrow). On a very short terminal, the message covers the panes' last row.
     let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
@@ -69,6 +71,9 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         {
             Some(lesson) => {
                 _ = lesson::screen::draw(&state.context(), lab, lesson, area, buf, &mut drawn.hits);
+            }
+            None if slide::shown(&state.context()).is_some() => {
+                _ = slide::draw(&state.context(), area, buf)
             }
             None if lab.shows_manual() => {
                 manual::draw(&state.context(), lab, area, buf, &mut drawn);
@@ -106,9 +111,38 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     if let Some(screen) = state.screen().filter(|_| !is_board(state)) {
         screen.draw(&state.context(), area, buf, &mut drawn);
     }
-    draw_overlay(state, area, buf, &mut drawn);
-    state.theme.finish(area, buf);
+    draw_overlay(state, screen, buf, &mut drawn);
+    state.theme.finish(screen, buf);
     drawn
+}
+
+/// Draws the task of an exercise above its run, and whether that solves it. Returns the rest.
+fn draw_homework(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
+    let lab = state.lab.as_deref().filter(|_| state.place == OpenScreen::Lab && !is_board(state));
+    let Some((lab, homework)) = lab.and_then(|lab| Some((lab, lab.homework.as_ref()?))) else {
+        return area;
+    };
+    let (style, status) = if homework.is_solved_by(lab.session()) {
+        (
+            StyleRole::Contained,
+            format!("✓ SOLVED: {} hands it in.", state.keymap.key(Action::Share)),
+        )
+    } else {
+        (
+            StyleRole::Active,
+            format!("NOT SOLVED (up to {}).", count(homework.faults as usize, "fault")),
+        )
+    };
+    let lines = wrapped(&format!("{status} {}", homework.task), usize::from(area.width) - 2);
+    let (own, rest) = split_top(area, (lines.len() as u16).min(area.height - HEIGHT_MIN));
+    let own = own.inner(Margin::new(1, 0));
+    (0..own.height)
+        .zip(&lines)
+        .for_each(|(row, line)| put(buf, own, row, line, state.theme.ink(StyleRole::Text)));
+    if !own.is_empty() && status.width() <= own.width.into() {
+        put(buf, own, 0, &status, state.theme.ink(style));
+    }
+    rest
 }
 
 fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -371,6 +405,10 @@ pub fn aloud(state: &State) -> String {
     let text = match (&state.toast, &state.lab) {
         (Some(toast), _) => toast.text.clone(),
         _ if let Some(screen) = state.screen() => screen.aloud(),
+        _ if let Some((_, slide)) = slide::shown(&state.context()) => {
+            let texts = [&slide.sentence].into_iter().chain(&slide.question).map(Phrase::plain);
+            texts.chain([slide.picture().describe()]).collect::<Vec<_>>().join(" ")
+        }
         (None, Some(_)) if state.place == OpenScreen::Home => {
             home::selected_description(&state.home, &state.context())
         }

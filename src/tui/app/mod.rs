@@ -6,7 +6,7 @@ mod keys;
 mod lesson_layout_lint;
 pub mod mouse_and_arrows;
 #[cfg(feature = "terminal")]
-pub(crate) mod question_sheet_diagram;
+pub(crate) mod recording;
 mod stack;
 pub mod state;
 #[cfg(test)]
@@ -75,6 +75,7 @@ pub fn update(state: &mut State, action: Action) {
 
 /// Gives a command to whatever is in front: the help, a full-screen page, a screen or the run.
 pub(crate) fn perform(state: &mut State, command: Command) {
+    controllers::navigate_talk::experiment_with(state, command);
     let is_taken = match state.over {
         Some(Overlay::Help(scroll)) => return update_help(state, scroll, command),
         Some(Overlay::Board(_)) => controllers::open_full_screen_pages::perform(state, command),
@@ -149,6 +150,15 @@ fn offer_to_overlay(state: &mut State, command: Command) -> bool {
         return true;
     }
     state.over = None;
+    if opened_by == Action::Share
+        && command == Command::PAGE_DOWN
+        && state.context().can_present_run()
+    {
+        let token =
+            state.lab.as_ref().map(|lab| Replay::of(lab.session()).to_token()).unwrap_or_default();
+        state.open_or_report(builtin_content::open_talk(&token));
+        return true;
+    }
     matches!(command, Command::BACK | Command::OPEN) || command == opened_by.into()
 }
 
@@ -541,6 +551,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
         return controllers::open_full_screen_pages::tick(state, out_of_time);
     }
     state.with_screen(|screen, context| screen.play(real_us, context));
+    controllers::navigate_talk::play_slide(state, real_us);
     let requests = state.with_screen(|screen, context| screen.work(context, out_of_time));
     state.serve(requests.unwrap_or_default());
     // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs
@@ -554,6 +565,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     if asks {
         controllers::open_explanation::refresh(state);
     }
+    let is_still = state.options.reduced_motion;
     if let Some(lab) = state.shown_lab() {
         if !asks && lab.seeks_help() {
             // The user has closed the explanation panel, so stop searching for a fix. If the search
@@ -562,6 +574,8 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }
         lab.tick(real_us, out_of_time);
+        lab.incident.iter_mut().filter(|_| is_still).for_each(|player| player.trip_us = None);
+
         controllers::navigate_talk::pause_if_reached(state);
     }
 }

@@ -4,7 +4,9 @@ use std::collections::VecDeque;
 
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_state::*;
-use crate::lab::{Names, Session};
+use crate::lab::{Names, Session, read_ron};
+use crate::sim::script::directive::Payload;
+use crate::talks::format::Homework;
 use crate::tui::app::controllers;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
@@ -169,7 +171,13 @@ impl State {
         match start {
             Start::Home => self.place = OpenScreen::Home,
             Start::Lab { scenario, seed, name } => {
-                self.open_run(Lab::new(Session::new(*scenario, seed), name));
+                let homework = Payload::Homework
+                    .unwrap(&name)
+                    .and_then(|it| read_ron::<Homework>("", it).ok());
+                let name = homework.as_ref().map_or(name, |it| it.scenario.clone());
+                let mut lab = Lab::new(Session::new(*scenario, seed), name);
+                lab.homework = homework;
+                self.open_run(lab);
             }
             Start::Described { described, seed, name } => {
                 let mut lab = Lab::new(Session::new(described.scenario, seed), name);
@@ -226,6 +234,11 @@ impl State {
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
+        // A restart keeps the exercise.
+        let before = self.lab.as_deref().filter(|it| {
+            self.place == OpenScreen::Lab && it.session().scenario() == lab.session().scenario()
+        });
+        lab.homework = lab.homework.take().or_else(|| before?.homework.clone());
         lab.cue_script();
         self.make_way_for_run();
         self.lab = Some(Box::new(lab));
@@ -284,6 +297,7 @@ impl State {
     fn is_playing(&self) -> bool {
         self.place == OpenScreen::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
             || self.screen().is_some_and(Screen::is_playing)
+            || self.show.as_ref().is_some_and(|show| show.played_us.is_some())
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is

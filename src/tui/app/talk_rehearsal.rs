@@ -13,8 +13,8 @@ use super::{controllers, draw};
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::sim::rng::mix;
+use crate::talks::deck::Deck;
 use crate::talks::{Phase, Talk, TalkPosition};
-use crate::tui::app;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::overview::headline::{Headline, legacy_headline_aliases};
@@ -26,6 +26,7 @@ use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::variant_runs::VariantRuns;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::theme::StyleRole;
+use crate::tui::{app, slide};
 
 /// The screen size that a talk must fit, as (columns, rows). It is legible from the back of a
 /// lecture hall.
@@ -152,7 +153,7 @@ pub fn give(
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
 fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
-    let is_there = show.stop == stop && !show.is_blank && !lab.running;
+    let is_there = show.stop == stop && !show.is_blank && !lab.running && show.played_us.is_none();
     is_there && state.over.is_none() && show.has_put(lab)
 }
 
@@ -170,7 +171,9 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let headlines = state.lab.as_deref().map(|lab| [verdict(lab), overview_headline(lab)]);
     let [own, former] = headlines.unwrap_or_default();
     let is_met = |headline: &str| headline_matches(headline, expected);
-    let verdict = if !is_met(&own) && is_met(&former) { former } else { own };
+    let slide = state.show.as_ref().and_then(|show| show.slide.as_ref());
+    let own = if !is_met(&own) && is_met(&former) { former } else { own };
+    let verdict = slide.map_or(own, |it| it.headline.clone());
     let card = state.show.as_ref().zip(state.lab.as_ref()).and_then(|(show, lab)| show.card(lab));
     RehearsedScreen { stop, verdict, card, screen }
 }
@@ -222,9 +225,51 @@ fn numbers_not_on_screen<'a>(
     numbers(text).into_iter().filter(|number| !seen.contains(number)).collect()
 }
 
+/// Lists what the slides of a deck get wrong or cannot show. Only an author can make them fit.
+fn check_slides(talk: &Talk, mut deck: Deck) -> Vec<String> {
+    let (mut state, mut found) = (open(talk), Vec::new());
+    for stop in talk.stops().filter(|it| it.phase != Phase::Opens) {
+        controllers::navigate_talk::stand(&mut state, stop);
+        let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
+        let shown = slide::draw(&state.context(), screen.area, &mut screen);
+        let text = text_of(&screen);
+        let above: Vec<_> =
+            text.lines().skip(shown.picture.y.into()).take(shown.picture.height.into()).collect();
+        let mut problems =
+            deck.lint(stop, &format!("{} {}", look(&state, stop).verdict, above.join(" ")));
+        problems.extend(
+            shown
+                .missing
+                .iter()
+                .map(|it| format!("it points at `{it}`, which is not on the screen")),
+        );
+        if deck.is_authored {
+            let (width, height) = SCREEN;
+            problems.extend(
+                (shown.overflows || text.contains('…'))
+                    .then(|| format!("it does not fit {width}x{height}")),
+            );
+            problems.extend(shown.has_hidden_message.then(|| {
+                "a message passes between boxes that are not neighbours; use `view: Sequence`"
+                    .to_owned()
+            }));
+            let is_silent =
+                stop.phase == Phase::Stands && talk.beats[stop.beat].notes.trim().is_empty();
+            problems.extend(is_silent.then(|| "no speaker notes".to_owned()));
+        }
+        found
+            .extend(problems.into_iter().map(|it| format!("{}: {it}", talk.beats[stop.beat].name)));
+    }
+    found.dedup();
+    found
+}
+
 /// Lists the problems in a talk: unexpected status headlines, caption numbers that are not on
 /// screen, text that does not fit, and missing speaker notes.
 pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
+    if let Some(deck) = talk.deck() {
+        return check_slides(talk, deck);
+    }
     let mut found = Vec::new();
     for shown in shown {
         let step = &talk.beats[shown.stop.beat];

@@ -102,7 +102,7 @@ fn draw_messages(painter: &mut Painter<'_, '_>, places: &[Rect]) {
             painter.put_arrow(
                 ends,
                 top + earlier.min(room - 1 - later),
-                &row.label,
+                Some(row),
                 (*is_lost, percent),
             );
         }
@@ -124,7 +124,8 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     } else {
         (spare / gaps).clamp(1, GAP)
     };
-    let left = area.x + spare.saturating_sub(gap * gaps + 4).min(INDENT);
+    let free = spare.saturating_sub(gap * gaps + 4);
+    let left = area.x + if painter.is_centred { free / 2 } else { free.min(INDENT) };
     let (mut x, mut top, mut places) = (left, area.y, Vec::new());
     for column in columns(scene) {
         let (wide, mut y) = (column_width(column), top);

@@ -1,7 +1,7 @@
 //! Draws a cast: the few clients, nodes, messages and charts that a sentence is about.
 
 mod boxes;
-
+pub(crate) mod film;
 mod pointer;
 mod sequence;
 mod table;
@@ -12,7 +12,7 @@ use unicode_width::UnicodeWidthStr;
 pub(crate) use pointer::{Anchors, ink};
 
 use crate::lessons::story::format::View;
-use crate::lessons::story::picture::{Chart, Line, Picture, STAGES, Scene};
+use crate::lessons::story::picture::{Chart, Line, Picture, Row, STAGES, Scene};
 use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
 use crate::tui::overview::rate_chart;
 use crate::tui::widgets::canvas::Canvas;
@@ -25,6 +25,10 @@ const GUTTER: u16 = 3;
 /// The free columns to the left of a picture that has room to spare.
 const INDENT: u16 = 6;
 const CURVE_ROWS: u16 = 7;
+/// A lost message ends at most this far from its receiver, so that it is clear who missed it.
+const LOST_GAP: u16 = 6;
+/// A table is left out if fewer rows than this would remain for the messages above it.
+const SEQUENCE_ROWS_MIN: u16 = 8;
 
 /// How far the latest motion has got.
 #[derive(Clone, Copy)]
@@ -33,6 +37,9 @@ pub(crate) struct Motion<'a> {
     pub last: &'a Picture,
     /// The part of the newest message's way that it has covered, in percent.
     pub percent: u16,
+    /// Whether to leave blank rows between the parts.
+    pub is_roomy: bool,
+    pub is_centred: bool,
 }
 
 /// Draws one run, and notes where everything is.
@@ -43,7 +50,13 @@ struct Painter<'a, 'b> {
     index: usize,
     percent: u16,
     is_roomy: bool,
+    is_centred: bool,
+    /// The colours of the next message's line and label.
+    inks: (StyleRole, StyleRole),
 }
+
+const NEW: (StyleRole, StyleRole) = (StyleRole::Text, StyleRole::Title);
+const OLD: (StyleRole, StyleRole) = (StyleRole::Border, StyleRole::Muted);
 
 fn width(text: &str) -> u16 {
     text.width().min(1_000) as u16
@@ -77,18 +90,26 @@ impl Painter<'_, '_> {
         &mut self,
         (from, to): (u16, u16),
         y: u16,
-        label: &str,
+        row: Option<&Row>,
         (is_lost, percent): (bool, u16),
     ) {
-        let (whole, label) = (from.abs_diff(to), format!(" {label} "));
-        let reach = if is_lost { (whole * 2 / 3).max(width(&label) + 2).min(whole) } else { whole };
+        let (whole, (ink, label_ink)) = (from.abs_diff(to), self.inks);
+        let label = row.map_or("", |it| {
+            it.short.as_ref().filter(|_| width(&it.label) > whole).unwrap_or(&it.label)
+        });
+        let label = format!(" {label} ");
+        let reach = if is_lost {
+            (whole - (whole / 3).min(LOST_GAP)).max(width(&label) + 2).min(whole)
+        } else {
+            whole
+        };
         let (length, is_right) = (reach * percent / 100, to > from);
         let x = |offset: u16| if is_right { from + offset } else { from - offset };
-        (0..length).for_each(|offset| _ = self.put((x(offset), y), "─", StyleRole::Text));
+        (0..length).for_each(|offset| _ = self.put((x(offset), y), "─", ink));
         let (head, style) = match (is_lost && percent == 100, is_right) {
-            (true, _) => ("╳", StyleRole::Active),
-            (_, true) => ("►", StyleRole::Text),
-            _ => ("◄", StyleRole::Text),
+            (true, _) => ("╳", if ink == StyleRole::Text { StyleRole::Active } else { ink }),
+            (_, true) => ("►", ink),
+            _ => ("◄", ink),
         };
         self.put((x(length), y), head, style);
         let label = if width(&label) > whole { label.trim() } else { &label };
@@ -98,7 +119,7 @@ impl Painter<'_, '_> {
             self.put(
                 (x(if is_right { lead } else { lead + width(label) - 1 }), y),
                 label,
-                StyleRole::Title,
+                label_ink,
             );
         }
     }
@@ -146,8 +167,9 @@ impl Painter<'_, '_> {
             self.anchors.kept.push(at);
             y += 1;
         }
-        if let Some(clock) = &scene.clock {
-            let at = self.put((area.x, y), &format!("{clock} UTC"), StyleRole::Text);
+        if let Some(day) = &scene.day {
+            let at =
+                self.put((area.x, y), &format!("{} UTC, simulated", day.clock()), StyleRole::Text);
             self.anchors.add(self.index, "clock".to_owned(), at, at.right());
             y += 1;
         }
@@ -165,8 +187,20 @@ impl Painter<'_, '_> {
         y += match view {
             _ if scene.actors.is_empty() => 0,
             View::Boxes => boxes::draw(self, room),
-            View::Sequence => sequence::draw(self, rows_max, room),
+            View::Sequence => sequence::draw(self, Some(rows_max), room),
             View::Table => table::draw(self, room),
+            View::SequenceAndTable => {
+                let fits = table::least_width(scene) <= room.width
+                    && table::height(scene) + SEQUENCE_ROWS_MIN < room.height;
+                let below = if fits { table::height(scene) } else { 0 };
+                let (top, bottom) = split_top(room, room.height - below);
+                sequence::draw(self, None, Rect { height: top.height - below.min(1), ..top });
+                self.is_roomy = false;
+                if below > 0 {
+                    table::draw(self, bottom);
+                }
+                room.height
+            }
         };
         scene.chain.as_ref().inspect(|it| self.draw_chain(it, Rect { y: y + 1, ..area }));
         y + chain - area.y
@@ -181,7 +215,7 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
     let fits = |scene: &Scene| match picture.view {
         View::Boxes => boxes::least_width(scene) <= column,
         View::Table => table::least_width(scene) <= column,
-        View::Sequence => true,
+        View::Sequence | View::SequenceAndTable => true,
     };
     let (is_beside, mut top) = (motion.last.scenes.iter().all(fits), 0);
     let rows_max = motion.last.scenes.iter().map(sequence::height).max().unwrap_or(0);
@@ -191,7 +225,7 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
         } else {
             split_top(area, top).1
         };
-        let is_roomy = canvas.buf.area.height >= 34 && (is_beside || count == 1);
+        let is_roomy = motion.is_roomy && (is_beside || count == 1);
         let mut painter = Painter {
             canvas,
             anchors: &mut anchors,
@@ -199,6 +233,8 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
             index,
             percent: motion.percent,
             is_roomy,
+            is_centred: motion.is_centred,
+            inks: NEW,
         };
         let used = painter.draw(picture.view, rows_max, own);
         anchors.scenes.push(Rect { height: used, ..own }.intersection(area));

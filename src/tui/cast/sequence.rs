@@ -2,7 +2,7 @@
 
 use ratatui::layout::Rect;
 
-use super::{Painter, width};
+use super::{NEW, OLD, Painter, width};
 use crate::lessons::story::picture::{Row, Scene};
 use crate::sim::ProcessState;
 use crate::tui::widgets::theme::StyleRole;
@@ -49,6 +49,7 @@ fn draw_row(
     (area, percent): (Rect, u16),
 ) {
     let from = columns[row.from];
+    painter.inks = if row.is_new { NEW } else { OLD };
     let mut ends = row.to.clone();
     ends.sort_unstable_by_key(|it| std::cmp::Reverse(it.0.abs_diff(row.from)));
     for (index, (to, is_lost)) in ends.iter().enumerate() {
@@ -56,7 +57,7 @@ fn draw_row(
         let span = if to > from { (from + 1, to - 1) } else { (from - 1, to + 1) };
         // The nearest receiver on each side has the label.
         let is_nearer = |it: &(usize, bool)| (columns[it.0] > from) == (to > from);
-        let label = if ends[index + 1..].iter().any(is_nearer) { "" } else { &row.label };
+        let label = Some(row).filter(|_| !ends[index + 1..].iter().any(is_nearer));
         painter.put_arrow(span, y, label, (*is_lost, percent));
     }
     if !ends.is_empty() {
@@ -64,7 +65,11 @@ fn draw_row(
     }
     let wide = width(&row.label);
     let is_left = (row.from == 0 || from + 2 + wide > area.right()) && area.x + wide < from;
-    let style = if row.life.is_some() { StyleRole::Down } else { StyleRole::Text };
+    let style = match (row.is_new, row.life) {
+        (false, _) => StyleRole::Muted,
+        (_, Some(_)) => StyleRole::Active,
+        _ => StyleRole::Text,
+    };
     let at = painter.put((if is_left { from - 1 - wide } else { from + 2 }, y), &row.label, style);
     let state = row.life.map(|_| format!("{}.state", painter.scene.actors[row.from].id));
     if let Some(id) = row.part.clone().or(state) {
@@ -72,18 +77,27 @@ fn draw_row(
     }
 }
 
-/// Returns the number of rows used. Room is kept for `rows_max` lines.
-pub(super) fn draw(painter: &mut Painter<'_, '_>, rows_max: usize, area: Rect) -> u16 {
+/// Returns the number of rows used. Room is kept for `rows_max` lines, or else all is used.
+pub(super) fn draw(painter: &mut Painter<'_, '_>, rows_max: Option<usize>, area: Rect) -> u16 {
+    let (is_above_table, rows_max) = (rows_max.is_none(), rows_max.unwrap_or(area.height.into()));
     let (scene, room) = (painter.scene, usize::from(area.height.saturating_sub(1)));
+    let has_notes = scene.actors.len() <= 3 || !is_above_table;
     let [left, right] =
-        if area.width >= 70 && scene.actors.len() <= 3 { MARGINS } else { NARROW_MARGINS };
+        if usize::from(area.width) >= 10 + 20 * scene.actors.len().max(3) && has_notes {
+            MARGINS
+        } else {
+            NARROW_MARGINS
+        };
     let pitch = (area.width.saturating_sub(left + right) / (scene.actors.len().max(2) as u16 - 1))
         .clamp(2, PITCH_MAX);
     let columns: Vec<u16> =
         (0..scene.actors.len() as u16).map(|it| area.x + left + it * pitch).collect();
     let (lines, spacing) = (lines(scene), if rows_max * 2 <= room { 2 } else { 1 });
-    let (hidden, height) =
-        (lines.len().saturating_sub(room), (rows_max * spacing + 1).max(7).min(room));
+    // The latest lines are shown, unless that would hide all the new ones.
+    let newest = lines.iter().rposition(|it| it[0].is_new).unwrap_or(lines.len());
+    let hidden = lines.len().saturating_sub(room);
+    let hidden = if newest < hidden { newest.saturating_sub(room / 2) } else { hidden };
+    let height = (rows_max * spacing + 1).max(7).min(room);
     let next_row = |line: usize| lines.iter().take(hidden + line).map(|it| it.len()).sum();
     for ((index, actor), x) in scene.actors.iter().enumerate().zip(&columns) {
         let name = painter.put(
@@ -102,7 +116,7 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, rows_max: usize, area: Rect) -
             painter.put((*x, area.y + 1 + offset as u16), glyph, StyleRole::Border);
         }
     }
-    for (index, line) in lines.iter().enumerate().skip(hidden) {
+    for (index, line) in lines.iter().enumerate().skip(hidden).take(room) {
         let percent = if index + 1 == lines.len() { painter.percent } else { 100 };
         let y = area.y + ((index - hidden + 1) * spacing) as u16;
         line.iter().for_each(|row| draw_row(painter, row, (&columns, y), (area, percent)));

@@ -3,12 +3,13 @@
 use ratatui::layout::Rect;
 
 use super::{INDENT, Painter, value_width, width};
-use crate::lessons::story::picture::{Line, Scene, state_word};
+use crate::lessons::story::picture::{Actor, Line, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The room after each column, which a pointer can use.
 const GAP: u16 = 3;
+const STATE: u16 = "crashed".len() as u16 + GAP;
 
 /// Lists the first line of each kind, with the width of its column.
 fn columns(scene: &Scene) -> Vec<(&Line, u16)> {
@@ -27,20 +28,35 @@ fn name_width(scene: &Scene) -> u16 {
     scene.actors.iter().map(|it| width(&it.name) + 2).max().unwrap_or(0)
 }
 
+fn plain_width(scene: &Scene) -> u16 {
+    name_width(scene) + columns(scene).iter().map(|it| it.1).sum::<u16>()
+}
+
 pub(super) fn least_width(scene: &Scene) -> u16 {
     let is_any_down = scene.actors.iter().any(|it| it.state != ProcessState::Up);
-    let state = if is_any_down { width("crashed") + GAP } else { 0 };
-    name_width(scene) + columns(scene).iter().map(|it| it.1).sum::<u16>() + state - 1
+    plain_width(scene) + if is_any_down { STATE } else { 0 } - 1
+}
+
+/// Lists the actors that have something to show.
+fn rows(scene: &Scene) -> impl Iterator<Item = &Actor> {
+    scene.actors.iter().filter(|it| !it.lines.is_empty() || scene.rows.is_none())
+}
+
+pub(super) fn height(scene: &Scene) -> u16 {
+    let rows: u16 = rows(scene).map(|it| 1 + u16::from(it.is_walled)).sum();
+    rows + rows.min(1)
 }
 
 /// Returns the number of rows used.
 pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let (scene, mut y) = (painter.scene, area.y);
+    let free = area.width.saturating_sub(least_width(scene));
     let left = area.x
-        + if area.width >= 70 {
-            area.width.saturating_sub(least_width(scene)).min(INDENT)
-        } else {
-            0
+        + match area.width {
+            ..70 => 0,
+            // The room for a state is kept, so that a crash moves nothing.
+            _ if painter.is_centred => area.width.saturating_sub(plain_width(scene) + STATE) / 2,
+            _ => free.min(INDENT),
         };
     let (mut end, mut places) = (left + name_width(scene), Vec::new());
     for (line, wide) in columns(scene) {
@@ -49,7 +65,7 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
         places.push((&line.id, end));
         end += wide;
     }
-    for actor in &scene.actors {
+    for actor in rows(scene) {
         y += 1 + u16::from(painter.is_roomy && !actor.is_walled);
         if actor.is_walled {
             let wall = painter.put(

@@ -144,10 +144,9 @@ impl CellStyle {
     }
 }
 
-/// Renders a frame as an SVG document.
-pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
-    let (columns, lines) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
-    let (width, height) = (columns * CELL_WIDTH, lines * CELL_HEIGHT);
+/// Opens a document for a frame of this size, and fills its background.
+pub(super) fn start((columns, lines): (u16, u16), palette: &ExportPalette) -> String {
+    let (width, height) = (usize::from(columns) * CELL_WIDTH, usize::from(lines) * CELL_HEIGHT);
     let mut out = String::new();
     let families = "'DejaVu Sans Mono','JetBrains Mono','Menlo','Consolas',monospace";
     write_line(
@@ -162,6 +161,13 @@ pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
     let whole =
         format_args!("<rect width=\"{width}\" height=\"{height}\" fill=\"#{background:06x}\"/>");
     write_line(&mut out, whole);
+    out
+}
+
+/// Renders a frame as an SVG document.
+pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
+    let (columns, lines) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
+    let mut out = start((buffer.area.width, buffer.area.height), palette);
     for (k, cells) in buffer.content.chunks(columns.max(1)).take(lines).enumerate() {
         draw_backgrounds(&mut out, k, cells, palette);
         draw_text_runs(&mut out, k, cells, palette);
@@ -175,7 +181,12 @@ fn write_line(out: &mut String, text: std::fmt::Arguments<'_>) {
 }
 
 /// Draws a row's non-default backgrounds, merging adjacent cells of the same colour.
-fn draw_backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
+pub(super) fn draw_backgrounds(
+    out: &mut String,
+    line_number: usize,
+    cells: &[Cell],
+    palette: &ExportPalette,
+) {
     let y = line_number * CELL_HEIGHT;
     let mut start = 0;
     let print = |cell: &Cell| CellStyle::resolve(cell, palette).background;
@@ -197,7 +208,12 @@ fn draw_backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palett
 
 /// Draws a row's text, with one element per run of equally styled cells. Non-ASCII glyphs get their
 /// own elements, because a fallback font may draw them wider.
-fn draw_text_runs(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
+pub(super) fn draw_text_runs(
+    out: &mut String,
+    line_number: usize,
+    cells: &[Cell],
+    palette: &ExportPalette,
+) {
     let y = line_number * CELL_HEIGHT + BASELINE;
     let mut start = 0;
     let joins = |a: &Cell, b: &Cell| {

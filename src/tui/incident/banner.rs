@@ -22,26 +22,16 @@ pub(super) fn draw_header(
     area: Rect,
     buf: &mut Buffer,
 ) {
-    let (incident, seed) = (view.incident, view.lab.session().seed());
+    let incident = view.incident;
     let clock = format!("{} UTC", incident.clock.label_at(view.measurements.current_sample()));
-    let chosen =
-        if seed == incident.seed && incident.seed_is_chosen { "chosen seed" } else { "seed" };
-    let mut notes = vec![
-        format!("simulated values, {chosen} {seed}"),
-        "simulated values".into(),
-        "simulated".into(),
-    ];
-    if incident.facts.iter().any(|fact| fact.fitted) {
-        let fitted = "simulated values, fitted model";
-        notes.splice(..1, [format!("{fitted}, {chosen} {seed}"), fitted.to_owned()]);
-    }
+    let notes = ["all values are simulated", "simulated values", "simulated"];
     let room = usize::from(area.width).saturating_sub(clock.width() + 2);
     // The shortest note always fits, at the expense of the speed and then of the title.
     let for_title = room.saturating_sub("  simulated  ".len());
     let mut title =
         Row::new(theme).say(StyleRole::Title, clip(&incident.title, for_title).into_owned());
     let speed = if title.width() + speed.width() <= for_title { speed } else { "" };
-    let fits = |note: &String| title.width() + note.width() + speed.width() + 4 <= room;
+    let fits = |note: &&str| title.width() + note.width() + speed.width() + 4 <= room;
     if let Some(note) = notes.into_iter().find(fits) {
         title.add(StyleRole::Muted, format!("  {note}"));
     }
@@ -119,6 +109,13 @@ impl<'a> Banner<'a> {
         }
         let indicators = inline_indicators(view, theme, &Row::new(theme), width);
         Banner { letters, indicators, indicator_column: None }
+    }
+
+    /// Leaves out the indicators, unless there are no block letters to show instead.
+    pub fn without_indicators(mut self, view: &View<'_>) -> Banner<'a> {
+        self.indicators
+            .truncate(usize::from(self.letters[0].is_empty() && view.baseline.is_none()));
+        self
     }
 
     pub fn height(&self) -> u16 {

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
-use crate::lab::incidents::{Condition, IncidentRun, Indicator, Test};
+use crate::lab::incidents::{IncidentRun, Indicator, Test};
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -15,6 +15,8 @@ const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 
 /// The columns between a curve's name and its first bar.
 const SCALE_WIDTH: u16 = 8;
+
+const WAIT_SAMPLES: f64 = 12.0;
 
 /// One curve of the chart: an indicator's values over time, in the real incident or in an altered
 /// rerun.
@@ -59,26 +61,17 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer)
         return 0;
     }
     let (title, mut rest) = split_top(area, u16::from(area.height > least));
-    let legend = |marks_of: [(char, &str); 2], uneven: &str| {
-        let used = marks_of
-            .into_iter()
-            .filter(|it| bands.iter().flat_map(marks).any(|mark| mark.2 == it.0));
-        let mut parts: Vec<String> = used.map(|(mark, means)| format!("{mark} {means}")).collect();
-        parts.insert(0, "█ simulated".to_owned());
-        parts.extend((!view.incident.clock.then.is_empty()).then(|| uneven.to_owned()));
-        parts.join("  ")
-    };
-    let long =
-        legend([('●', "published number"), ('○', "described, no number")], "uneven time axis");
-    let short = legend([('●', "published"), ('○', "described")], "uneven axis");
-    let notes = [long.as_str(), short.as_str()];
+    let is_uneven = !view.stops.is_empty() || !view.incident.clock.then.is_empty();
+    let has_marks = bands.iter().any(|band| marks(band).next().is_some());
+    let legend = [has_marks.then_some("● published"), is_uneven.then_some("uneven time axis")];
+    let legend = legend.into_iter().flatten().collect::<Vec<_>>().join("  ");
+    let notes = Vec::from_iter(Some(&*legend).filter(|it| !it.is_empty()));
     let heading = view.incident.chart.as_deref().unwrap_or("requests that succeed");
     section_heading(&heading.to_uppercase(), &notes, theme, area.width).draw(title, buf);
     let height = (rest.height - 1) / count;
     // Separate the curves with a blank row if each is at least three rows tall.
     let gap = u16::from(height >= 3);
-    let scale =
-        Scale { last: view.incident.last_sample(), x: area.x + margin, width: area.width - margin };
+    let scale = Scale::new(view, area.x + margin, area.width - margin);
     for band in &bands {
         let (place, below) = split_top(rest, height);
         let place = split_top(place, gap).1;
@@ -91,11 +84,11 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer)
         }
         draw_curve(band, &scale, theme, place, buf);
         // The marks need their legend, which is in the title.
-        for (sample, value, mark) in marks(band).filter(|_| title.height > 0) {
+        for (sample, value) in marks(band).filter(|_| title.height > 0) {
             let up = (value.clamp(0.0, 1.0) * f64::from(place.height - 1)).round() as u16;
             glyph(
                 (scale.column(sample), place.bottom() - 1 - up),
-                mark,
+                '●',
                 StyleRole::Title,
                 theme,
                 buf,
@@ -112,18 +105,35 @@ struct Scale {
     last: usize,
     x: u16,
     width: u16,
+    /// The offset at which each sample begins, in columns.
+    starts: Vec<f64>,
 }
 
 impl Scale {
-    fn column(&self, sample: usize) -> u16 {
-        self.x + (sample * usize::from(self.width) / (self.last + 1)) as u16
+    /// Gives a long wait between two steps no more room than `WAIT_SAMPLES` samples get elsewhere.
+    fn new(view: &View<'_>, x: u16, width: u16) -> Scale {
+        let (last, stops) = (view.incident.last_sample(), &view.stops);
+        let weight = |at: usize| {
+            let next = stops.partition_point(|it| *it <= at);
+            let gap = stops.get(next).unwrap_or(&(last + 1)) - stops[..next].last().unwrap_or(&0);
+            (WAIT_SAMPLES / gap as f64).min(1.0)
+        };
+        let total: f64 = (0..=last).map(weight).sum();
+        let start = |sum: &mut f64, at| {
+            Some(std::mem::replace(sum, *sum + weight(at)) / total * f64::from(width))
+        };
+        Scale { last, x, width, starts: (0..=last).scan(0.0, start).collect() }
     }
 
+    fn column(&self, sample: usize) -> u16 {
+        self.x + (self.starts[sample.min(self.last)] as u16).min(self.width - 1)
+    }
+
+    /// Lists the samples that begin in a column, or else the one that covers it.
     fn samples(&self, column: u16) -> std::ops::Range<usize> {
-        let first =
-            |column: u16| (usize::from(column) * (self.last + 1)).div_ceil(self.width.into());
-        let start = first(column).min(self.last);
-        start..first(column + 1).max(start + 1)
+        let [start, end] = [column, column + 1]
+            .map(|it| self.starts.partition_point(|start| *start < f64::from(it)));
+        start.min(end - 1)..end
     }
 }
 
@@ -152,29 +162,28 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
     }
 }
 
-/// Lists the sources' statements about a curve, as (sample, value, mark). A statement without a
-/// number marks only a time, half-way up.
-fn marks<'a>(band: &'a Series<'_>) -> impl Iterator<Item = (usize, f64, char)> + 'a {
+/// Lists the numbers that the sources publish for a curve, each with its sample.
+fn marks<'a>(band: &'a Series<'_>) -> impl Iterator<Item = (usize, f64)> + 'a {
     let incident = band.day.incident;
     incident.facts.iter().filter(|_| band.is_real).filter_map(|fact| {
-        let (gauge, at, value, mark) = match &fact.test {
-            Test::Point { gauge, at, is, .. } => (gauge, at, *is, '●'),
-            Test::Holds { at, when: Condition::Above(gauge, _) | Condition::Below(gauge, _) } => {
-                (gauge, at, 0.5, '○')
-            }
-            _ => return None,
-        };
-        (*gauge == band.indicator.gauge).then(|| (incident.clock.sample(*at), value, mark))
+        let Test::Point { gauge, at, is, .. } = &fact.test else { return None };
+        (*gauge == band.indicator.gauge).then(|| (incident.clock.sample(*at), *is))
     })
 }
 
-/// Draws the chart's time axis. Labels the current time, both ends and full hours, skipping labels
+/// Draws the chart's time axis. Labels the current time, both ends and the steps, skipping labels
 /// that would overlap.
 fn draw_time_axis(view: &View<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let clock = &view.incident.clock;
     let time = |at: usize| (at, StyleRole::Muted, clock.label_at(at));
-    let hours = (1..scale.last).filter(|at| clock.time(*at).is_full_hour());
-    let hours = clock.scale_changes().filter(|at| *at < scale.last).chain(hours);
+    let hours =
+        (1..scale.last).filter(|at| view.stops.is_empty() && clock.time(*at).is_full_hour());
+    let hours = view
+        .stops
+        .iter()
+        .copied()
+        .chain(clock.scale_changes().filter(|at| *at < scale.last))
+        .chain(hours);
     let now = (!view.measurements.is_over())
         .then(|| (view.measurements.current_sample(), StyleRole::Accent, "▲ now".to_owned()));
     let mut used: Vec<(u16, u16)> = Vec::new();

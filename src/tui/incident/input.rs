@@ -40,11 +40,16 @@ pub(in crate::tui) fn handle_action(
     let scroll_max = rows.saturating_sub(usize::from(size.1.saturating_sub(4)));
     let is_led = lab.guide.as_ref().is_some_and(|lesson| lesson.leads());
     let is_free = lab.user_controls_time();
-    let is_over = lab.session().clock() >= player.incident.end();
+    let is_over = view.measurements.is_over();
     let Some(player) = lab.incident.as_deref_mut() else { return Handled::No };
     let mut message = None;
     match action {
-        _ if player.page == Page::WhatIfs && handle_menu_action(player, action, &mut message) => {}
+        _ if player.page == Page::WhatIfs && handle_menu_action(player, action, &mut message) => {
+            if player.page == Page::Cascade && is_free {
+                start_seek(lab, SeekTarget::Opening);
+                lab.running = true;
+            }
+        }
         Action::Why | Action::Observe | Action::Details | Action::Compare if is_led => {
             message = Some("This would give the answers away. Press F for free play.".to_owned());
         }
@@ -63,8 +68,14 @@ pub(in crate::tui) fn handle_action(
         Action::Observe => toggle_page(lab, Page::ExternalAccount),
         Action::Details => toggle_page(lab, Page::Sources),
         Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
-        Action::Back if player.page != Page::Cascade => player.open(Page::Cascade),
-        Action::Back if !player.compared_what_ifs.is_empty() => player.compared_what_ifs.clear(),
+        Action::Back if !matches!(player.page, Page::Cascade | Page::Summary) => {
+            player.open(Page::Cascade)
+        }
+        Action::Back if !player.compared_what_ifs.is_empty() => {
+            player.compare(Vec::new());
+            start_seek(lab, SeekTarget::Sample(lab.shown_sample()));
+        }
+        Action::Back if is_free && player.selected.is_some() => player.selected = None,
         Action::Page(way @ (Arrow::Up | Arrow::Down)) => scroll(player, way, PAGE_ROWS, scroll_max),
         Action::Move(way @ (Arrow::Up | Arrow::Down)) => match player.page {
             Page::ExternalAccount | Page::Sources | Page::Help => {
@@ -81,7 +92,21 @@ pub(in crate::tui) fn handle_action(
             player.selected = None;
             return Handled::No;
         }
-        _ if seek(lab, action, &steps) => {}
+        _ if seek(lab, action) => {}
+        Action::Class(_)
+        | Action::Inject(..)
+        | Action::Heal
+        | Action::HealAll
+        | Action::Share
+        | Action::Switches
+            if !lab.catch_up_with_story() =>
+        {
+            message = Some(
+                "The simulation has yet to reach this minute. Try again in a few seconds."
+                    .to_owned(),
+            );
+        }
+
         _ => return Handled::No,
     }
     Handled::Yes(message)
@@ -140,8 +165,7 @@ fn handle_menu_action(player: &mut Player, action: Action, message: &mut Option<
             match player.incident.scenario_with(&chosen) {
                 Ok(_) => {
                     player.revealed.extend(chosen.iter().filter(|_| chosen.len() == 1));
-                    (player.compared_what_ifs, player.selected) = (chosen, None);
-                    player.open(Page::Cascade);
+                    player.compare(chosen);
                 }
                 Err(wrong) => *message = Some(format!("These cannot be combined: {wrong}")),
             }
@@ -164,20 +188,16 @@ fn cycle_target(lab: &mut Lab, forwards: bool) -> Option<String> {
 
 /// Handles an action that moves through the incident's timeline, such as jumping to its next event.
 /// Returns whether the action was handled.
-fn seek(lab: &mut Lab, action: Action, steps: &[(usize, usize)]) -> bool {
+fn seek(lab: &mut Lab, action: Action) -> bool {
     let Some(player) = &lab.incident else { return false };
-    let (now, end) = (lab.session().clock(), player.incident.end());
-    let at = |sample: u64| Instant(sample * PERIOD.0).min(end);
+    let (now, last) = (lab.shown_sample(), player.incident.last_sample());
     let goal = match action {
         Action::NextMilestone | Action::Move(Arrow::Right) => SeekTarget::NextStep,
-        Action::PreviousMilestone | Action::Move(Arrow::Left) => {
-            let mut earlier = steps.iter().rev().map(|(_, sample)| at(*sample as u64));
-            SeekTarget::Time(earlier.find(|time| *time + PERIOD <= now).unwrap_or(Instant::ZERO))
-        }
-        Action::Next => SeekTarget::Time(at(now.0 / PERIOD.0 + 1)),
-        Action::Previous => SeekTarget::Time(at((now.0 / PERIOD.0).saturating_sub(1))),
-        Action::Beginning => SeekTarget::Time(Instant::ZERO),
-        Action::Frontier => SeekTarget::Time(end),
+        Action::PreviousMilestone | Action::Move(Arrow::Left) => SeekTarget::PreviousStep,
+        Action::Next => SeekTarget::Sample(last.min(now + 1)),
+        Action::Previous => SeekTarget::Sample(now.saturating_sub(1)),
+        Action::Beginning => SeekTarget::Opening,
+        Action::Frontier => SeekTarget::Sample(last),
         _ => return false,
     };
     start_seek(lab, goal);
@@ -198,7 +218,7 @@ pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
     if lab.guide.is_some() && at > lab.session().frontier().at {
         return Err("The lesson has not got there yet.".to_owned());
     }
-    start_seek(lab, SeekTarget::Time(at));
+    start_seek(lab, SeekTarget::Sample((at.0 / PERIOD.0) as usize));
     Ok(())
 }
 
@@ -222,21 +242,21 @@ pub(in crate::tui) fn footer_actions(lab: &Lab) -> Vec<(&'static [Action], &'sta
         }
         Page::Cascade | Page::Chart | Page::Summary => {
             let back = match player.page {
-                Page::Cascade => {
+                Page::Cascade | Page::Summary => {
                     (!player.compared_what_ifs.is_empty()).then_some((BACK, "baseline"))
                 }
-                _ => Some((BACK, "cascade")),
+                _ => Some((BACK, "back")),
             };
             let usual: [(&[Action], &str); 12] = [
                 (&[Action::Run], if lab.running { "pause" } else { "run" }),
                 (&[Action::PreviousMilestone, Action::NextMilestone], "step"),
-                (&[Action::GoTo], "go to"),
                 (&[Action::Why], "why"),
                 (&[Action::Compare], "what if"),
-                (&[Action::Help], "help"),
-                (&[Action::Observe], "other account"),
                 (&[Action::Details], "sources"),
-                (STEPS, "select"),
+                (&[Action::Help], "help"),
+                (STEPS, "all steps"),
+                (&[Action::Observe], "other account"),
+                (&[Action::GoTo], "go to"),
                 (&[Action::Picture], "chart"),
                 (&[Action::Taxonomy], "taxonomy"),
                 (&[Action::Quit], "quit"),

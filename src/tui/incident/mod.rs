@@ -10,6 +10,7 @@ mod chart;
 mod failure_cascade;
 mod input;
 mod screen_layout;
+mod story_page;
 mod system_diagram;
 mod text_pages;
 mod user_faults;
@@ -18,3 +19,4 @@ pub(super) use input::{Handled, footer_actions, go_to, handle_action};
 pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown};
 #[cfg(feature = "terminal")]
 pub(crate) use screen_layout::{draw_still, draw_system_diagram};
+pub(super) use story_page::{draw_map, map_height};

@@ -1,13 +1,15 @@
 //! Gathers what the incident view shows, and divides the screen among its parts.
 
+use std::collections::BTreeSet;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use super::user_faults::{self, UserFault};
-use super::{banner, chart, failure_cascade, system_diagram, text_pages};
+use super::{banner, chart, failure_cascade, story_page, system_diagram, text_pages};
 use crate::lab::incidents::{Incident, IncidentRun, Tone};
 use crate::lessons::tutor::incident_steps::Visibility;
-use crate::tui::input::action::Action;
+
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::overview::Controls;
@@ -37,6 +39,8 @@ pub(super) struct View<'a> {
     /// difference, and the real incident's measurements up to the same time.
     pub baseline: Option<(String, IncidentRun)>,
     pub user_faults: Vec<UserFault>,
+    /// The samples of all steps, including those to come. Empty until the whole run is known.
+    pub stops: Vec<usize>,
     /// Whether a talk's question is open, whose answer the system's status could give away.
     pub hides_status: bool,
 }
@@ -44,29 +48,34 @@ pub(super) struct View<'a> {
 impl<'a> View<'a> {
     pub fn of(player: &'a Player, lab: &'a Lab) -> View<'a> {
         let (incident, session) = (player.incident, lab.session());
-        let own = IncidentRun::from_session(incident, session);
-        let now = own.current_sample();
-        let baseline_of = |own: IncidentRun| {
-            if incident.is_actual_run(session) { own } else { incident.actual_run().until(now) }
+        let known = player.known(session);
+        let now = lab.shown_sample().min(known.current_sample());
+        let change = match &player.applied.1 {
+            _ if !player.compared_what_ifs.is_empty() => {
+                Some(incident.what_if_titles(&player.compared_what_ifs))
+            }
+            _ if !session.commands().is_empty() => Some("your changes".to_owned()),
+            None => Some("other settings".to_owned()),
+            Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
+            Some(_) => None,
         };
-        let (measurements, baseline) = if let Some(what_if) =
-            player.completed_reruns.get(&player.compared_what_ifs)
-        {
-            let change = incident.what_if_titles(&player.compared_what_ifs);
-            (what_if.clone().until(now), Some((change, baseline_of(own))))
-        } else {
-            let change = match &player.applied.1 {
-                _ if !session.commands().is_empty() => Some("your changes".to_owned()),
-                None => Some("other settings".to_owned()),
-                Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
-                Some(_) => None,
-            };
-            let baseline = change.map(|change| (change, incident.actual_run().until(now)));
-            (own, baseline)
-        };
+        let baseline = change.map(|change| (change, incident.actual_run()));
+        let whole = baseline.iter().map(|it| &it.1).chain([&known]).filter(|it| it.is_over());
+        let stops: BTreeSet<usize> = whole.flat_map(IncidentRun::timeline).map(|it| it.1).collect();
+        let (measurements, stops) = (known.until(now), stops.into_iter().collect());
+        let baseline = baseline.map(|(change, run)| (change, run.until(now)));
         let user_faults =
             if player.compared_what_ifs.is_empty() { user_faults::list(lab) } else { Vec::new() };
-        View { incident, player, lab, measurements, baseline, user_faults, hides_status: false }
+        View {
+            incident,
+            player,
+            lab,
+            measurements,
+            baseline,
+            user_faults,
+            stops,
+            hides_status: false,
+        }
     }
 
     /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
@@ -80,6 +89,9 @@ impl<'a> View<'a> {
     /// index and the index of the measurement sample at which it occurred.
     pub fn visible_events(&self) -> Vec<(usize, usize)> {
         let mut steps = self.measurements.timeline();
+        if self.lab.user_controls_time() && self.user_faults.is_empty() {
+            steps.truncate(self.player.playhead.told);
+        }
         steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);
         steps
     }
@@ -116,10 +128,7 @@ pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
 /// Returns the incident's current status headline, or `None` if the run is not shown in the
 /// incident view.
 pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
-    let day = IncidentRun::from_session(
-        lab.incident.as_ref().filter(|_| is_shown(lab))?.incident,
-        lab.session(),
-    );
+    let day = View::of(lab.incident.as_ref().filter(|_| is_shown(lab))?, lab).measurements;
     Some(day.fill_template(&day.case(&day.incident.headlines)?.says))
 }
 
@@ -144,9 +153,8 @@ pub(crate) fn draw_still(
 #[cfg(feature = "terminal")]
 pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
-    let view = View::of(player, lab);
-    let map = system_diagram::SystemDiagram::new(&view, theme, buf.area.width);
-    map.draw(split_top(buf.area, map.height()).0, buf);
+    let trip = player.trip_us.filter(|_| lab.user_controls_time());
+    story_page::draw_map(&View::of(player, lab).measurements, trip, theme, buf.area, buf);
 }
 
 /// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
@@ -177,15 +185,13 @@ pub(in crate::tui) fn draw(
     footer.splice(0..0, card.chain(clearance));
     let (body, bottom) = split_top(rest, rest.height.saturating_sub(footer.len() as u16));
     draw_rows(&footer, bottom, buf);
-    if text.is_empty() {
+    if text.is_empty() && story_page::is_shown(&view, rest) {
+        story_page::draw(&view, theme, rest.height.saturating_sub(keys.min(1)), body, buf);
+    } else if text.is_empty() {
         // Size the banner as if the bottom of the screen always took `reserved` rows. The banner
         // then keeps its size when a talk's caption or a notice changes length.
         let reserved = if lab.cue.is_some() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
-        Layout { view: &view, controls, theme }.draw(
-            rest.height.saturating_sub(reserved),
-            body,
-            buf,
-        );
+        Layout { view: &view, theme }.draw(rest.height.saturating_sub(reserved), body, buf);
     } else {
         let wanted = if player.page == Page::WhatIfs {
             text_pages::menu_scroll(player, body)
@@ -219,7 +225,7 @@ fn footer<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Vec<Row<'a>> {
-    let waiting = view.player.is_waiting().then_some("Simulating…");
+    let waiting = view.player.pending_seek.is_some().then_some("Simulating…");
     let message = controls.said.as_deref().filter(|message| !message.is_empty()).or(waiting);
     let message = message.into_iter().flat_map(|message| wrapped(message, usize::from(width)));
     let mut rows: Vec<Row<'a>> =
@@ -260,7 +266,6 @@ pub(super) fn section_heading<'a>(
 /// Lays out the pages of the incident view that have the system diagram at the top.
 struct Layout<'a> {
     view: &'a View<'a>,
-    controls: &'a Controls<'a>,
     theme: &'a Theme,
 }
 
@@ -269,7 +274,12 @@ impl<'a> Layout<'a> {
     /// temporary message is shown, so that the banner does not shrink when one appears.
     fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
         let (view, theme, width) = (self.view, self.theme, area.width);
-        let map = system_diagram::SystemDiagram::new(view, theme, width);
+        let map = system_diagram::SystemDiagram::new(
+            &view.measurements,
+            (&view.user_faults, view.hides_status),
+            theme,
+            width,
+        );
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
         let captions = if view.lab.cue.is_some() { 0 } else { 5 };
         let spare = steady.saturating_sub(map.height() + steps as u16 + 2 + captions);
@@ -308,8 +318,7 @@ impl<'a> Layout<'a> {
         }
         if page == Page::Summary {
             let result = text_pages::what_if_result(view, theme, width);
-            let parts = [result, figures(), text_pages::modelling_note(view, theme, width)];
-            return (parts.map(|rows| budget.take(rows)).concat(), Vec::new());
+            return ([result, figures()].map(|rows| budget.take(rows)).concat(), Vec::new());
         }
         if view.baseline.is_some() && view.player.selected.is_none() && view.user_faults.is_empty()
         {
@@ -331,22 +340,7 @@ impl<'a> Layout<'a> {
         let steps = budget.take(cascade(budget.room().saturating_sub(reserved)));
         let caption = budget.take(caption);
         budget.take(chart);
-        ([steps, caption].concat(), budget.take(self.suggestion().into_iter().collect()))
-    }
-
-    /// Suggests trying an alternative scenario (a what-if) once the replay of the real incident has
-    /// reached a failure.
-    fn suggestion(&self) -> Option<Row<'a>> {
-        let view = self.view;
-        let has_failed = view.visible_events().iter().any(|(step, _)| {
-            view.incident.step(*step).role == Some(crate::lab::incidents::Role::Failure)
-        });
-        let what_if = view.incident.what_ifs.iter().find(|what_if| what_if.suggested)?;
-        (has_failed && view.baseline.is_none() && view.lab.user_controls_time()).then(|| {
-            let key = format!(" {} ", self.controls.keymap.key(Action::Compare));
-            let row = Row::new(self.theme).say(StyleRole::Selection, key);
-            row.say(StyleRole::Title, format!(" Predict, then try a what-if: {}", what_if.title()))
-        })
+        ([steps, caption].concat(), Vec::new())
     }
 }
 

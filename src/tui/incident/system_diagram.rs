@@ -10,8 +10,8 @@ use ratatui::text::Line;
 use ratatui::widgets::{Block, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_layout::{View, draw_rows, tone_style};
-use crate::lab::Names;
+use super::screen_layout::{draw_rows, tone_style};
+use super::user_faults::UserFault;
 use crate::lab::incidents::{Case, Element, IncidentRun, Tone};
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::Row;
@@ -25,7 +25,9 @@ const BOX_ROWS: u16 = 6;
 const STRETCH_MAX: u16 = 16;
 
 pub(super) struct SystemDiagram<'a> {
-    view: &'a View<'a>,
+    user_faults: &'a [UserFault],
+    /// Whether a talk's question is open, whose answer the status could give away.
+    hides_status: bool,
     day: &'a IncidentRun,
     theme: &'a Theme,
     is_short: bool,
@@ -50,15 +52,9 @@ fn width(day: &IncidentRun, element: &Element, is_short: bool) -> u16 {
             .unwrap_or(0)
     };
     let columns = match element {
-        Element::Place { label, short, lines, note, .. } => {
+        Element::Place { label, short, lines, .. } => {
             let label = short.as_ref().filter(|_| is_short).unwrap_or(label).width();
-            lines
-                .iter()
-                .map(|line| widest(line) + 2)
-                .max()
-                .unwrap_or(0)
-                .max(label)
-                .max(note.width() + 2)
+            lines.iter().map(|line| widest(line) + 2).max().unwrap_or(0).max(label)
         }
         Element::Link { label, status, .. } => label.width().max(widest(status)).max(1) + 1,
     };
@@ -66,8 +62,13 @@ fn width(day: &IncidentRun, element: &Element, is_short: bool) -> u16 {
 }
 
 impl<'a> SystemDiagram<'a> {
-    pub fn new(view: &'a View<'_>, theme: &'a Theme, columns: u16) -> SystemDiagram<'a> {
-        let (day, elements) = (&view.measurements, &view.incident.map);
+    pub fn new(
+        day: &'a IncidentRun,
+        (user_faults, hides_status): (&'a [UserFault], bool),
+        theme: &'a Theme,
+        columns: u16,
+    ) -> SystemDiagram<'a> {
+        let elements = &day.incident.map;
         let lay_out = |is_short| {
             let widths = elements.iter().map(|element| width(day, element, is_short));
             let spare = columns.checked_sub(widths.clone().fold(0, u16::saturating_add))?;
@@ -75,13 +76,26 @@ impl<'a> SystemDiagram<'a> {
             let share = |index| (spare / count + u16::from(index < spare % count)).min(STRETCH_MAX);
             Some(widths.zip(0..).map(|(width, index)| width + share(index)).collect())
         };
-        let long = lay_out(false);
+        // The long texts are used only if they leave a blank beside each.
+        let padded = elements
+            .iter()
+            .map(|element| width(day, element, false) + 2)
+            .fold(0, u16::saturating_add);
+        let long = lay_out(false).filter(|_| padded <= columns);
         let (is_short, widths) = (long.is_none(), long.or_else(|| lay_out(true)));
-        let mut map = SystemDiagram { view, day, theme, is_short, widths, below: Vec::new() };
-        let below = view.incident.below_map.iter().filter(|_| !view.hides_status);
+        let mut map = SystemDiagram {
+            user_faults,
+            hides_status,
+            day,
+            theme,
+            is_short,
+            widths,
+            below: Vec::new(),
+        };
+        let below = day.incident.below_map.iter().filter(|_| !hides_status);
         map.below =
             below.flat_map(|(label, items)| map.status_strip(label, items, columns)).collect();
-        let mut active = view.user_faults.iter().filter(|fault| !fault.is_healed);
+        let mut active = user_faults.iter().filter(|fault| !fault.is_healed);
         if let Some(newest) = active.next_back() {
             let others = Some(active.count()).filter(|count| *count > 0);
             let others = others.map(|count| format!(", and {count} more")).unwrap_or_default();
@@ -93,7 +107,7 @@ impl<'a> SystemDiagram<'a> {
 
     fn status_row(&self, cases: &[Case], is_short: bool) -> Row<'a> {
         let row = Row::new(self.theme);
-        let Some(case) = self.day.case(cases).filter(|_| !self.view.hides_status) else {
+        let Some(case) = self.day.case(cases).filter(|_| !self.hides_status) else {
             return row;
         };
         row.say(tone_style(case.tone), self.day.fill_template(status_text(case, is_short)))
@@ -102,6 +116,12 @@ impl<'a> SystemDiagram<'a> {
     /// Lays out `label` and the status texts in `items` for display below the system diagram. They
     /// share one row if they fit, and otherwise get a row each.
     fn status_strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
+        // A strip that has nothing to report yet keeps its row, but stays blank.
+        let is_calm =
+            |item: &Vec<Case>| self.day.case(item).is_none_or(|it| it.tone == Tone::Quiet);
+        if items.iter().all(is_calm) && items.iter().flatten().any(|it| it.tone != Tone::Quiet) {
+            return vec![Row::new(self.theme)];
+        }
         let one_row = |is_short| {
             let mut row = Row::new(self.theme).say(StyleRole::Title, label.to_owned());
             for item in items {
@@ -123,6 +143,17 @@ impl<'a> SystemDiagram<'a> {
         rows.collect()
     }
 
+    /// Returns the number of rows above the status strips.
+    pub fn top_height(&self) -> u16 {
+        self.height() - self.below.len() as u16
+    }
+
+    /// Returns the offset of the middle of an element, unless the diagram is a list.
+    pub fn middle(&self, index: usize) -> Option<u16> {
+        let widths = self.widths.as_ref()?;
+        Some(widths[..index].iter().sum::<u16>() + widths[index] / 2)
+    }
+
     pub fn height(&self) -> u16 {
         let top = if self.widths.is_some() { BOX_ROWS } else { self.list().len() as u16 };
         top + self.below.len() as u16
@@ -133,6 +164,8 @@ impl<'a> SystemDiagram<'a> {
             return;
         }
         let (top, below) = split_top(area, area.height - self.below.len() as u16);
+        let top = split_top(top, self.top_height()).0;
+
         draw_rows(&self.below, below, buf);
         let Some(widths) = &self.widths else { return draw_rows(&self.list(), top, buf) };
         let mut x = top.x;
@@ -140,14 +173,14 @@ impl<'a> SystemDiagram<'a> {
             let (label, body) = split_top(Rect { x, width: *width, ..top }, 1);
             x += width;
             match element {
-                Element::Place { label: long, short, lines, note, services } => {
+                Element::Place { label: long, short, lines, services, .. } => {
                     let text = short.as_ref().filter(|_| long.width() > usize::from(*width));
                     self.draw_centred(
                         &Row::new(self.theme).say(StyleRole::Title, text.unwrap_or(long).clone()),
                         label,
                         buf,
                     );
-                    self.draw_component(lines, self.border(note, services), body, buf);
+                    self.draw_component(lines, self.border(services), body, buf);
                 }
                 Element::Link { .. } => self.draw_link(element, body, buf),
             }
@@ -160,23 +193,18 @@ impl<'a> SystemDiagram<'a> {
         row.draw(Rect { x: area.x + left, width: area.width - left, ..area }, buf);
     }
 
-    /// Returns a box's border, with its note and a mark if a user's fault targets its services.
-    fn border(&self, note: &'a str, services: &[String]) -> Block<'a> {
-        let active = self.view.user_faults.iter().filter(|fault| !fault.is_healed);
-        let is_targeted = active.flat_map(|fault| &fault.targets).any(|target| {
-            let names = Names::of(self.view.lab.session().scenario());
-            services.iter().any(|service| names.find(service).contains(target))
-        });
-        Block::bordered()
-            .title(Line::styled(
-                if is_targeted { "▲" } else { "" },
-                self.theme.ink(StyleRole::Active),
-            ))
-            .title_bottom(Line::styled(note, self.theme.ink(StyleRole::Muted)).centered())
+    /// Returns a box's border, with a mark if a user's fault targets its services.
+    fn border(&self, services: &[String]) -> Block<'a> {
+        let active = self.user_faults.iter().filter(|fault| !fault.is_healed);
+        let is_targeted = active.flat_map(|fault| &fault.services).any(|it| services.contains(it));
+        Block::bordered().title(Line::styled(
+            if is_targeted { "▲" } else { "" },
+            self.theme.ink(StyleRole::Active),
+        ))
     }
 
     fn draw_component(&self, lines: &[Vec<Case>], block: Block<'_>, area: Rect, buf: &mut Buffer) {
-        if self.view.hides_status {
+        if self.hides_status {
             Block::bordered().border_style(self.theme.ink(StyleRole::Border)).render(area, buf);
             let unknown = Row::new(self.theme).say(StyleRole::Muted, "?");
             return self.draw_centred(&unknown, area.inner(Margin::new(1, 2)), buf);

@@ -95,7 +95,10 @@ fn help(keymap: &Keymap, sheet: &mut PageBuilder<'_>) {
             &[Action::GoTo, Action::Beginning, Action::Frontier],
             "Go to a time, the start or the end",
         ),
-        (&[Action::Move(Arrow::Up), Action::Move(Arrow::Down)], "Select a step of the cascade"),
+        (
+            &[Action::Move(Arrow::Up), Action::Move(Arrow::Down)],
+            "List the steps so far, and select one",
+        ),
         (&[Action::Why], "Explain the selected step"),
         (&[Action::Compare], "Run a what-if beside the baseline, the unchanged simulation"),
         (&[Action::Details], "List the sources, and the fitted and assumed values"),
@@ -259,9 +262,9 @@ fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
         return sheet.text(StyleRole::Text, "This incident has no second account to compare with.");
     };
     let half = usize::from(sheet.width.min(COLUMNS_MAX + 20)) / 2;
-    let mut heads = Row::new(sheet.theme).say(StyleRole::Title, "THE CASCADE AND ITS SOURCES");
+    let mut heads = Row::new(sheet.theme).say(StyleRole::Title, by.to_uppercase());
     heads.tab(half);
-    sheet.rows.push(heads.say(StyleRole::Title, by.to_uppercase()));
+    sheet.rows.push(heads.say(StyleRole::Title, "THE CASCADE AND ITS SOURCES"));
     for step in view.incident.steps() {
         let Some(told) = &step.told_as else { continue };
         let column = |parts: [(StyleRole, String); 2]| -> Vec<(StyleRole, String)> {
@@ -271,11 +274,11 @@ fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
             parts.into_iter().flat_map(lines).collect()
         };
         let text = step.short.as_ref().unwrap_or(&step.says);
-        let left = column([
+        let right = column([
             (role_style(step), format!("{}: {text}", step.class_title())),
             (StyleRole::Text, told.but.clone()),
         ]);
-        let right = column([
+        let left = column([
             (StyleRole::Accent, told.class.title().to_owned()),
             (StyleRole::Text, told.says.clone()),
         ]);
@@ -299,8 +302,12 @@ fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
         .for_each(|source| sheet.text(StyleRole::Text, &incident.cite(&source.by)));
     sheet.gap();
     sheet.heading("HOW THE MODEL WAS MADE", &[]);
-    sheet.rows.extend(modelling_note(view, sheet.theme, sheet.width));
+    sheet.text(StyleRole::Text, &incident.modelling_notes().join(" "));
     sheet.gap();
+    if day.is_over() {
+        sheet.rows.extend(metrics_table(view, sheet.theme, sheet.width));
+        sheet.gap();
+    }
     sheet.heading("DOCUMENTED FACTS", &["✓ the baseline agrees"]);
     let real = incident.actual_run();
     for fact in &incident.facts {
@@ -333,14 +340,6 @@ fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     incident.gauges.iter().for_each(|(name, _)| {
         sheet.text(StyleRole::Text, &day.describe_gauge(name, day.current_sample()));
     });
-}
-
-/// Lays out a note on how the incident was modelled: why its seed was chosen, and which numbers
-/// were fitted to the published sources.
-pub(super) fn modelling_note<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let mut sheet = PageBuilder::new(theme, width);
-    sheet.text(StyleRole::Muted, &view.incident.modelling_notes().join(" "));
-    sheet.rows
 }
 
 /// Builds a table of the incident's key metrics so far. If a what-if rerun is shown, the table

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::lab::incidents::{Incident, IncidentRun, Rerun};
+use crate::lab::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Seek, Session};
 use crate::sim::Instant;
@@ -10,7 +10,9 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::playback_speed::EventProximity;
 
 /// Number of steps simulated between checks of the frame deadline.
-const STEPS_PER_SLICE: u64 = 1_024;
+const STEPS_PER_SLICE: u64 = 256;
+/// A session that is at most this many samples behind the story catches up with it at once.
+const LAG_MAX: usize = 10;
 
 /// Two distances from the incident's nearest event, in simulated seconds. Automatic playback is
 /// slow within the first distance, fast beyond the second, and normal in between.
@@ -33,8 +35,11 @@ pub(crate) enum Page {
 /// The target of a seek that is deferred until the background simulation has reached it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SeekTarget {
-    Time(Instant),
+    Sample(usize),
     NextStep,
+    PreviousStep,
+    /// The start of the story, which for a what-if is where it leaves the baseline.
+    Opening,
 }
 
 /// The state of the incident view.
@@ -63,12 +68,25 @@ pub(crate) struct Player {
     /// from the real incident in any other way.
     pub applied: (Scenario, Option<Vec<usize>>),
     pub pending_seek: Option<SeekTarget>,
+    /// Where the story is, unless a lesson or a talk controls time. The session follows it.
+    pub playhead: Playhead,
+    /// The sample at which the session was left. If it is elsewhere, something else has moved it.
+    followed: usize,
+    /// The run of the session's scenario and seed, if that is stored.
+    stored: Option<IncidentRun>,
+    /// How far the request on the map has got, or `None` while it rests.
+    pub trip_us: Option<u64>,
+}
+
+const fn sample_at(at: Instant) -> usize {
+    (at.0 / PERIOD.0) as usize
 }
 
 impl Player {
-    pub fn new(incident: &'static Incident, scenario: &Scenario) -> Player {
+    pub fn new(incident: &'static Incident, session: &Session) -> Player {
+        let scenario = session.scenario();
         let suggested = incident.what_ifs.iter().position(|what_if| what_if.suggested);
-        Player {
+        let mut player = Player {
             incident,
             page: Page::default(),
             scroll: 0,
@@ -80,14 +98,54 @@ impl Player {
             rerun: None,
             applied: (scenario.clone(), incident.applied_what_ifs(scenario)),
             pending_seek: None,
+            playhead: Playhead::default(),
+            followed: sample_at(session.clock()),
+            stored: incident.stored_run(scenario, session.seed()),
+            trip_us: None,
+        };
+        let run = player.known(session);
+        player.playhead = match player.followed {
+            0 => Playhead::opening(&run, 0, &player.opening()),
+            at => Playhead::at(&run, at),
+        };
+        player
+    }
+
+    /// Returns the first sentence of the story.
+    pub fn opening(&self) -> String {
+        let incident = self.incident;
+        let own = self.applied.1.iter().flatten().filter(|_| self.compared_what_ifs.is_empty());
+        let changes = self.compared_what_ifs.iter().chain(own).map(|it| &incident.what_ifs[*it]);
+        match changes.collect::<Vec<_>>()[..] {
+            [] => incident.opening.as_ref().map_or(&incident.summary, |it| &it.says).clone(),
+            [only] => only.description(),
+            ref all => all.iter().map(|it| &*it.says).collect::<Vec<_>>().join(" "),
         }
     }
 
-    /// Recomputes which of the incident's alternative scenarios (what-ifs) are applied, if
-    /// `scenario` has changed. This happens when a lesson replaces the run.
-    pub fn sync_what_ifs(&mut self, scenario: &Scenario) {
+    /// Returns whether the file's sentences describe the run that is shown.
+    pub fn is_baseline(&self, session: &Session) -> bool {
+        self.compared_what_ifs.is_empty()
+            && session.commands().is_empty()
+            && self.applied.1.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Shows the run with these what-ifs from where it leaves the baseline.
+    pub fn compare(&mut self, what_ifs: Vec<usize>) {
+        (self.compared_what_ifs, self.selected) = (what_ifs, None);
+        self.open(Page::Cascade);
+        self.advance_rerun();
+    }
+
+    /// Keeps up with a session that a lesson has replaced, or that something else has moved.
+    pub fn sync(&mut self, session: &Session) {
+        let (scenario, at) = (session.scenario(), sample_at(session.clock()));
         if self.applied.0 != *scenario {
             self.applied = (scenario.clone(), self.incident.applied_what_ifs(scenario));
+            self.stored = self.incident.stored_run(scenario, session.seed());
+        }
+        if std::mem::replace(&mut self.followed, at) != at && self.incident.can_measure(scenario) {
+            self.playhead = Playhead::at(&self.known(session), at.min(self.incident.last_sample()));
         }
     }
 
@@ -96,10 +154,16 @@ impl Player {
         self.menu.1.clear();
     }
 
-    /// Measures the incident over everything simulated so far, including the part after the current
-    /// playback position.
-    pub(in crate::tui) fn measure_to_frontier(&self, session: &Session) -> IncidentRun {
-        IncidentRun::new(self.incident, session.scenario(), session.samples_ahead())
+    /// Returns all that is known of the run that is shown, including what is still to be played.
+    pub fn known(&self, session: &Session) -> IncidentRun {
+        let under_way = self.rerun.as_ref().filter(|it| it.0 == self.compared_what_ifs);
+        let what_if = self.completed_reruns.get(&self.compared_what_ifs).cloned();
+        what_if
+            .or_else(|| Some(under_way?.1.so_far()))
+            .or_else(|| self.stored.clone().filter(|_| session.commands().is_empty()))
+            .unwrap_or_else(|| {
+                IncidentRun::new(self.incident, session.scenario(), session.samples_ahead())
+            })
     }
 
     /// Returns the next combination of alternative scenarios (what-ifs) that the screen needs and
@@ -119,14 +183,17 @@ impl Player {
     fn advance_rerun(&mut self) -> bool {
         let Some(wanted) = self.next_needed_rerun() else { return false };
         let current = self.rerun.take().filter(|(what_ifs, _)| *what_ifs == wanted);
-        let mut rerun = current.map_or_else(
-            || {
-                let scenario =
-                    self.incident.scenario_with(&wanted).expect("checked when it was chosen");
-                Box::new(Rerun::new(self.incident, scenario, self.incident.seed))
-            },
-            |(_, rerun)| rerun,
-        );
+        let mut rerun = if let Some((_, rerun)) = current {
+            rerun
+        } else {
+            let (incident, seed) = (self.incident, self.incident.seed);
+            let scenario = incident.scenario_with(&wanted).expect("checked when it was chosen");
+            if let Some(run) = incident.stored_run(&scenario, seed) {
+                self.completed_reruns.insert(wanted, run);
+                return true;
+            }
+            Box::new(Rerun::new(incident, scenario, seed))
+        };
         if rerun.advance() {
             self.completed_reruns.insert(wanted, rerun.finish());
         } else {
@@ -135,22 +202,10 @@ impl Player {
         true
     }
 
-    /// Returns whether playback must wait for the background simulation, either to reach the target
-    /// of a jump or to finish the rerun shown for comparison.
-    pub fn is_waiting(&self) -> bool {
-        self.pending_seek.is_some()
-            || !self.compared_what_ifs.is_empty()
-                && !self.completed_reruns.contains_key(&self.compared_what_ifs)
-    }
-
     /// Rates how close the current time is to an event of the incident. Automatic playback slows
     /// down near those events.
     pub fn event_proximity(&self, session: &Session) -> EventProximity {
-        let now = (session.clock().0 / PERIOD.0) as usize;
-        let steps = match self.completed_reruns.get(&self.compared_what_ifs) {
-            Some(compared) => compared.timeline(),
-            None => self.measure_to_frontier(session).timeline(),
-        };
+        let (now, steps) = (sample_at(session.clock()), self.known(session).timeline());
         let later = steps.iter().filter(|(_, at)| *at > 0);
         match later.map(|(_, at)| at.abs_diff(now)).min() {
             Some(distance) if distance <= EVENT_PROXIMITY_SECS.0 => EventProximity::High,
@@ -166,75 +221,150 @@ impl Lab {
         self.guide.is_none() && self.cue.is_none()
     }
 
-    /// Returns whether the incident should be simulated ahead of the playback position, so that
-    /// later seeks are fast.
+    /// Returns the sample that the incident view shows.
+    pub(in crate::tui) fn shown_sample(&self) -> usize {
+        let player = self.incident.as_ref().filter(|_| self.user_controls_time());
+        player.map_or(sample_at(self.session.clock()), |it| it.playhead.at)
+    }
+
+    /// Moves the story to a sample, which the session then follows.
+    pub(in crate::tui) fn show_sample(&mut self, at: usize) {
+        if let Some(player) = &mut self.incident {
+            player.playhead = Playhead::at(&player.known(&self.session), at);
+        }
+    }
+
+    /// Returns whether the session must be simulated ahead to learn what the story tells next.
     fn looks_ahead(&self) -> bool {
         self.incident.as_ref().is_some_and(|player| {
-            let is_wanted = self.user_controls_time() || player.pending_seek.is_some();
+            let is_stored = player.stored.is_some() && self.session.commands().is_empty();
+            let is_wanted = self.user_controls_time() && !is_stored;
             is_wanted && self.session.frontier().at <= player.incident.end()
         })
     }
 
-    pub(super) fn has_incident_work(&self) -> bool {
-        let has_work =
-            |player: &Player| player.pending_seek.is_some() || player.next_needed_rerun().is_some();
-        self.looks_ahead() || self.incident.as_deref().is_some_and(has_work)
+    fn is_apart_from_story(&self) -> bool {
+        !self.is_stopped() && self.shown_sample() != sample_at(self.session.clock())
     }
 
-    /// Runs the incident view's background work (what-if reruns and simulating ahead) until it is
-    /// done or `out_of_time` returns `true`.
+    pub(super) fn has_incident_work(&self) -> bool {
+        let has_work = |player: &Player| {
+            player.pending_seek.is_some()
+                || player.trip_us.is_some()
+                || player.next_needed_rerun().is_some()
+        };
+        self.looks_ahead()
+            || self.is_apart_from_story()
+            || self.incident.as_deref().is_some_and(has_work)
+    }
+
+    /// Moves the session a little towards the story. Returns whether it had anywhere to go.
+    fn follow_story(&mut self) -> bool {
+        if !self.is_apart_from_story() {
+            return false;
+        }
+        let (target, now) = (Instant(self.shown_sample() as u64 * PERIOD.0), self.session.clock());
+        let known = target.min(self.session.frontier().at);
+        if target < now || sample_at(known) > sample_at(now) + LAG_MAX {
+            self.session.seek(Seek::Time(known));
+        }
+        self.session.advance_to(target.max(self.session.clock()), STEPS_PER_SLICE);
+        let at = sample_at(self.session.clock());
+        self.incident.iter_mut().for_each(|player| player.followed = at);
+        true
+    }
+
+    /// Brings the session to the story's minute, if that is quick. Returns whether it is there.
+    pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
+        let reached = sample_at(self.session.frontier().at.max(self.session.clock()));
+        while self.shown_sample() <= reached + LAG_MAX && self.follow_story() {}
+        self.refresh();
+        !self.is_apart_from_story()
+    }
+
+    /// Runs the background work until it is done or `out_of_time` returns `true`.
     pub(super) fn work_on_incident(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        let before = self.session.position();
         loop {
             let looks_ahead = self.looks_ahead();
             let Some(player) = &mut self.incident else { return };
-            let reran = (player.pending_seek.is_none() || !looks_ahead) && player.advance_rerun();
-            let is_done = !reran
-                && (!looks_ahead
-                    || self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE));
-            if is_done || out_of_time() {
-                return self.complete_seek();
+            let has_worked = player.advance_rerun()
+                || looks_ahead && !self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE)
+                || self.follow_story();
+            if !has_worked || out_of_time() {
+                break;
             }
         }
+        if self.session.position() != before {
+            self.refresh();
+        }
+        self.complete_seek();
     }
 
-    /// Completes a pending seek to a time or to the incident's next event, once the simulation has
-    /// got that far.
+    /// Completes a pending seek, once the simulation has got that far.
     pub(in crate::tui) fn complete_seek(&mut self) {
+        let is_free = self.user_controls_time();
         let Some(player) = &mut self.incident else { return };
-        let (end, frontier) = (player.incident.end(), self.session.frontier().at);
-        let target = match player.pending_seek {
-            None => return,
-            Some(SeekTarget::Time(at)) => at,
-            Some(SeekTarget::NextStep) => {
-                let compared = player
-                    .completed_reruns
-                    .get(&player.compared_what_ifs)
-                    .map(IncidentRun::timeline);
-                let steps = compared
-                    .unwrap_or_else(|| player.measure_to_frontier(&self.session).timeline());
-                let mut times = steps.into_iter().map(|(_, at)| Instant(at as u64 * PERIOD.0));
-                times.find(|at| *at > self.session.clock()).unwrap_or(end)
+        let Some(target) = player.pending_seek else { return };
+        let (run, now) = (player.known(&self.session), sample_at(self.session.clock()));
+        let here = if is_free { player.playhead } else { Playhead::at(&run, now) };
+        let (opening, last) =
+            (|at| Playhead::opening(&run, at, &player.opening()), run.incident.last_sample());
+        let found = match target {
+            SeekTarget::Sample(at) => {
+                (at <= run.current_sample() || !is_free).then(|| Playhead::at(&run, at))
             }
+            SeekTarget::NextStep => {
+                let is_last = run.is_over() || !is_free;
+                Playhead::stop(&run, here.told + 1)
+                    .or_else(|| is_last.then(|| Playhead::at(&run, last)))
+            }
+            SeekTarget::PreviousStep => Some(here.previous(&run).unwrap_or_else(|| opening(0))),
+            SeekTarget::Opening if player.compared_what_ifs.is_empty() => Some(opening(0)),
+            SeekTarget::Opening => run
+                .divergence(&run.incident.actual_run())
+                .or(run.is_over().then_some(0))
+                .map(opening),
         };
-        if target >= frontier && target > self.session.clock() {
-            return;
-        }
-        (player.pending_seek, player.selected) = (None, None);
+        let Some(found) = found else { return };
+        (player.pending_seek, player.selected, player.playhead) = (None, None, found);
+        player.trip_us = (is_free && !run.incident.request.is_empty()).then_some(0);
         if player.page == Page::Summary {
             player.open(Page::Cascade);
         }
-        self.seek(Seek::Time(target));
+        if !is_free {
+            let at = Instant(found.at as u64 * PERIOD.0);
+            self.seek(Seek::Time(at));
+            self.session.advance_to(at, u64::MAX);
+            self.refresh();
+        }
         self.stop_at_end();
-        self.refresh();
+    }
+
+    /// Plays the story and the request on the map. Returns `false` if this run has no story to play.
+    pub(super) fn play_story(&mut self, real_us: u64) -> bool {
+        let is_free = self.user_controls_time() && !self.is_stopped();
+        let Some(player) = self.incident.as_mut().filter(|_| is_free) else { return false };
+        let trip = player.trip_us.map(|it| it + real_us).filter(|it| *it < TRIP_US);
+        player.trip_us = trip.or(self.running.then_some(0));
+        if self.running && player.pending_seek.is_none() {
+            let (run, is_baseline) =
+                (player.known(&self.session), player.is_baseline(&self.session));
+            player.playhead.play(&run, is_baseline, self.pace.due(real_us).0);
+            self.stop_at_end();
+        }
+        true
     }
 
     /// Stops playback at the end of the incident, and shows the summary.
     pub(super) fn stop_at_end(&mut self) {
         let is_free = self.user_controls_time();
         let Some(player) = &mut self.incident else { return };
-        if self.session.clock() >= player.incident.end() {
-            self.running = false;
-            if is_free && matches!(player.page, Page::Cascade | Page::Chart) {
+        if !is_free {
+            self.running &= self.session.clock() < player.incident.end();
+        } else if player.playhead.is_over(&player.known(&self.session)) {
+            (self.running, player.trip_us) = (false, None);
+            if matches!(player.page, Page::Cascade | Page::Chart) {
                 player.open(Page::Summary);
             }
         }

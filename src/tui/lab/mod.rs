@@ -41,6 +41,7 @@ use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
 use crate::sim::script::directive::Cue;
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
+use crate::talks::format::Homework;
 use crate::tui::lab::incident_player::Player;
 use crate::tui::lab::lesson_controller::LessonController;
 use explained::{Cursor, Explained};
@@ -150,6 +151,8 @@ pub struct Lab {
     /// The selected item in the menu of fault variants.
     pub(super) variant_index: usize,
     pub(super) manual: manual::Manual,
+    /// The exercise that the user is working on.
+    pub(super) homework: Option<Homework>,
 }
 
 impl Lab {
@@ -196,6 +199,7 @@ impl Lab {
             is_inspecting: false,
             variant_index: 0,
             manual: manual::Manual::default(),
+            homework: None,
         };
         if let Some(incident) = incidents::of(lab.session.scenario()) {
             lab.show_as_incident(incident);
@@ -211,7 +215,7 @@ impl Lab {
 
     /// Shows the run in the incident view.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
-        self.incident = Some(Box::new(Player::new(incident, self.session.scenario())));
+        self.incident = Some(Box::new(Player::new(incident, &self.session)));
     }
 
     /// Refreshes the cached data used for drawing. Call this after each change.
@@ -231,7 +235,7 @@ impl Lab {
         self.log_new_milestones();
         self.news = status_line::newest(self);
         if let Some(player) = &mut self.incident {
-            player.sync_what_ifs(self.session.scenario());
+            player.sync(&self.session);
         }
         if let Some(lesson) = &mut self.guide {
             lesson.refresh(&self.session);
@@ -295,6 +299,7 @@ impl Lab {
 
     fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.advance_analysis(out_of_time);
+        let has_story = self.play_story(real_us);
         self.work_on_incident(out_of_time);
         if self.jump.is_some() {
             self.continue_jump(out_of_time);
@@ -302,10 +307,8 @@ impl Lab {
         if let Some(other) = &mut self.other {
             other.follow(&self.session, out_of_time);
         }
-        // Do not advance playback while the side-by-side comparison run is catching up, or while
-        // the incident view is waiting for a background simulation.
-        let is_waiting = self.incident.as_ref().is_some_and(|player| player.is_waiting());
-        if !self.running || self.waits_for_other() || is_waiting {
+        // Do not advance playback while the side-by-side comparison run is catching up.
+        if !self.running || self.waits_for_other() || has_story {
             return;
         }
         if self.is_stopped() {

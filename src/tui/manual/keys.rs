@@ -61,6 +61,8 @@ impl Commands for Keys {
 
     fn offers(&self, context: &Context<'_>) -> Vec<Offer> {
         let mut offers = context.lab.map(main_offers).unwrap_or_default();
+        let back = Offer::new(&[Action::Again.into()], "back to the talk", "Ends the experiment.");
+        offers.extend(context.presenter.map(|_| back));
         offers.extend([
             Offer::new(&LEFT_RIGHT, "node", "Selects a node, or a client that is waiting."),
             Offer::of(Command::Write, "write"),
@@ -95,9 +97,10 @@ impl Commands for Keys {
             Offer::of(Action::Details, "details"),
             Offer::of(Action::Compare, "compare"),
             Offer::of(Action::Switches, "switches"),
-            Offer::of(Action::Again, "restart"),
-            Offer::of(Command::ChangeProtocol, "protocol"),
         ]);
+        let anew =
+            [Offer::of(Action::Again, "restart"), Offer::of(Command::ChangeProtocol, "protocol")];
+        offers.extend(anew.into_iter().filter(|_| context.presenter.is_none()));
         offers
     }
 }

@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::tui::input::command::Command;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::startup_options::Shared;
 use crate::tui::widgets::drawing::{clear_area, put};
@@ -24,6 +25,13 @@ pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut
         (None, None) => None,
     };
     notes.extend(file.iter().flat_map(|file| wrapped(file, width)));
+    if context.can_present_run() {
+        let key = context.keymap.in_lab().name(Command::PAGE_DOWN);
+        notes.extend(wrapped(
+            &format!("{key} presents it as slides now, and `faultlab present FILE` does so later."),
+            width,
+        ));
+    }
     let letters: Vec<char> = shared.token.chars().collect();
     let mut rows: Vec<String> = letters.chunks(width).map(|row| row.iter().collect()).collect();
     let room = usize::from(area.height).saturating_sub(notes.len() + 1);

@@ -21,6 +21,12 @@ impl Command {
             {
                 Some("This does not work in a lesson.")
             }
+            Command::Manual
+                if context.presenter.is_some()
+                    && context.lab.is_some_and(|lab| lab.cue.is_none()) =>
+            {
+                None
+            }
             Command::Manual | Command::Moment => {
                 Command::ChangeProtocol.unavailable_reason(context)
             }
@@ -168,6 +174,13 @@ impl Action {
 }
 
 impl Context<'_> {
+    /// Returns whether the user's own actions in the open run can become slides.
+    pub(crate) fn can_present_run(&self) -> bool {
+        let has_lines =
+            |lab: &Lab| lab.session().commands().iter().any(|it| it.1.sentence().is_some());
+        self.presenter.is_none() && self.lab.is_some_and(has_lines)
+    }
+
     /// Returns why a command does not work on the screen in front, or `None` if it does.
     pub(crate) fn refusal(&self, command: Command) -> Option<&'static str> {
         let Some(front) = self.front else { return command.unavailable_reason(self) };

@@ -8,9 +8,11 @@ use crate::lab::parse::name_lookup;
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::run_source::SEED;
 use crate::lab::scenario::builtin;
-use crate::lab::{Reopened, Replay, RunSource, incidents};
+use crate::lab::{Reopened, Replay, RunSource, incidents, read_scenario, write_ron};
 use crate::lessons::glossary::See;
 use crate::lessons::{LESSONS, LessonProgress};
+use crate::sim::script::directive::Payload;
+use crate::talks::Talk;
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::widgets::styled_row::count;
 use crate::{lessons, talks};
@@ -130,11 +132,42 @@ pub(crate) fn capitalized(text: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// Opens a built-in talk at its start.
-pub(crate) fn open_talk(name: &str) -> Result<Start, String> {
-    let talk = talks::find(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
-    let talk = talk.map_err(|report| report.to_string())?;
-    Ok(Start::Talk(Box::new(Presenter::new(name.to_owned(), talk))))
+/// The start of a link to a talk, as in `talk/silence/4`, and of one to its homework.
+pub(crate) const TALK_LINK: &str = "talk/";
+pub(crate) const HOMEWORK_LINK: &str = "homework/";
+
+fn find_talk(name: &str) -> Result<Talk, String> {
+    if token::is_meant(name) {
+        let talk =
+            Replay::from_token(name).and_then(|it| talks::from_replay_or_lesson::of_run(&it));
+        return talk.map_err(|error| error.to_string());
+    }
+    let talk = talks::present(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
+    talk.map_err(|report| report.to_string())
+}
+
+/// Opens a built-in talk or a replay token at its start, or with `/4` after it at that step.
+pub(crate) fn open_talk(link: &str) -> Result<Start, String> {
+    let numbered = link.rsplit_once('/').and_then(|(name, step)| Some((name, step.parse().ok()?)));
+    let name = numbered.map_or(link, |it| it.0);
+    let mut show = Presenter::new(name.to_owned(), find_talk(name)?);
+    show.stop = numbered.map_or(Ok(show.stop), |it| show.talk.numbered(it.1))?;
+    if show.talk.beats.is_empty() {
+        return Err("There is nothing to present.".to_owned());
+    }
+    Ok(Start::Talk(Box::new(show)))
+}
+
+/// Opens the scenario of a talk's homework, with its task.
+pub(crate) fn open_homework(talk: &Talk, seed: Option<u64>) -> Result<Start, String> {
+    let homework = talk
+        .homework
+        .as_ref()
+        .ok_or_else(|| format!("the talk \"{}\" has no homework", talk.title))?;
+    let text = builtin::find(&homework.scenario).unwrap_or_default();
+    let scenario = read_scenario(&homework.scenario, text).map_err(|report| report.to_string())?;
+    let task = write_ron(homework).expect("an exercise is plain data");
+    Ok(Start::lab(scenario, seed.unwrap_or(SEED), Payload::Homework.wrap(&task)))
 }
 
 /// Lists the scenarios by protocol, with each protocol's fault-free scenario first.
@@ -154,12 +187,18 @@ pub fn lesson(room: EntryKind, name: &str) -> Option<Start> {
     (room == EntryKind::Lesson).then(start)
 }
 
-/// Opens a built-in scenario by name, or any run by its replay token.
+/// Opens a built-in scenario by name, any run by its replay token, or a link to a talk.
 ///
 /// # Errors
 /// Fails if the token is invalid or the name is unknown. The message suggests a similar name if
 /// there is one.
 pub fn named(argument: &str) -> Result<Start, String> {
+    if let Some(link) = argument.strip_prefix(TALK_LINK) {
+        return open_talk(link);
+    }
+    if let Some(name) = argument.strip_prefix(HOMEWORK_LINK) {
+        return open_homework(&find_talk(name)?, None);
+    }
     let source = if token::is_meant(argument) {
         Replay::from_token(argument).map(|replay| RunSource::Replay(Box::new(replay)))
     } else {

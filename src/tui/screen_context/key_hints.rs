@@ -1,7 +1,7 @@
 //! Chooses the key hints and status text shown with a run.
 
 use crate::faults::Target;
-use crate::sim::Span;
+
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
@@ -24,15 +24,10 @@ const SERVICE_GRAPH_KEYS: [(&[Command], &str); 1] =
 fn playback_status(lab: &Lab) -> String {
     match &lab.incident {
         _ if !lab.running => "paused".to_owned(),
-        Some(_) if lab.cue.is_some() => "playing".to_owned(),
-        Some(player) => {
-            format!(
-                "1 s = {}",
-                player
-                    .incident
-                    .real_duration(lab.pace.within(Span::secs(1).0).0, lab.session().clock())
-            )
+        Some(_) if lab.user_controls_time() && lab.pace.is_by_hand() => {
+            format!("playing at {}%", lab.pace.within(100).0)
         }
+        Some(_) => "playing".to_owned(),
         None => lab.pace.words(),
     }
 }

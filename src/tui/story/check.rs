@@ -13,6 +13,7 @@ use crate::lessons::story::format::path;
 use crate::lessons::story::player::Player;
 use crate::lessons::story::{self, Story, markup};
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary};
+use crate::tui::cast::film;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 
@@ -89,7 +90,12 @@ pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
             screen.begin_motion(0);
             // The end of each frame, and then the page at rest.
             let mut found = None;
-            for played_us in screen.frame_ends().into_iter().map(Some).chain([None]).rev() {
+            for played_us in film::frame_ends(&screen.player.turn().frames)
+                .into_iter()
+                .map(Some)
+                .chain([None])
+                .rev()
+            {
                 screen.played_us = played_us;
                 let seen = SIZES.map(|size| look(&screen, context, &known, size));
                 found = found.or(seen.into_iter().flatten().next());

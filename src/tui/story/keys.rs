@@ -107,6 +107,7 @@ impl LessonScreen {
                 let mut lab =
                     Lab::new(self.player.session().clone(), self.player.story.title.clone());
                 lab.running = false;
+                self.player.turn().picture().sample().inspect(|at| lab.show_sample(*at));
                 let back =
                     format!("{} returns to the lesson.", context.hints().name(Command::BACK));
                 return Some(vec![Request::Run(Box::new(lab)), Request::Say(back)]);

@@ -4,6 +4,7 @@ mod check;
 mod end_page;
 mod keys;
 mod page;
+pub(crate) mod scene;
 #[cfg(test)]
 mod tests;
 
@@ -18,17 +19,12 @@ use crate::lessons::story::Story;
 use crate::lessons::story::format::Member;
 use crate::lessons::story::player::Player;
 use crate::oncall::investigation::Dashboard;
+use crate::tui::cast::film::{self, FRAME_US, LEAD_US};
 use crate::tui::input::command::Command;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::views::view_inputs::Drawn;
-
-/// The time to read the start of a sentence before its motion begins, in microseconds.
-const LEAD_US: u64 = 1_200_000;
-const FRAME_US: u64 = 500_000;
-/// A motion of many frames is sped up to take no longer than this.
-const MOTION_US_MAX: u64 = 4_000_000;
 
 #[derive(Debug)]
 pub(crate) struct LessonScreen {
@@ -71,26 +67,6 @@ impl LessonScreen {
             self.dashboard = excerpt::deal(case).map(|seen| (case.clone(), seen));
         }
     }
-
-    fn frame_us(&self) -> u64 {
-        FRAME_US.min(MOTION_US_MAX / self.player.turn().frames.len() as u64)
-    }
-
-    /// Lists the last moment of each frame.
-    fn frame_ends(&self) -> Vec<u64> {
-        (0..self.player.turn().frames.len() as u64)
-            .map(|it| LEAD_US + it * self.frame_us() - 1)
-            .collect()
-    }
-
-    /// Returns the frame that is on its way in and how far it has got in percent, unless all are over.
-    fn motion(&self) -> Option<(usize, u16)> {
-        let count = self.player.turn().frames.len() as u64;
-        let Some(time) = self.played_us?.checked_sub(LEAD_US) else { return Some((0, 100)) };
-        let length = self.frame_us();
-        (1 + time / length < count)
-            .then(|| ((1 + time / length) as usize, (time % length * 100 / length) as u16))
-    }
 }
 
 impl Screen for LessonScreen {
@@ -117,7 +93,7 @@ impl Screen for LessonScreen {
     fn play(&mut self, real_us: u64, context: &Context<'_>) {
         let played = self.played_us.filter(|_| !context.options.reduced_motion);
         self.played_us = played.map(|it| it + real_us.min(FRAME_US));
-        self.played_us = self.played_us.filter(|_| self.motion().is_some());
+        self.played_us = self.played_us.filter(|it| *it < film::end_us(&self.player.turn().frames));
     }
 
     fn draw(

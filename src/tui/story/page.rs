@@ -5,17 +5,13 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::LessonScreen;
-use crate::lessons::story::format::{Beat, Member};
-use crate::lessons::story::markup::Phrase;
-use crate::lessons::story::picture::Picture;
-use crate::tui::boards::lesson_figures;
-use crate::tui::cast::{self, Motion};
-use crate::tui::oncall::excerpt;
+use super::scene::{Scene, Shortfall, Spans, rows};
+use crate::lessons::story::format::Beat;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::Commands;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{split_top, wrap_pieces, wrapped};
+use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A larger screen centres a page of this size, so that the words stay close to their picture.
@@ -24,19 +20,6 @@ const PAGE: (u16, u16) = (104, 40);
 const TEXT_ROWS: u16 = 2;
 /// The rows for the reply and the choices of a question that has no picture.
 const BARE_ROWS: u16 = 6;
-/// A message covers its way in this part of a frame, in percent. Then its effect is shown.
-const FLIGHT: u16 = 70;
-
-type Spans = Vec<(StyleRole, String)>;
-
-/// What a page could not show.
-#[derive(Debug, Default)]
-pub(super) struct Shortfall {
-    pub picture: Rect,
-    pub overflows: bool,
-    pub has_hidden_message: bool,
-    pub missing: Vec<String>,
-}
 
 pub(super) fn page_area(screen: Rect) -> Rect {
     let (width, height) = (screen.width.saturating_sub(2).min(PAGE.0), screen.height.min(PAGE.1));
@@ -46,28 +29,6 @@ pub(super) fn page_area(screen: Rect) -> Rect {
         width,
         height,
     )
-}
-
-/// Wraps a phrase. Words that point have their colour only while `points`.
-fn rows(phrase: &Phrase, lead: Spans, points: bool, width: u16) -> Vec<Spans> {
-    let mut words = vec![lead];
-    for piece in &phrase.pieces {
-        let plain = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
-        let style = piece
-            .pointer
-            .filter(|_| points)
-            .map_or(plain, |it| cast::ink(it, &phrase.pointers[it]));
-        for (index, word) in piece.text.split([' ', '\n']).enumerate() {
-            // A unit stays with its number.
-            let is_unit = ["ms", "s"].contains(&word.trim_end_matches(['.', ',', '?', ':']));
-            words.extend((index > 0 && !is_unit).then(Vec::new));
-            let word = if index > 0 && is_unit { format!(" {word}") } else { word.to_owned() };
-            words.last_mut().expect("it starts with one").push((style, word));
-        }
-    }
-    let measure = |word: &Spans| (1, word.iter().map(|it| it.1.width()).sum());
-    let rows = wrap_pieces(words.into_iter(), measure, width.into(), (0, 0));
-    rows.into_iter().map(|words| words.join(&(StyleRole::Text, " ".to_owned()))).collect()
 }
 
 /// Lists the choices that are shown, each with its index.
@@ -178,66 +139,6 @@ pub(super) fn draw_footer(
     rest
 }
 
-/// Returns the picture of this moment, and how far its newest message has got.
-fn frame(screen: &LessonScreen) -> (Picture, u16) {
-    let turn = screen.player.turn();
-    let Some((index @ 1.., percent)) = screen.motion() else {
-        return (
-            if screen.played_us.is_some() { &turn.frames[0] } else { turn.picture() }.clone(),
-            100,
-        );
-    };
-    let (mut before, next) = (turn.frames[index - 1].clone(), &turn.frames[index]);
-    let mut is_flying = false;
-    for (old, new) in before
-        .scenes
-        .iter_mut()
-        .zip(&next.scenes)
-        .filter(|_| percent < FLIGHT && next.scenes.len() == 1)
-    {
-        if let (Some(old), Some(new)) = (&mut old.rows, &new.rows)
-            && let Some(sent) = new.get(old.len()).filter(|it| !it.to.is_empty())
-        {
-            old.push(sent.clone());
-            is_flying = true;
-        }
-    }
-    if is_flying { (before, percent * 100 / FLIGHT) } else { (next.clone(), 100) }
-}
-
-fn draw_picture(
-    screen: &LessonScreen,
-    context: &Context<'_>,
-    pointing: &Phrase,
-    canvas: &mut Canvas<'_>,
-) -> Shortfall {
-    let ((picture, percent), area) = (frame(screen), canvas.area);
-    let mut anchors =
-        cast::draw(&picture, Motion { last: screen.player.turn().picture(), percent }, canvas);
-    for member in &screen.player.step().cast {
-        let height = match (member, &screen.dashboard) {
-            (Member::Hierarchy, _) => {
-                lesson_figures::draw_hierarchy(context.theme, area, canvas.buf);
-                lesson_figures::HIERARCHY_HEIGHT
-            }
-            (Member::Dashboard { shows, .. }, Some((_, seen))) => {
-                excerpt::draw(context, seen, shows, area, canvas.buf)
-            }
-            _ => continue,
-        };
-        anchors.overflows |= height > area.height;
-        anchors.scenes = vec![area];
-    }
-    let pointers = if screen.played_us.is_some() { &[][..] } else { &pointing.pointers };
-    let missing = anchors.point(&picture, pointers, canvas);
-    Shortfall {
-        picture: area,
-        overflows: anchors.overflows,
-        has_hidden_message: anchors.has_hidden_message,
-        missing,
-    }
-}
-
 pub(super) fn draw(
     screen: &LessonScreen,
     context: &Context<'_>,
@@ -276,5 +177,14 @@ pub(super) fn draw(
         height: rest.height.saturating_sub(u16::from(!player.beat().choices().is_empty())),
         ..rest
     };
-    draw_picture(screen, context, reply.as_ref().map_or(&text, |it| &it.0), &mut canvas)
+    let scene = Scene {
+        frames: &player.turn().frames,
+        cast: &player.step().cast,
+        dashboard: screen.dashboard.as_ref().map(|it| &it.1),
+        played_us: screen.played_us,
+        pointing: reply.as_ref().map_or(&text, |it| &it.0),
+        is_roomy: area.height >= 34,
+        is_centred: false,
+    };
+    scene.draw(context, &mut canvas)
 }

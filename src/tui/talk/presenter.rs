@@ -14,10 +14,14 @@ use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
 #[doc(hidden)]
 pub use crate::compat::types::tui_talk_presenter::*;
+use crate::lab::incidents::TRIP_US;
 use crate::lab::{Fault, FaultStatus, Incident, Origin, Session};
+use crate::lessons::story::format::Member;
 use crate::sim::ProcessState;
 use crate::sim::collections::SmallMap;
+use crate::talks::deck::{Deck, Shown};
 use crate::talks::{Phase, SavedTalk, Talk, TalkPosition, View, Votes};
+use crate::tui::cast::film;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, PlaybackBounds};
@@ -55,6 +59,11 @@ pub struct Presenter {
     /// Rows of the table that compares several runs in the talk's current step.
     comparison_rows: Vec<Row>,
     variants: VariantRuns,
+    pub(crate) deck: Option<Deck>,
+    /// The deck's slide at `stop`.
+    pub(crate) slide: Option<Shown>,
+    /// For how long the slide's motion has played, or `None` once it is over.
+    pub(crate) played_us: Option<u64>,
 }
 
 impl Presenter {
@@ -64,6 +73,9 @@ impl Presenter {
         let (votes, session_cache, comparison_rows) =
             (BTreeMap::new(), SmallMap::new(), Vec::new());
         Presenter {
+            deck: talk.deck(),
+            slide: None,
+            played_us: None,
             name,
             talk,
             stop,
@@ -110,7 +122,10 @@ impl Presenter {
         let steps = &self.talk.beats;
         let same_run = |before: &TalkPosition| steps[before.beat].run == steps[stop.beat].run;
         let before = self.session_cache.range(..stop).filter(|(before, _)| same_run(before)).last();
-        let session = self.talk.reach(stop, before.map(|(_, session)| session.clone()));
+        let session = match &mut self.deck {
+            Some(deck) => deck.show(stop).session,
+            None => self.talk.reach(stop, before.map(|(_, session)| session.clone())),
+        };
         self.session_cache.insert(stop, session.clone());
         session
     }
@@ -147,6 +162,8 @@ impl Presenter {
         if let Some(incident) = generated_from.or_else(|| run?.scenario.incident()) {
             lab.show_as_incident(incident);
         }
+        (self.slide, self.played_us) = (self.deck.as_mut().map(|it| it.show(stop)), None);
+        self.slide.as_ref().and_then(|it| it.picture().sample()).inspect(|at| lab.show_sample(*at));
         lab.variants = self.variants.at(&self.talk, stop, cue.until.is_some());
         lab.label.clone_from(&self.talk.beats[stop.beat].run);
         lab.running = cue.until.is_some();
@@ -170,6 +187,15 @@ impl Presenter {
             View::SpaceTime => Picture::SpaceTime(None),
         };
         lab
+    }
+
+    /// Plays the slide's motion for some more time, or begins it. On a map, a request follows it.
+    pub(crate) fn play_slide(&mut self, played_us: u64) {
+        let Some(slide) = self.slide.as_ref().filter(|_| self.stop.phase == Phase::Stands) else {
+            return;
+        };
+        let trip = if slide.cast.contains(&Member::Map) { TRIP_US } else { 0 };
+        self.played_us = Some(played_us).filter(|it| *it < film::end_us(&slide.frames) + trip);
     }
 
     /// Caches the state of the run for the current position in the talk.
@@ -265,7 +291,10 @@ impl Presenter {
         let row = |(style, word, means): (StyleRole, &str, &str)| {
             vec![(style, word.to_owned()), (StyleRole::Text, means.to_owned())]
         };
-        let page = Page::Title(self.talk.title.clone(), terms.chain(chain).map(row).collect());
+        let page = Page::Title(
+            self.talk.title.clone(),
+            terms.chain(chain).filter(|_| self.deck.is_none()).map(row).collect(),
+        );
         Card { says: self.talk.goal.clone(), page: Some(page), ..Card::default() }
     }
 
@@ -321,7 +350,7 @@ impl Presenter {
                 if self.shows_votes { "diagram" } else { "votes" },
                 self.votes().is_some(),
             ),
-            (TalkAction::Experiment, "what if", is_result),
+            (TalkAction::Experiment, "try it", is_result),
         ];
         let hints = hints.into_iter().filter(|(.., applies)| *applies);
         let hints = hints.map(|(action, word, _)| (keymap.talk_key(action), word));

@@ -13,6 +13,8 @@ use faultlab::talks::homework_grading::mark;
 use faultlab::talks::{self, TALKS, read_talk};
 use unicode_width::UnicodeWidthStr;
 
+use crate::common::{former_talk, former_talk_file};
+
 struct Graded {
     code: Option<i32>,
     out: String,
@@ -65,13 +67,13 @@ fn play(scenario: &str, seed: u64, commands: &[RunCommand], millis: u64) -> Repl
 }
 
 /// Returns a replay token that passes grading both without a homework exercise and for the exercise
-/// of the built-in talk `silence`.
+/// of the former talk `silence`.
 fn token(seed: u64) -> String {
     play("steady", seed, &[keys('5', 'w')], 2_000).to_token()
 }
 
 fn reason(replay: &Replay, talk: &str) -> Option<String> {
-    mark(replay, talks::find(talk).unwrap().unwrap().homework.as_ref()).unwrap().lacks
+    mark(replay, former_talk(talk).homework.as_ref()).unwrap().lacks
 }
 
 #[test]
@@ -185,7 +187,7 @@ fn copies_are_found_by_scenario_seed_and_actions() {
     let longer = play("steady", 1, &[keys('5', 'w')], 2_500).to_token();
     let (ada, other) = (token(1), token(2));
     let list = format!("Ada {ada}\nBob {longer}\nCy \"{ada}\".\nDan {other}\nAda {longer}\n");
-    let rows = grade(list, &["--csv", "--talk", "silence"]).rows();
+    let rows = grade(list, &["--csv", "--talk", &former_talk_file("silence")]).rows();
     let is_copy: Vec<bool> = rows.iter().map(|it| it[4].contains("the same run as Ada")).collect();
     assert_eq!(is_copy, [false, true, true, false, false]);
     assert!(rows[4][4].ends_with("This is submission 2 of 2."), "{rows:?}");
@@ -263,4 +265,51 @@ fn the_columns_are_reported_and_can_be_chosen() {
         "Bob"
     );
     assert_eq!(grade(&list, &["--name-column", "Pupil"]).code, Some(2));
+}
+
+fn stale_read() -> Replay {
+    let switch = RunCommand::Set { switch: "read_index".to_owned(), on: false };
+    // It depends on the seed whether a client is still reading at the old leader.
+    let mut runs = (1..6).map(|seed| play("steady", seed, &[switch.clone(), keys('8', 'c')], 2_500));
+    runs.find(|it| mark(it, None).unwrap().broke.contains(&"linearizable")).unwrap()
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_single_fault_and_no_two_digits_solve_a_builtin_homework() {
+    let variants = FAULTS
+        .iter()
+        .flat_map(|class| class.variants.iter().map(|it| vec![(class.digit, it.letter)]));
+    let pairs = ('1'..='9')
+        .flat_map(|first| (first..='9').map(move |second| vec![(first, first), (second, second)]));
+    let exercises: Vec<_> =
+        TALKS.iter().filter_map(|it| talks::find(it.0)?.unwrap().homework).collect();
+    assert_eq!(exercises.len(), 2);
+    let mut solved = Vec::new();
+    for pressed in variants.chain(pairs) {
+        let commands: Vec<_> =
+            pressed.iter().map(|(digit, letter)| keys(*digit, *letter)).collect();
+        let replay = play("steady", 1, &commands, 7_000);
+        let passed = exercises.iter().filter(|it| mark(&replay, Some(it)).unwrap().lacks.is_none());
+        solved.extend(passed.map(|it| format!("{pressed:?}: {}", it.task)));
+    }
+    assert_eq!(solved, [""; 0]);
+    assert_eq!(mark(&stale_read(), Some(&exercises[0])).unwrap().lacks, None);
+}
+
+#[test]
+fn the_files_that_the_lab_saves_are_graded_under_their_names() {
+    let folder = tempfile::tempdir_in(Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap();
+    let solved = stale_read().to_ron();
+    let unsolved = play("steady", 1, &[], 1_100).to_ron();
+    for (name, text) in
+        [("ada", &*solved), ("bob", &unsolved), ("eve", &solved[..solved.len() - 40])]
+    {
+        std::fs::write(folder.path().join(name).with_extension("ron"), text).unwrap();
+    }
+    let graded = grade(
+        format!("Cy {}", play("steady", 2, &[], 1_100).to_token()),
+        &[folder.path().to_str().unwrap(), "--csv", "--talk", "silence"],
+    );
+    assert_eq!(graded.marks(), "Cy=no | ada | bob=no | eve=unreadable", "{}", graded.err);
 }

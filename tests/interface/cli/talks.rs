@@ -10,6 +10,7 @@ use crossterm::event::{Event, KeyCode};
 use faultlab::faults::{Change, FaultSpec, Target};
 use faultlab::lab::scenario::builtin;
 use faultlab::lab::{Replay, RunCommand, Session, read_scenario};
+use faultlab::lessons;
 use faultlab::lessons::LESSONS;
 use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
@@ -18,12 +19,13 @@ use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, surpri
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
-use faultlab::{lessons, talks};
+
+use crate::common::{FORMER_TALKS, former_talk, former_talk_file, former_talk_text};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
 fn talk(name: &str) -> Talk {
-    talks::find(name).unwrap().unwrap()
+    former_talk(name)
 }
 
 fn start_talk(name: &str) -> State {
@@ -46,7 +48,7 @@ fn ticks(state: &mut State, frames: usize) {
 #[test]
 #[ignore = "slow"]
 fn every_talk_can_be_presented_with_one_key() {
-    for (name, _) in TALKS {
+    for name in FORMER_TALKS {
         let talk = talk(name);
         let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
         assert_eq!(shown.len(), talk.stops().count(), "{name}");
@@ -57,7 +59,7 @@ fn every_talk_can_be_presented_with_one_key() {
 #[test]
 #[ignore = "slow"]
 fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
-    for (name, _) in TALKS {
+    for name in FORMER_TALKS {
         let talk = talk(name);
         let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
         let reads = |shown: &str, text: &str| shown.contains(&text[..text.len().min(60)]);
@@ -102,7 +104,7 @@ fn verdict_is_hidden_during_playback() {
 #[test]
 #[ignore = "slow"]
 fn every_step_with_playback_shows_text() {
-    for (name, _) in TALKS {
+    for name in FORMER_TALKS {
         for beat in talk(name).beats {
             let plays = beat.until.is_some_and(|until| until > beat.at);
             let says = beat.asks.is_some() || !beat.meanwhile.is_empty();
@@ -215,7 +217,7 @@ fn rehearsal_reports_problems_in_a_talk() {
 
 #[test]
 fn invalid_talk_is_reported_with_its_location() {
-    let text = TALKS.iter().find(|(name, _)| *name == "silence").unwrap().1;
+    let text = former_talk_text("silence");
     for (right, wrong, message) in [
         ("run: \"gray\"", "run: \"grey\"", "the talk has no run `grey`"),
         ("Named(\"steady\")", "Named(\"stedy\")", "`stedy` isn't a built-in scenario"),
@@ -259,7 +261,7 @@ fn replays_and_lessons_convert_to_talks() {
     assert_eq!((last.beat, last.phase), (1, Phase::Stands));
     assert_eq!(talk.reach(last, None).digest(), replay.digest.0);
     for (name, _) in LESSONS {
-        let talk = from_replay_or_lesson::of_lesson(&lessons::find(name).unwrap().unwrap());
+        let talk = from_replay_or_lesson::of_lesson(&crate::common::former_lesson(name));
         assert!(talk.beats.iter().all(|beat| beat.asks.is_some()), "{name} asks");
         if let Some(last) = talk.stops().next_back() {
             assert_eq!(talk.reach(last, None).clock(), talk.at(last), "{name}");
@@ -320,7 +322,8 @@ fn killed_talk_resumes_at_the_same_step() {
     let talk = talk("silence");
     let data = folder("killed");
     let environment = [("FAULTLAB_DATA", data.to_str().unwrap())];
-    let open = || Pty::start(PROGRAM, &["present", "silence"], &environment, (100, 30));
+    let open =
+        || Pty::start(PROGRAM, &["present", &former_talk_file("silence")], &environment, (100, 30));
     let mut pty = open();
     for (number, stop) in talk.stops().enumerate() {
         let beat = &talk.beats[stop.beat];
@@ -364,7 +367,7 @@ fn grade_turns_a_list_of_tokens_into_a_table() {
     let list = data.join("words.txt");
     std::fs::write(&list, format!("Ada {token}\nBob, {token}\nEve FL3-AAAA\n")).unwrap();
     let list = list.to_str().unwrap();
-    let (code, table) = faultlab(&data, &["grade", list, "--talk", "silence"]);
+    let (code, table) = faultlab(&data, &["grade", list, "--talk", &former_talk_file("silence")]);
     let joined = table.replace("\n ", " ");
     let rows: Vec<String> = joined.lines().map(super::commands::unwrapped).collect();
     assert_eq!((code, rows.len()), (Some(1), 4), "{table}");
@@ -390,8 +393,8 @@ fn handout_puts_questions_before_answers() {
     let (code, page) = faultlab(&data, &["handout", "silence"]);
     assert_eq!(code, Some(0));
     let (questions, after) = page.split_once("## Answers").unwrap();
-    assert!(questions.contains("- [ ] B. None of them") && !questions.contains("NO LEADER"));
-    assert!(after.contains("*NO LEADER*") && after.contains("faultlab lab steady"));
+    assert!(questions.contains("- [ ] B. Neither") && !questions.contains("FAILOVER"));
+    assert!(after.contains("*FAILOVER*") && after.contains("faultlab lab --talk silence"));
     let pictures = data.join("pictures");
     let (code, _) =
         faultlab(&data, &["handout", "silence", "--pictures", pictures.to_str().unwrap()]);

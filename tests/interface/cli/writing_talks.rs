@@ -9,6 +9,7 @@ use pulldown_cmark::{Event, Options, Parser};
 use super::commands::{ends, file, refused, unwrapped};
 
 const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
+const OLDER_DOCS: &str = include_str!("../../../docs/older-talks.md");
 const DOCS: &str = include_str!("../../../docs/writing-talks.md");
 
 /// Returns the text of a talk file with one step. `fields` is added to that step at line 4, column
@@ -143,12 +144,15 @@ fn comparison_columns_suit_the_model() {
 fn every_field_is_documented() {
     let example = DOCS.split("```ron\n").find(|block| block.starts_with("Talk(")).unwrap();
     read_talk("example", example.split("```").next().unwrap()).unwrap();
-    for before in ["title: \"A slow", "seed: 1", "at: \"3s\"", "question:", "with: \"api", "task:"]
-    {
-        let text = TEMPLATE.replacen(before, &format!("nowhere: 1, {before}"), 1);
+    let older = crate::common::former_talk_text("template");
+    let first = ["title: \"A slow", "seed: 1", "at: \"3s\"", "with: \"api"]
+        .map(|it| (&*older, OLDER_DOCS, it));
+    let second = ["version:", "name: \"write", "question:", "task:"].map(|it| (TEMPLATE, DOCS, it));
+    for (template, docs, before) in first.into_iter().chain(second) {
+        let text = template.replacen(before, &format!("nowhere: 1, {before}"), 1);
         let report = read_talk("t", &text).unwrap_err();
         for field in report.expected.split('`').skip(1).step_by(2) {
-            assert!(DOCS.contains(&format!("`{field}`")), "{field}");
+            assert!(docs.contains(&format!("`{field}`")), "{field}");
         }
     }
 }
@@ -175,7 +179,7 @@ fn the_question_sheet_has_room_terms_and_sources_but_no_answers() {
 #[ignore = "slow"]
 fn the_answer_sheet_is_separate() {
     let sheet = ends(&["handout", "silence", "--answers"], 0);
-    assert!(sheet.contains("**Correct: B** (None of them)") && !sheet.contains("____"), "{sheet}");
+    assert!(sheet.contains("**Correct: B** (Neither)") && !sheet.contains("____"), "{sheet}");
     assert!(sheet.contains("# Terms") && sheet.contains("Ongaro"), "{sheet}");
     let path = file("sheet-incident.ron", include_str!("../../../assets/start/incident.ron"));
     let both = ends(&["handout", path.to_str().unwrap()], 0);

@@ -15,7 +15,7 @@ use ratatui::layout::Rect;
 const SIZES: [(u16, u16); 5] = [(80, 24), (100, 30), (120, 36), (140, 45), (200, 60)];
 
 fn open(start: Start) -> State {
-    State::new(start, Options::default()).expect("the default keys are valid")
+    State::new(start, Options { reduced_motion: true, ..Options::default() }).expect("the default keys are valid")
 }
 
 fn replay() -> State {
@@ -65,12 +65,12 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
     for minute in 0..450 {
         let at = text(&state);
         let has = |phrase: &str| at.contains(phrase);
-        assert!(!has("resolves NO") || has("│ SERVFAIL") && has("responds NO"), "{at}");
-        assert!(!has("links cut") || has("0 reachable") && has("responds NO"), "{at}");
-        assert_eq!(has("withdrawn"), has("│0 announced"), "{at}");
-        assert_eq!(has("responds NO"), has("no service"), "{at}");
-        assert!(has("12 running") && has("4 running") && has("out-of-band"), "{at}");
-        assert!(!has("HEALTHY") || minute < 9, "{at}");
+        assert_eq!(has("SERVFAIL"), has("no route to DNS") || has("name not found"), "{at}");
+        assert_eq!(has("withdrawn") && has("SERVFAIL"), has("no route to DNS"), "{at}");
+        assert!(!has("links cut") || has("0 reachable") && has("no service"), "{at}");
+        assert!(!has("no service") || !has("─✓"), "{at}");
+        assert_eq!(has("withdrawn"), has("│0 announced") || has(" 0 announced"), "{at}");
+        assert!(has("12 running") && has("4 running") && !has("assumed") && !has("fitted"), "{at}");
         for (size, first) in SIZES.iter().zip(&first).filter(|_| minute % 10 == 0) {
             let screen = screen(&state, *size);
             assert_eq!(places(&screen).as_ref(), Some(first));
@@ -78,16 +78,22 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
         }
         press(&mut state, ".");
     }
-    shows(&state, &["23:00 UTC", "RECOVERED", "SUMMARY", "5 h 30 min", "was chosen", "Fitted"]);
+    shows(&state, &["23:00 UTC", "A capacity check", "CONCLUSIONS", "3 The repair took hours"]);
+    press(&mut state, "d");
+    assert!(
+        ["was chosen", "Fitted", "5 h 30 min"]
+            .iter()
+            .all(|it| screen(&state, SIZES[4]).contains(it))
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
     let incidents = [
-        ("github-2018", "GitHub", "22:52 partition fault The East is cut off for 43 s*"),
-        ("dynamodb-2015", "AWS", "latent"),
-        ("crowdstrike-2024", "CrowdStrike", "by rebooting*"),
+        ("github-2018", "GitHub", "FAULT: partition source: GitHub"),
+        ("dynamodb-2015", "AWS", "LATENT FAULT"),
+        ("crowdstrike-2024", "CrowdStrike", "ERROR: software bug"),
     ];
     for (name, proposer, step) in incidents {
         let mut state = open(builtin_content::named(name).expect("it is built in"));
@@ -107,22 +113,34 @@ fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
 
 #[test]
 #[ignore = "slow"]
-fn the_brackets_visit_each_step_and_the_cascade_keeps_them_all() {
+fn every_step_has_a_stop_of_its_own_in_both_directions() {
     let mut state = replay();
-    let steps = [
-        "15:39 partition error",
-        "15:40 omission failure",
-        "correlated error Edge sites",
-        "15:50 omission failure",
-        "overload fault",
-        "correlated error The repair",
+    let stops = [
+        "AT STAKE",
+        "LATENT FAULT",
+        "A command meant",
+        "ERROR: partition",
+        "no page arrives",
+        "withdraws its BGP route",
+        "The name is gone",
+        "keep retrying",
+        "must go on site",
+        "reconnect the backbone",
+        "idle for hours",
+        "21:00 UTC",
+        "resolves again",
+        "let back in",
+        "nearly everyone",
     ];
-    for seen in 1..=steps.len() {
+    for stop in stops {
+        shows(&state, &[stop]);
         press(&mut state, "]");
-        shows(&state, &steps[..seen]);
-        assert!(steps[seen..].iter().all(|later| !text(&state).contains(later)));
     }
-    press(&mut state, "[ [ w");
+    for stop in stops.iter().rev() {
+        press(&mut state, "[");
+        shows(&state, &[stop]);
+    }
+    press(&mut state, "] ] ] ] ] ] w");
     shows(&state, &["15:50 UTC", "Caused by", "Prevented by", "DNS stays up", "Cloudflare"]);
     assert!(!text(&state).contains("circuit breakers"), "breakers do not keep DNS up");
 }
@@ -141,18 +159,12 @@ fn a_step_follows_from_the_run_and_not_from_the_clock() {
 
 #[test]
 #[ignore = "slow"]
-fn playback_slows_near_a_step_and_stops_at_the_end_of_the_day() {
+fn playback_stops_at_the_end_of_the_day() {
     let mut state = replay();
-    let mut speed_at = |time| {
-        go_to(&mut state, time);
-        press(&mut state, "space");
-        text(&state)
-    };
-    assert!(speed_at("15:39").contains("1 s = 30 s") && speed_at("18:00").contains("1 s = 10 min"));
     go_to(&mut state, "22:55");
     press(&mut state, "space");
     (0..1_000).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
-    shows(&state, &["paused 23:00 UTC", "SUMMARY"]);
+    shows(&state, &["paused 23:00 UTC", "CONCLUSIONS"]);
     go_to(&mut state, "23:30");
     shows(&state, &["outside the incident", "15:30 to 23:00 UTC"]);
 }
@@ -163,10 +175,18 @@ fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
     let mut state = replay();
     go_to(&mut state, "16:30");
     press(&mut state, "= enter");
-    shows(&state, &["WHAT IF: DNS stays up", "resolves NO since 15:50 YES", "DNS, what if"]);
-    shows(&state, &["responds NO since 15:39 NO since 15:39", "12 announced", "links cut"]);
-    press(&mut state, "= 3 5 9 enter");
-    shows(&state, &["automatic rollback + DNS stays up + no ramp", "NO since 15:39 YES since"]);
+    shows(
+        &state,
+        &["WHAT IF: DNS stays up", "playing 15:40 UTC", "keep their routes", "DNS, what if"],
+    );
+    go_to(&mut state, "16:30");
+    shows(&state, &["12 announced", "links cut", "no response"]);
+    press(&mut state, "= 9 enter");
+    shows(&state, &["WHAT IF: no ramp", "playing 21:2"]);
+    press(&mut state, "= 4 9 enter end");
+    shows(&state, &["out-of-band works + no ramp", "because its cause does not"]);
+    press(&mut state, "= 3 5 9 enter end");
+    shows(&state, &["automatic rollback + DNS stays up + no ramp", "Result:"]);
     press(&mut state, "esc o");
     shows(&state, &["A COMMON RETELLING", "misconfigured BGP", "Meta describes"]);
 }
@@ -187,7 +207,7 @@ fn every_page_can_be_drawn_at_any_size() {
 #[test]
 #[ignore = "slow"]
 fn the_talk_runs_its_two_what_ifs() {
-    let talk = talks::find("facebook-2021").expect("it is built in").expect("it is valid");
+    let talk = crate::common::former_talk("facebook-2021");
     let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
     assert_eq!(talk_rehearsal::surprises(&talk, &shown), [""; 0]);
     let has = |words: [&str; 2]| shown.iter().any(|s| words.iter().all(|w| s.text().contains(w)));
@@ -247,7 +267,7 @@ fn a_users_fault_is_shown_and_is_not_told_as_the_documented_cascade() {
 #[test]
 #[ignore = "slow"]
 fn a_vote_keeps_its_answers_visible_and_the_last_slide_has_the_repair() {
-    let talk = talks::find("facebook-2021").expect("it is built in").expect("it is valid");
+    let talk = crate::common::former_talk("facebook-2021");
     let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
     let asking = shown.iter().filter(|it| it.stop.phase == talks::Phase::Begins);
     let asking: Vec<String> = asking.map(talk_rehearsal::RehearsedScreen::text).collect();
@@ -261,4 +281,21 @@ fn a_vote_keeps_its_answers_visible_and_the_last_slide_has_the_repair() {
         assert!(slide.lines().take(27).any(|row| row.trim_start().starts_with("C  ")), "{slide}");
     }
     assert!(shown.last().is_some_and(|it| it.text().contains("The backbone is reconnected")));
+}
+
+#[test]
+fn any_minute_is_shown_before_it_is_simulated() {
+    let mut state = replay();
+    let mut hurry = |keys: &str, wanted: &str| {
+        keys.split(' ')
+            .for_each(|key| _ = app::input(&mut state, Button::pressed(key).expect("a key")));
+        shows(&state, &[wanted]);
+    };
+    hurry("end", "CONCLUSIONS");
+    hurry("g 1 5 : 5 5 enter", "0× load");
+    hurry("g 2 1 : 1 7 enter", "12 announced");
+    hurry("1", "has yet to reach this minute");
+    hurry("= 9 enter end", "not over by 23:00");
+    let session = state.lab.as_ref().expect("it is open").session();
+    assert!(session.clock().0 < 1_000_000 && session.commands().is_empty());
 }

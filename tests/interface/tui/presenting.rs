@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 use faultlab::sim::ProcessState;
-use faultlab::talks::{self, Phase, TALKS, TalkPosition, Votes};
+use faultlab::talks::{Phase, TalkPosition, Votes};
 use faultlab::tui::app::controllers;
 use faultlab::tui::app::touch_buttons::{self, Button};
 use faultlab::tui::input::Event;
@@ -14,13 +14,13 @@ use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
 
-use crate::common::text;
+use crate::common::{FORMER_TALKS, former_talk, text};
 
 /// The position of the first audience question in the built-in talk `silence`.
 const QUESTION: TalkPosition = TalkPosition::begins(1);
 
 fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
-    let mut show = Presenter::new(name.to_owned(), talks::find(name).unwrap().unwrap());
+    let mut show = Presenter::new(name.to_owned(), former_talk(name));
     show.stop = stop;
     let keys = Some(("keys.ron".to_owned(), keys.to_owned()));
     State::new(Start::Talk(Box::new(show)), Options { keys, ..Options::default() }).unwrap()
@@ -47,9 +47,9 @@ fn votes(state: &State) -> Votes {
 #[test]
 #[ignore = "slow"]
 fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
-    for (name, _) in TALKS {
+    for name in FORMER_TALKS {
         let mut state = open(name, TalkPosition::OPENS, "");
-        for stop in talks::find(name).unwrap().unwrap().stops().take(4) {
+        for stop in former_talk(name).stops().take(4) {
             controllers::navigate_talk::stand(&mut state, stop);
             let before = screen(&mut state);
             for (blanks, restores) in [(".", "."), ("b", "b"), (".", "esc"), ("b", "right")] {
@@ -178,8 +178,8 @@ fn votes_are_bars_as_long_as_their_shares() {
 #[test]
 #[ignore = "slow"]
 fn answers_and_explanations_are_whole_on_a_small_screen() {
-    for (name, _) in TALKS {
-        let talk = talks::find(name).unwrap().unwrap();
+    for name in FORMER_TALKS {
+        let talk = former_talk(name);
         let mut state = open(name, TalkPosition::OPENS, "");
         for stop in talk.stops().filter(|stop| stop.phase == Phase::Stands) {
             let Some(question) = &talk.beats[stop.beat].asks else { continue };
@@ -232,19 +232,20 @@ fn the_notes_window_has_the_keys_of_the_talk() {
     };
     let (talk, mut notes) = (start(&["present", "silence"]), start(&["notes"]));
     notes.wait_text("The title screen is shown.");
-    notes.send("\x1b[6~\x1b[C");
-    notes.wait_text("► B   None of them");
-    talk.wait_text("None of them");
+    // The second key ends the motion of the first slide.
+    notes.send("\x1b[6~\x1b[6~\x1b[C");
+    notes.wait_text("► B   Neither");
+    talk.wait_text("Neither");
     notes.send(".");
-    talk.wait_gone("None of them");
+    talk.wait_gone("Neither");
     notes.send("b");
-    talk.wait_text("None of them");
+    talk.wait_text("Neither");
     notes.send("0, 0, 0\r");
     notes.wait_text("All counts are zero");
     notes.send("\x7f4u");
     talk.wait_text("100% (4)");
     notes.send("\x1b[15~\x1b[D");
-    notes.wait_text("step 1 of 10");
+    notes.wait_text("step 1 of 11");
     notes.send("q");
     assert_eq!(notes.exit_code(), 0);
     notes.assert_restored();

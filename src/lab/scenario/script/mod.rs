@@ -22,6 +22,13 @@ pub(crate) const SEED: u64 = 1;
 /// The start of the name under which a scenario saves a fault that the user injected.
 pub(crate) const BY_HAND: &str = "by-hand-";
 
+/// The start of a saved session's first line, which gives its seed.
+pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
+
+pub(crate) fn saved_seed(text: &str) -> Option<u64> {
+    text.strip_prefix(SEED_COMMENT)?.split('`').next()?.parse().ok()
+}
+
 /// One line: `at 2s: crash n1 // Its caption.` The time and the caption are optional.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Line<'a> {

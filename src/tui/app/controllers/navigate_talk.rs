@@ -5,7 +5,9 @@ pub(crate) use super::talk_keys::paste;
 use crate::lab::Session;
 use crate::talks::{Phase, SavedTalk, TalkPosition, Votes};
 use crate::tui::app::state::{Overlay, State};
+use crate::tui::cast::film;
 use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::command::Command;
 use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
@@ -36,10 +38,40 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         TalkAction::Results => show.shows_votes = !show.shows_votes && show.votes().is_some(),
         TalkAction::Experiment => {
             show.is_experimenting = true;
+            // A slide's run is often stopped, and then needs the keys of manual mode.
+            if show.deck.is_some() {
+                show.played_us = None;
+                state.lab.iter_mut().for_each(|lab| lab.cue = None);
+            }
+
             if let Some(cue) = state.lab.as_mut().and_then(|lab| lab.cue.as_mut()) {
                 cue.until = None;
             }
         }
+    }
+}
+
+/// Leaves a slide for its run if the speaker uses a command of the lab.
+pub(crate) fn experiment_with(state: &mut State, command: Command) {
+    let is_for_slide = command.is_global()
+        || matches!(
+            command,
+            Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
+        );
+    if !is_for_slide
+        && is_in_front(state)
+        && state.show.as_ref().is_some_and(|it| it.deck.is_some())
+    {
+        perform(state, TalkAction::Experiment);
+    }
+}
+
+/// Plays the motion of the slide, if it has not ended.
+pub(crate) fn play_slide(state: &mut State, real_us: u64) {
+    if let Some(show) = &mut state.show
+        && let Some(played_us) = show.played_us
+    {
+        show.play_slide(played_us + real_us.min(film::FRAME_US));
     }
 }
 
@@ -107,6 +139,7 @@ pub(crate) fn resume(state: &mut State) {
 pub(crate) fn is_playing_to_stop(state: &State) -> bool {
     let cue = state.lab.as_ref().and_then(|lab| lab.cue);
     cue.is_some_and(|cue| cue.until.is_some())
+        || state.show.as_ref().is_some_and(|it| it.played_us.is_some())
 }
 
 /// Advances the talk to its next pause. If the run is still playing, skips to the end of that
@@ -152,6 +185,11 @@ pub fn stand(state: &mut State, stop: TalkPosition) {
 /// Applies a talk step's commands and plays its run up to the given position.
 fn play(state: &mut State, stop: TalkPosition) {
     let Some(show) = &mut state.show else { return };
+    if show.deck.is_some() {
+        stand(state, stop);
+        let moving = state.show.iter_mut().filter(|_| !state.options.reduced_motion);
+        return moving.for_each(|show| show.play_slide(film::LEAD_US));
+    }
     let (until, begins) = (show.talk.at(stop), TalkPosition::begins(stop.beat));
     if stop.phase != Phase::Stands || until == show.talk.at(begins) {
         return stand(state, stop);

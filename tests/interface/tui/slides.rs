@@ -1,0 +1,202 @@
+//! Tests of talks of version 2, and of lessons and scripts as slides.
+
+#![allow(clippy::unwrap_used)]
+
+use faultlab::lab::Replay;
+use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
+use faultlab::tui::app::controllers::navigate_talk::stand;
+use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, rehearse, surprises};
+use faultlab::tui::input::keymap::parse;
+use faultlab::tui::screen_context::builtin_content;
+use faultlab::tui::screen_context::startup_options::{Options, Shared};
+use faultlab::tui::{State, app};
+
+use crate::common::text;
+
+const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
+
+fn open(link: &str) -> State {
+    let share = |session: &_| Ok(Shared { token: Replay::of(session).to_token(), file: None });
+    State::new(builtin_content::named(link).unwrap(), Options { share, ..Options::default() })
+        .unwrap()
+}
+
+fn press(state: &mut State, keys: &str) {
+    keys.split(' ').for_each(|key| _ = app::input(state, parse(key).unwrap()));
+}
+
+fn words(state: &mut State) -> String {
+    text(state, 100, 30).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn problems(file: &str) -> Vec<String> {
+    surprises(&read_talk("talk.ron", file).unwrap(), &[])
+}
+
+#[test]
+#[ignore = "slow"]
+fn builtin_slides_are_short_true_and_whole() {
+    for (name, _) in TALKS {
+        let talk = talks::find(name).unwrap().unwrap();
+        let (screens, problems) = rehearse(&talk, 3);
+        assert_eq!(problems, [""; 0], "{name}");
+        let count = |text: String| {
+            text.lines()
+                .take(28)
+                .flat_map(str::split_whitespace)
+                .filter(|it| it.contains(char::is_alphanumeric))
+                .count()
+        };
+        let mut counts: Vec<_> = screens.iter().map(|it| count(it.text())).collect();
+        counts.sort_unstable();
+        assert!(counts[counts.len() / 2] <= 80, "{name}: {counts:?}");
+        let mut state = open(&format!("talk/{name}"));
+        for stop in talk.stops() {
+            stand(&mut state, stop);
+            let small = text(&mut state, 80, 24);
+            let answers = talk.beats[stop.beat]
+                .asks
+                .iter()
+                .flat_map(|it| &it.answers)
+                .filter(|_| stop.phase != Phase::Opens);
+            assert!(
+                answers.clone().all(|it| small.contains(it.text())) && !small.contains('…'),
+                "{small}"
+            );
+        }
+    }
+}
+
+#[test]
+fn each_check_of_a_slide_can_fail() {
+    assert_eq!(problems(TEMPLATE), [""; 0]);
+    let long = format!("{}The leader copies", "word ".repeat(20));
+    for (right, wrong, found) in [
+        ("it](c1.result = ok)", "it](n1.disk)", "points at `n1.disk`, which is not on the screen"),
+        ("it](c1.result = ok)", "it]('AppendEntries')", "which is not on the screen"),
+        ("it](c1.result = ok)", "it](c1.result = waiting)", "`c1.result = waiting` is not true"),
+        ("The leader copies", "[The leader](n1) copies", "2 highlights"),
+        ("The leader copies", &long, "at most 25"),
+        ("[It succeeds](c1.result = ok)", "[It succeeds](c1.result = rejected)", "is marked right"),
+        ("for n3](c1.result = waiting)", "for n3](n3.state = crashed)", "is marked wrong"),
+        ("[It succeeds]", "[Healthy]", "gives the answer away"),
+        ("\"crash n3\", ", "\"restart n3\", ", "crash: "),
+        ("Point at the three logs.", "", "no speaker notes"),
+    ] {
+        assert!(TEMPLATE.contains(right), "{right}");
+        let problems = problems(&TEMPLATE.replacen(right, wrong, 1));
+        assert!(problems.iter().any(|it| it.contains(found)), "{found}: {problems:?}");
+    }
+}
+
+#[test]
+fn a_mistake_is_reported_at_its_slide() {
+    for (right, wrong) in [
+        ("inject partition", "inject partitoin"),
+        ("name: \"alone\"", "name: \"write\""),
+        ("Client(\"c1\"", "Client(\"n1\""),
+        ("version: 2", "version: 7"),
+    ] {
+        let line = TEMPLATE.lines().position(|it| it.contains(right)).unwrap() + 1;
+        let report = read_talk("talk.ron", &TEMPLATE.replacen(right, wrong, 1)).unwrap_err();
+        assert_eq!(report.line as usize, line, "{report}");
+    }
+}
+
+#[test]
+fn an_answer_is_told_only_once_the_run_has_shown_it() {
+    let mut state = open("talk/blocking/3");
+    assert_eq!(state.show.as_ref().unwrap().stop, TalkPosition::begins(2));
+    let is_told = |state: &mut State| ["✓", "keep their locks"].map(|it| words(state).contains(it));
+    assert_eq!(is_told(&mut state), [false; 2]);
+    let mut state = open("talk/silence/2");
+    press(&mut state, "pagedown");
+    assert!(state.is_busy() && !words(&mut state).contains('✓'));
+    (0..200).for_each(|_| app::tick(&mut state, 33_000, &mut || true));
+    assert!(!state.is_busy() && words(&mut state).contains("Neither ✓"));
+}
+
+#[test]
+fn a_key_of_the_lab_begins_an_experiment_that_the_talk_forgets() {
+    let mut state = open("talk/blocking/2");
+    let before = words(&mut state);
+    for keys in ["x W space", "1", "x m"] {
+        press(&mut state, keys);
+        assert!(words(&mut state).contains("back to the talk"), "{keys}: {}", words(&mut state));
+        press(&mut state, "r");
+        assert_eq!(words(&mut state), before, "{keys}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_textbook_moment_is_presented_with_all_its_captions() {
+    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/moments")).unwrap() {
+        let path = file.unwrap().path();
+        let mut state = open(&format!("talk/{}", path.file_stem().unwrap().display()));
+        let talk = state.show.as_ref().unwrap().talk.clone();
+        assert_eq!(rehearse(&talk, 1).1, [""; 0], "{}", talk.title);
+        let said: String = talk.beats.iter().map(|it| it.says.as_str()).collect();
+        for line in std::fs::read_to_string(path).unwrap().lines().filter(|it| !it.contains("\"//"))
+        {
+            let caption =
+                line.split_once(" // ").map_or("", |it| it.1.trim_end_matches(['"', ',']));
+            assert!(said.contains(caption), "{}: {caption}", talk.title);
+        }
+        for stop in talk.stops().skip(1) {
+            stand(&mut state, stop);
+            assert!(!text(&mut state, 80, 24).contains('…'), "{}", text(&mut state, 80, 24));
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_lesson_is_presented_with_its_pictures() {
+    for (name, _) in &faultlab::lessons::LESSONS[..faultlab::lessons::COURSE] {
+        let talk = open(&format!("talk/{name}")).show.unwrap().talk;
+        assert_eq!(surprises(&talk, &[]), [""; 0], "{name}");
+        assert!(talk.beats.iter().filter(|it| it.asks.is_some()).count() >= 3, "{name}");
+    }
+}
+
+#[test]
+fn keys_alone_make_five_slides_of_the_same_run() {
+    let mut state = open("two-phase-commit");
+    app::tick(&mut state, 33_000, &mut || true);
+    press(&mut state, "m W enter enter D enter X right ! 1 . .");
+    let nodes = |session: &faultlab::lab::Session| {
+        session.scene().nodes.iter().map(|it| it.life).collect::<Vec<_>>()
+    };
+    let made = nodes(state.lab.as_ref().unwrap().session());
+    press(&mut state, "s pagedown");
+    let talk = state.show.as_ref().unwrap().talk.clone();
+    let headlines: Vec<_> = give(&talk, KeyTiming::Hurried, |_, _| {})
+        .into_iter()
+        .skip(1)
+        .map(|it| it.verdict)
+        .collect();
+    assert_eq!(headlines, ["WRITE", "LOST", "CRASH", "TIMEOUT", "FAULT"]);
+    assert_eq!(nodes(&talk.reach(TalkPosition::stands(4), None)), made);
+}
+
+#[test]
+fn the_lab_shows_a_homework_and_whether_it_is_solved() {
+    let mut state = open("homework/silence");
+    let shown = text(&mut state, 80, 24);
+    assert!(
+        shown.contains("NOT SOLVED")
+            && shown.contains("lists the switches.")
+            && shown.contains("FAILURE"),
+        "{shown}"
+    );
+    let session = &mut state.lab.as_mut().unwrap().session;
+    session.advance_to(faultlab::sim::Instant(781_000), u64::MAX);
+    session.apply(faultlab::lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
+    state.lab.as_mut().unwrap().refresh();
+    press(&mut state, "8 c");
+    state.lab.as_mut().unwrap().session.advance_to(faultlab::sim::Instant(3_000_000), u64::MAX);
+    assert!(words(&mut state).contains("✓ SOLVED"));
+    press(&mut state, "r r");
+    assert!(words(&mut state).contains("NOT SOLVED"));
+}
