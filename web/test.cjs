@@ -118,7 +118,7 @@ async function manualMode(page, address) {
 // Opens a talk at a poll and reveals the answer, then a textbook moment as slides, then a homework.
 async function aTalk(page, address) {
   await page.goto(`${address}?talk#talk/blocking/3`);
-  await sees(page, "screen", /3 of 8[^]*What will n2 do/);
+  await sees(page, "screen", /3 of 9[^]*What will n2 do/);
   await page.keyboard.press("PageDown");
   await sees(page, "screen", /Keep waiting ✓/);
   await page.goto(`${address}?moment#talk/paxos-adopts/2`);

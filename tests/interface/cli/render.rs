@@ -50,7 +50,7 @@ fn facebook_is_a_story_of_about_two_minutes() {
             "no route to DNS",
             "hard to enter",
             "reconnect the backbone",
-            "name not found",
+            "lookup fails",
             "turned away",
             "CONCLUSIONS",
         ],

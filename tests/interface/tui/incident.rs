@@ -65,7 +65,7 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
     for minute in 0..450 {
         let at = text(&state);
         let has = |phrase: &str| at.contains(phrase);
-        assert_eq!(has("SERVFAIL"), has("no route to DNS") || has("name not found"), "{at}");
+        assert_eq!(has("SERVFAIL"), has("no route to DNS") || has("lookup fails"), "{at}");
         assert_eq!(has("withdrawn") && has("SERVFAIL"), has("no route to DNS"), "{at}");
         assert!(!has("links cut") || has("0 reachable") && has("no service"), "{at}");
         assert!(!has("no service") || !has("─✓"), "{at}");
