@@ -205,7 +205,13 @@ fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
         sink(&screen, STILL_US);
         return Ok(());
     }
-    session.seek(Seek::Time(from));
+    if session.commands().is_empty() {
+        // A run that was rewound would be labelled as the past.
+        session = Session::new(session.scenario().clone(), session.seed());
+        session.advance_to(from, u64::MAX);
+    } else {
+        session.seek(Seek::Time(from));
+    }
     let start = Start::Replay { session: Box::new(session), name: args.what.clone() };
     let mut state = args.open(match incident {
         Some(incident) => Start::Incident { incident, run: Box::new(start) },

@@ -322,9 +322,11 @@ impl Presenter {
         // whether it shows the real events or an altered rerun.
         let is_incident = self.talk.source_incident().is_some()
             || self.talk.run(run(stop)).is_some_and(|run| run.scenario.incident().is_some());
+        let is_new = self.talk.beats[..stop.beat].iter().all(|it| it.run != *run(stop));
+        let note = if is_new { "A new run, from the start" } else { "Back to an earlier run" };
         match !is_incident && before.is_some_and(|before| run(before) != run(stop)) {
-            true if title.is_empty() => "A new run, from the start".to_owned(),
-            true => format!("A new run, from the start. {title}"),
+            true if title.is_empty() => note.to_owned(),
+            true => format!("{note}. {title}"),
             false => title.to_owned(),
         }
     }
