@@ -154,7 +154,7 @@ pub(crate) fn draw_still(
 pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
     let trip = player.trip_us.filter(|_| lab.user_controls_time());
-    story_page::draw_map(&View::of(player, lab).measurements, trip, theme, buf.area, buf);
+    story_page::draw_map(&View::of(player, lab).measurements, (trip, None), theme, buf.area, buf);
 }
 
 /// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk

@@ -81,12 +81,14 @@ pub(in crate::tui) fn map_height(day: &IncidentRun, theme: &Theme, width: u16) -
 /// Draws the map and the request at the top of `area`.
 pub(in crate::tui) fn draw_map(
     day: &IncidentRun,
-    trip_us: Option<u64>,
+    (trip_us, subjects): (Option<u64>, Option<&[&str]>),
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) {
-    let map = SystemDiagram::new(day, (&[], false), theme, area.width);
+    let mut map = SystemDiagram::new(day, (&[], false), theme, area.width);
+    // A slide shows only what its sentence is about.
+    subjects.inspect(|it| map.keep_below_for(it));
     let area = split_top(area, map.height() + request_rows(day)).0;
     map.draw(area, buf);
     let lane = split_top(split_top(area, map.top_height()).1, request_rows(day)).0;
@@ -230,7 +232,7 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
         draw_rows(&parts[1], take(parts[1].len() as u16), buf);
     } else {
         let trip = view.player.trip_us;
-        draw_map(day, trip, theme, take(map_height(day, theme, width)), buf);
+        draw_map(day, (trip, None), theme, take(map_height(day, theme, width)), buf);
     }
     if has_chart {
         let rows = (chart_rows + spare.saturating_sub(3 * gap + 1)).min(CHART_ROWS_MAX);

@@ -148,6 +148,13 @@ impl<'a> SystemDiagram<'a> {
         self.height() - self.below.len() as u16
     }
 
+    /// Removes the rows below the boxes, unless one of them shows a text of `wanted`.
+    pub fn keep_below_for(&mut self, wanted: &[&str]) {
+        if !self.below.iter().any(|row| wanted.iter().any(|it| row.contains(it))) {
+            self.below.clear();
+        }
+    }
+
     /// Returns the offset of the middle of an element, unless the diagram is a list.
     pub fn middle(&self, index: usize) -> Option<u16> {
         let widths = self.widths.as_ref()?;

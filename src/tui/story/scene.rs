@@ -86,9 +86,12 @@ impl Scene<'_> {
                     let trip =
                         self.played_us.and_then(|it| it.checked_sub(film::end_us(self.frames)));
                     let above = 1 + u16::from(is_roomy);
+                    let claims = self.pointing.pointers.iter().flatten();
+                    let subjects: Vec<&str> =
+                        claims.map(|it| it.target.trim_matches('\'')).collect();
                     incident::draw_map(
                         &day.run,
-                        trip,
+                        (trip, Some(&subjects)),
                         context.theme,
                         split_top(area, above).1,
                         canvas.buf,

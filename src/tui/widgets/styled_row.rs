@@ -62,6 +62,10 @@ impl<'a> Row<'a> {
         self.width == 0
     }
 
+    pub(crate) fn contains(&self, text: &str) -> bool {
+        self.line.to_string().contains(text)
+    }
+
     /// Draws the row on the first line of `area`. A row that is too long is shortened as by `clip`.
     pub fn draw(&self, area: Rect, buf: &mut Buffer) {
         let area = area.intersection(buf.area);

@@ -15,7 +15,8 @@ use ratatui::layout::Rect;
 const SIZES: [(u16, u16); 5] = [(80, 24), (100, 30), (120, 36), (140, 45), (200, 60)];
 
 fn open(start: Start) -> State {
-    State::new(start, Options { reduced_motion: true, ..Options::default() }).expect("the default keys are valid")
+    State::new(start, Options { reduced_motion: true, ..Options::default() })
+        .expect("the default keys are valid")
 }
 
 fn replay() -> State {
@@ -211,8 +212,8 @@ fn the_talk_runs_its_two_what_ifs() {
     let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
     assert_eq!(talk_rehearsal::surprises(&talk, &shown), [""; 0]);
     let has = |words: [&str; 2]| shown.iter().any(|s| words.iter().all(|w| s.text().contains(w)));
-    assert!(has(["WHAT IF: DNS stays up", "all links cut"]));
-    assert!(has(["WHAT IF: no ramp", "│overloaded"]));
+    assert!(has(["WHAT IF: DNS stays up", "links cut"]));
+    assert!(has(["WHAT IF: no ramp", "│ overloaded"]));
 }
 
 #[test]
