@@ -134,7 +134,7 @@ async function anOnCallCase(page, address) {
   for (const key of ["down", "down", "down", "down", "p", "3", "b", "enter"]) {
     await page.locator("#keys button").filter({ hasText: new RegExp(`^${key}$`) }).first().click();
   }
-  await sees(page, "says", /It was an omission failure of n5\. Your action was the best/);
+  await sees(page, "says", /Diagnosis: right\.[^]*Response: good\.[^]*An omission failure of n5/);
   const saved = await page.evaluate(() => localStorage.getItem("faultlab.progress"));
   hold("the result is saved", saved.includes("4817/omission"));
 }

@@ -3,17 +3,14 @@
 
 use super::credits::Credits;
 use super::evaluation::Evaluation;
+use super::postmortem::Postmortem;
 use super::{Brief, Design};
 use crate::lab::Session;
-
-/// The events of the defeating run that one step simulates.
-const MOVES: u64 = 2_000;
 
 #[derive(Debug)]
 enum Stage {
     Attacking,
-    /// The lab's own run of the first defeat, and whether it has reached the moment of the defeat.
-    Defeated(Box<Session>, bool),
+    Defeated(Box<Postmortem>),
     Survived(Credits),
 }
 
@@ -29,8 +26,8 @@ impl Attempt {
     }
 
     /// Returns whether the verdict can be shown. The credits may still be in progress.
-    pub const fn is_decided(&self) -> bool {
-        matches!(self.stage, Stage::Defeated(_, true) | Stage::Survived(_))
+    pub fn is_decided(&self) -> bool {
+        self.postmortem().is_some() || self.credits().is_some()
     }
 
     pub fn is_complete(&self) -> bool {
@@ -46,16 +43,16 @@ impl Attempt {
             Stage::Attacking => {
                 let Evaluation { brief, design, .. } = &self.evaluation;
                 self.stage = match defeat {
-                    Some((index, defeat)) => {
-                        let scenario = brief.scenario(design, &brief.attacks[index]);
-                        Stage::Defeated(Box::new(Session::new(scenario, defeat.seed)), false)
-                    }
+                    Some((index, defeat)) => Stage::Defeated(Box::new(Postmortem::new(
+                        brief,
+                        design.clone(),
+                        index,
+                        defeat.clone(),
+                    ))),
                     None => Stage::Survived(Credits::new(brief, design)),
                 };
             }
-            Stage::Defeated(session, is_there) => {
-                *is_there = defeat.is_none_or(|(_, defeat)| session.advance_to(defeat.at, MOVES));
-            }
+            Stage::Defeated(postmortem) => postmortem.step(),
             Stage::Survived(credits) => credits.step(),
         }
     }
@@ -70,8 +67,12 @@ impl Attempt {
 
     /// Returns the run of the first defeat, at the moment of the defeat.
     pub fn defeating_run(&self) -> Option<&Session> {
-        let Stage::Defeated(session, true) = &self.stage else { return None };
-        Some(session)
+        self.postmortem().map(|it| &it.session)
+    }
+
+    pub fn postmortem(&self) -> Option<&Postmortem> {
+        let Stage::Defeated(postmortem) = &self.stage else { return None };
+        postmortem.is_complete().then_some(postmortem)
     }
 
     pub const fn credits(&self) -> Option<&Credits> {

@@ -22,6 +22,9 @@ const FILES: [&str; 9] = [
     include_str!("../../assets/briefs/8-two-sites.ron"),
 ];
 
+/// The check that stands for every safety property.
+pub(crate) const SAFETY: &str = "safety";
+
 /// Text for the placeholders of a template, such as `$nodes`. It may contain further placeholders.
 type Variables = BTreeMap<String, String>;
 /// Some of a design's options, each with the name of its value.
@@ -34,7 +37,8 @@ pub(crate) struct Brief {
     pub title: String,
     /// The environment, in words that do not name its failure classes.
     pub story: String,
-    pub requirements: Vec<String>,
+    /// Each requirement, and the checks that test it: [`SAFETY`], a property or the name of an SLO.
+    pub requirements: Vec<(String, Vec<String>)>,
     /// The id of each class that the story implies, and the part of the story that does.
     pub classes: Vec<(String, String)>,
     /// Classes that are a fair reading of the story too, but that no attack uses.
@@ -43,6 +47,8 @@ pub(crate) struct Brief {
     pub budget: u32,
     /// The cost of the cheapest design that passes. A long sweep checks it.
     pub par: u32,
+    /// A design that survives every attack. A defeat is explained by comparison with it.
+    pub(super) solution: String,
     pub options: Vec<Setting>,
     /// The fields of a scenario, with placeholders.
     template: String,
@@ -67,6 +73,8 @@ pub(crate) struct Setting {
     pub name: String,
     /// One sentence on what the option does.
     pub about: String,
+    /// What it is for, to follow "It is there to".
+    pub purpose: String,
     /// The first value is the option's absence, and where the form starts.
     pub values: Vec<Value>,
 }
@@ -122,10 +130,12 @@ pub(crate) fn all() -> &'static [Brief] {
 }
 
 pub(crate) fn find(name: &str) -> Result<&'static Brief, String> {
-    all().iter().find(|brief| brief.name == name).ok_or_else(|| {
-        let names: Vec<&str> = all().iter().map(|brief| brief.name.as_str()).collect();
-        name_lookup::unknown("brief", name, &one_of(&names), &names)
-    })
+    all().iter().find(|brief| brief.name == name || brief.number().to_string() == name).ok_or_else(
+        || {
+            let names: Vec<&str> = all().iter().map(|brief| brief.name.as_str()).collect();
+            name_lookup::unknown("brief", name, &one_of(&names), &names)
+        },
+    )
 }
 
 impl Brief {
@@ -136,6 +146,13 @@ impl Brief {
 
     pub fn implied_classes(&self) -> impl Iterator<Item = (Class, &str)> {
         self.classes.iter().filter_map(|(id, why)| Some((Class::from_id(id)?, why.as_str())))
+    }
+
+    /// Returns the requirement that a check tests.
+    pub fn requirement(&self, check: &str) -> Option<&str> {
+        let found =
+            self.requirements.iter().find(|(_, checks)| checks.iter().any(|it| it == check));
+        found.map(|(text, _)| text.as_str())
     }
 
     pub fn first_design(&self) -> Design {
@@ -163,7 +180,9 @@ impl Brief {
     pub fn design<'a>(&self, settings: impl Iterator<Item = &'a str>) -> Result<Design, String> {
         let mut design = self.first_design();
         let options: Vec<&str> = self.options.iter().map(|it| it.name.as_str()).collect();
-        for setting in settings {
+        for setting in
+            settings.flat_map(|it| it.split([',', ';'])).filter(|it| !it.trim().is_empty())
+        {
             let (name, value) = setting.split_once('=').unwrap_or((setting, ""));
             let (name, value) = (name.trim(), value.trim());
             let Some(option) = options.iter().position(|it| it.eq_ignore_ascii_case(name)) else {

@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 
+use super::brief::SAFETY;
 use super::{Brief, Design};
 use crate::lab::assessment::properties;
 use crate::lab::service_levels::{ObjectiveResult, Recorder};
@@ -20,8 +21,19 @@ pub(crate) enum Breach {
     /// A safety property was violated.
     Unsafe(Finding),
     /// Something happened that the scenario's `expect` rules out.
-    Unexpected(&'static str, Option<Instant>),
+    Unexpected(&'static str),
     Slo(ObjectiveResult),
+}
+
+impl Breach {
+    /// Returns the name under which a brief lists the check.
+    pub fn check(&self) -> &str {
+        match self {
+            Breach::Unsafe(_) => SAFETY,
+            Breach::Unexpected(property) => property,
+            Breach::Slo(result) => &result.name,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -56,6 +68,8 @@ pub(crate) struct Evaluation {
     pub results: Vec<AttackResult>,
     /// Whether the first defeat ends the evaluation.
     stops_early: bool,
+    /// The one requirement to test, or `None` for all.
+    only: Option<&'static str>,
     /// The scenario of the attack in progress.
     scenario: Option<Scenario>,
     run: Option<Run>,
@@ -65,12 +79,32 @@ impl Evaluation {
     pub fn new(brief: &'static Brief, design: Design) -> Evaluation {
         let results = vec![AttackResult::default(); brief.attacks.len()];
         let (scenario, run) = (None, None);
-        Evaluation { brief, design, seeds: SEEDS, results, stops_early: false, scenario, run }
+        Evaluation {
+            brief,
+            design,
+            seeds: SEEDS,
+            results,
+            stops_early: false,
+            only: None,
+            scenario,
+            run,
+        }
     }
 
     /// Creates an evaluation that only finds out whether the design survives.
     pub fn quick(brief: &'static Brief, design: Design) -> Evaluation {
         Evaluation { stops_early: true, ..Evaluation::new(brief, design) }
+    }
+
+    /// Creates an evaluation of one requirement in one attack. `check` is one of its checks.
+    pub fn against(
+        brief: &'static Brief,
+        design: Design,
+        (attack, check): (usize, &str),
+    ) -> Evaluation {
+        let mut results = vec![AttackResult { survived: SEEDS, defeat: None }; brief.attacks.len()];
+        results[attack].survived = 0;
+        Evaluation { results, only: brief.requirement(check), ..Evaluation::new(brief, design) }
     }
 
     /// Returns the index of the attack in progress, or `None` if the evaluation is complete.
@@ -111,17 +145,19 @@ impl Evaluation {
         });
         run.now = (run.now + STEP).min(end);
         let mut violation = None;
+        let (brief, only) = (self.brief, self.only);
+        let is_tested = |check: &str| only.is_none() || brief.requirement(check) == only;
+        let must_be_safe = !attack.allows_stale_reads && is_tested(SAFETY);
         run.trial.run(run.now, |record, signals| {
             run.recorder.iter_mut().for_each(|recorder| recorder.observe(record));
             let mut raised = signals.iter().filter_map(Signal::raised);
-            violation =
-                raised.find(|it| !attack.allows_stale_reads && properties::is_safety(it)).cloned();
+            violation = raised.find(|it| must_be_safe && properties::is_safety(it)).cloned();
             if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         let breach = match violation {
             Some(finding) => Some((finding.at, Breach::Unsafe(finding))),
             None if run.now < end => return,
-            None => run.breach(scenario),
+            None => run.breach(scenario, &is_tested),
         };
         result.defeat = breach.map(|(at, breach)| Defeat { seed, breach, at });
         result.survived += u64::from(result.defeat.is_none());
@@ -148,17 +184,23 @@ impl Evaluation {
 
 impl Run {
     /// Judges a run that has ended without a safety violation.
-    fn breach(&self, scenario: &Scenario) -> Option<(Instant, Breach)> {
+    fn breach(
+        &self,
+        scenario: &Scenario,
+        is_tested: &dyn Fn(&str) -> bool,
+    ) -> Option<(Instant, Breach)> {
         let verdicts = self.trial.oracles().verdicts(self.now);
-        let mut unmet = scenario.expect.iter().filter(|it| !it.is_met(&verdicts));
+        let mut unmet =
+            scenario.expect.iter().filter(|it| is_tested(it.property()) && !it.is_met(&verdicts));
         if let Some(it) = unmet.find_map(|it| verdicts.iter().find(|v| v.property == it.property()))
         {
             let is_lasting = it.grade == Severity::Stall;
             let at = it.at.filter(|_| !is_lasting);
-            return Some((at.unwrap_or(self.now), Breach::Unexpected(it.property, at)));
+            return Some((at.unwrap_or(self.now), Breach::Unexpected(it.property)));
         }
         let results = self.recorder.as_ref()?.levels(self.now).check_objectives(&scenario.slo);
-        let missed = results.into_iter().find(|result| !result.is_met())?;
+        let missed =
+            results.into_iter().find(|result| is_tested(&result.name) && !result.is_met())?;
         // Stop just before the window ends, which may be the moment that a fault heals.
         let end = missed.window.as_ref().map_or(self.now, |window| Instant(window.end.0 - 1_000));
         Some((end, Breach::Slo(missed)))

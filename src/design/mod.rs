@@ -7,8 +7,9 @@ pub(crate) mod attempt;
 mod brief;
 pub(crate) mod credits;
 pub(crate) mod evaluation;
+pub(crate) mod postmortem;
 pub(crate) mod records;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub(crate) use brief::{Attack, Brief, Design, all, find};

@@ -11,7 +11,7 @@ use crate::experiments::harness::trials::parallel_map;
 use crate::lessons::glossary;
 use crate::oncall::Class;
 
-fn designs(brief: &Brief) -> Vec<Design> {
+pub(crate) fn designs(brief: &Brief) -> Vec<Design> {
     let extend = |designs: Vec<Design>, option: usize| {
         let values = 0..brief.options[option].values.len();
         values.flat_map(|value| designs.iter().map(move |it| it.with(option, value))).collect()
@@ -66,7 +66,7 @@ fn every_design_has_a_scenario_and_no_choice_is_a_fault() {
 
 #[test]
 #[ignore = "slow"]
-fn removing_a_choice_shows_what_it_stopped_and_what_was_wasted() {
+fn removing_a_choice_shows_what_it_stopped() {
     let brief = find("first-cluster").expect("it is built in");
     let generous = design(brief, &["replicas=4".into(), "retries=on".into()]);
     let attempt = Attempt::new(brief, generous).finished();
@@ -106,9 +106,11 @@ fn flaws(brief: &'static Brief) -> Vec<String> {
     std::io::stderr().write_all(line.as_bytes()).expect("written");
     let passes = |design: &Design| passing.iter().any(|test| test.design == *design);
     let obvious = design(brief, &settings(&brief.obvious));
+    let solution = brief.design(brief.solution.split(' ')).expect("the brief has these options");
     let checks = [
         (par == Some(brief.par), format!("par is {par:?}")),
         (brief.cost(&obvious) <= brief.budget, "the obvious design is over budget".to_owned()),
+        (passes(&solution), "the solution does not pass".to_owned()),
         (!passes(&obvious), "the obvious design passes".to_owned()),
         (!everything.is_some_and(|it| passes(&it)), "the dearest design passes".to_owned()),
     ];
@@ -116,10 +118,6 @@ fn flaws(brief: &'static Brief) -> Vec<String> {
     for test in longer {
         let chosen = brief.settings(&test.design);
         flaws.extend(test.first_defeat().map(|defeat| format!("{chosen:?} was lucky: {defeat:?}")));
-        let is_chosen = |choices| settings(choices).iter().all(|setting| chosen.contains(setting));
-        flaws.extend(
-            brief.known_unsafe.iter().any(is_chosen).then(|| format!("{chosen:?} is unsafe")),
-        );
     }
     flaws.into_iter().map(|flaw| format!("{name}: {flaw}")).collect()
 }
@@ -129,4 +127,21 @@ fn flaws(brief: &'static Brief) -> Vec<String> {
 fn every_brief_has_a_real_trade_off() {
     let flaws: Vec<String> = all().iter().flat_map(flaws).collect();
     assert!(flaws.is_empty(), "{}", flaws.join("\n"));
+}
+
+/// The budget must not be what stops an unsafe design, so this tries those over budget too.
+#[test]
+#[ignore = "slow"]
+fn no_design_that_is_known_to_be_unsafe_survives() {
+    for brief in all() {
+        let has = |design: &Design, choices| {
+            settings(choices).iter().all(|it| brief.settings(design).contains(it))
+        };
+        let mut designs = designs(brief);
+        designs.retain(|design| brief.known_unsafe.iter().any(|choices| has(design, choices)));
+        parallel_map(designs.len(), 2, |index| {
+            let test = Evaluation::quick(brief, designs[index].clone()).finished();
+            assert!(test.first_defeat().is_some(), "{:?}", brief.settings(&test.design));
+        });
+    }
 }

@@ -53,6 +53,11 @@ impl Class {
         self.entry().map_or("false-alarm", |entry| entry.name)
     }
 
+    /// Returns whether a diagnosis of this class must name a node.
+    pub const fn has_node(self) -> bool {
+        !matches!(self, Class::FalseAlarm | Class::Overload)
+    }
+
     pub fn title(self) -> &'static str {
         self.entry().map_or("false alarm", faults::Class::title)
     }

@@ -85,20 +85,32 @@ impl Procedure<'_> {
     }
 
     fn unexplained(&self) -> Vec<Node> {
-        let found = self.solution.findings.iter().filter(|it| it.class != Class::Overload);
+        let found = self
+            .solution
+            .findings
+            .iter()
+            .filter(|it| !matches!(it.clue, Clue::HighLoad { .. } | Clue::HarmlessLoad { .. }));
         self.seen.system.nodes_except(&found.flat_map(|it| it.nodes.clone()).collect::<Vec<_>>())
     }
 
     fn check_load(&mut self) -> Option<()> {
         let (rate, (node, queue)) = (self.seen.request_rate(), self.seen.longest_queue());
-        (rate >= 2 * USUAL_RATE && queue >= 10).then(|| {
-            self.follow(Lead::Load, None);
-            self.find(Class::Overload, vec![node], Clue::HighLoad { rate, node, queue });
-        })
+        let (class, clue) = match self.seen.recent_traffic().is_harmed() {
+            _ if rate < 2 * USUAL_RATE => return None,
+            true if queue >= 10 => (Class::Overload, Clue::HighLoad { rate, node, queue }),
+            true => return None,
+            false => (Class::FalseAlarm, Clue::HarmlessLoad { rate }),
+        };
+        self.follow(Lead::Load, None);
+        self.find(class, vec![node], clue);
+        Some(())
     }
 
     /// Looks at each node's own signs, and then for a cause that several nodes share.
     fn check_nodes(&mut self) -> Option<()> {
+        if self.seen.nodes.iter().all(|node| node.checks.passed == 0) {
+            return self.ping(Node(0), Lead::HealthChecks(Node(0))).then_some(());
+        }
         for node in self.seen.system.nodes() {
             let metrics = self.seen.node(node);
             let since = before(self.seen.paged_at, WINDOW);
@@ -141,7 +153,9 @@ impl Procedure<'_> {
                 (Class::Omission, Clue::LosesPings { node, pings })
             }
             Some(median) if median > FAST_MAX => (Class::Timing, Clue::SlowPings { node, pings }),
-            _ if checks.passed == 0 => (Class::FalseAlarm, Clue::OnlyMonitor { node, pings }),
+            _ if checks.missed() >= 2 * MISSES_MIN => {
+                (Class::FalseAlarm, Clue::OnlyMonitor { node, checks, pings })
+            }
             _ => return false,
         };
         self.find(class, vec![node], clue);
@@ -174,14 +188,12 @@ impl Procedure<'_> {
 
     fn check_data(&mut self) -> Option<()> {
         let count = self.seen.recent_traffic().wrong;
-        let mut lines = self.seen.log.iter().rev().filter(|_| count >= LOSSES_MIN);
-        let server = lines.find(|line| matches!(line.event, Logged::WrongRead(..)))?;
+        let server = self.seen.leader().filter(|_| count >= LOSSES_MIN)?;
         self.follow(Lead::WrongReads, Some(Probe::Compare));
         if let Some((node, entries)) = self.prober.compare().differing.first().copied() {
             self.find(Class::Byzantine, vec![node], Clue::ReplicasDiffer { node, entries });
         } else {
-            let node = server.event.subject()?;
-            self.find(Class::Gray, vec![node], Clue::WrongReadsOnly { node, count });
+            self.find(Class::Gray, vec![server], Clue::WrongReadsOnly { node: server, count });
         }
         Some(())
     }

@@ -67,9 +67,14 @@ pub(crate) enum Clue {
         node: Node,
         pings: Pings,
     },
-    /// The node fails every health check, but answers the operator's pings.
+    /// The load is high, and the system serves it.
+    HarmlessLoad {
+        rate: u32,
+    },
+    /// The node fails health checks, but answers the operator's pings.
     OnlyMonitor {
         node: Node,
+        checks: Tally,
         pings: Pings,
     },
     /// The nodes fail alike, and are all in one zone or, if `zone` is `None`, on the new version.
@@ -190,7 +195,8 @@ impl Examination {
             let agree = compared.differing.is_empty() && !compared.unreachable.contains(&node);
             add(agree, Clue::ReplicasAgree, &[Class::Byzantine]);
         }
-        let is_alone = finding.nodes.len() == 1 && finding.class < Class::Correlated;
+        let is_alone = finding.nodes.len() == 1
+            && (Class::CrashStop..Class::Correlated).contains(&finding.class);
         add(is_alone, Clue::Alone { node }, &[Class::Correlated]);
         let rate = seen.request_rate();
         add(rate * 2 <= USUAL_RATE * 3, Clue::NormalLoad { rate }, &[Class::Overload]);

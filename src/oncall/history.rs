@@ -5,7 +5,8 @@
 
 use super::Class;
 use super::case::number::{CaseNumber, Level};
-use super::debrief::{Debrief, Mark};
+use super::debrief::Debrief;
+use super::marks::{Mark, Marked};
 use crate::lessons::LessonProgress;
 use crate::lessons::progress::Answer;
 use crate::sim::collections::Sort;
@@ -77,7 +78,8 @@ impl History {
         }
         let sequence = self.plays.last().map_or(1, |play| play.sequence.saturating_add(1));
         let (mut progress, mut results) = (LessonProgress::default(), Vec::new());
-        for (answer, (given, mark)) in debrief.case.answers.iter().zip(&debrief.marks) {
+        for (answer, Marked { given, mark, .. }) in debrief.case.answers.iter().zip(&debrief.marks)
+        {
             let (right, choice) = (*mark == Mark::Right, Some(given.class as usize));
             let key = format!("{sequence:06}/{number}/{}", answer.class.id());
             progress.answers.insert(key, Answer { choice, right, ..Answer::default() });

@@ -2,12 +2,12 @@
 
 use super::case::Case;
 use super::case::number::CaseNumber;
-use super::debrief::{Mark, marks};
-use super::mitigation::{ACTION_TIME, Action};
+use super::marks::{self, Marked};
+use super::mitigation::{self, Action, Plan};
 use super::observe::probe::{PROBE_TIME, Probe, Reading};
 use super::observe::run::Run;
 use super::observe::telemetry::{Deploy, Telemetry};
-use super::scoring::Plan;
+
 use super::{Class, Node, System};
 use crate::sim::Instant;
 
@@ -34,8 +34,8 @@ impl Dashboard {
         self.diagnoses.len() == self.number.level().faults()
     }
 
-    pub fn has_done(&self, action: Action) -> bool {
-        self.actions.iter().any(|(_, done)| *done == action)
+    pub fn is_out_of_service(&self, node: Node) -> bool {
+        mitigation::removed_at(&self.actions, node).is_some()
     }
 }
 
@@ -53,6 +53,7 @@ pub(crate) enum Refusal {
     NoDeploy,
     AlreadyDone,
     Removed(Node),
+    BeingReplaced(Node),
 }
 
 #[derive(Clone, Debug)]
@@ -62,6 +63,8 @@ pub(crate) struct Investigation {
     run: Run,
     /// The run just before the learner's first action.
     before_acting: Option<Run>,
+    /// Every diagnosis so far, with its time and the number of actions before it.
+    answered: Vec<(Diagnosis, Instant, usize)>,
 }
 
 impl Investigation {
@@ -78,7 +81,7 @@ impl Investigation {
             steps_left: STEPS,
             is_exam: false,
         };
-        Investigation { case, dashboard, run, before_acting: None }
+        Investigation { case, dashboard, run, before_acting: None, answered: Vec::new() }
     }
 
     /// Plays a case as the reference procedure does, up to its decision.
@@ -89,9 +92,14 @@ impl Investigation {
         investigation
     }
 
-    /// Marks the learner's diagnoses, without the reruns of a debrief.
-    pub fn marks(&self) -> Vec<(Diagnosis, Mark)> {
-        marks(&self.case, &self.dashboard.diagnoses)
+    /// Marks each diagnosis against what the learner had seen when they gave it.
+    pub fn marks(&self) -> Vec<Marked> {
+        let with_twins = |given: &Diagnosis| {
+            let (_, at, count) = self.answered.iter().rfind(|(it, ..)| it == given)?;
+            Some((*given, self.case.twins_left(&self.dashboard.actions[..*count].to_vec(), *at)))
+        };
+        let given: Vec<_> = self.dashboard.diagnoses.iter().filter_map(with_twins).collect();
+        marks::diagnoses(&self.case, &given)
     }
 
     /// Returns the leads of the reference procedure, which serve as hints.
@@ -119,21 +127,28 @@ impl Investigation {
     /// Carries out an action, and lets time pass if any is left.
     pub fn act(&mut self, action: Action) -> Result<(), Refusal> {
         let (story, now, done) = (&self.case.story, self.run.now, &self.dashboard);
-        match action {
-            Action::RollBack if story.deploy.is_none() => return Err(Refusal::NoDeploy),
-            Action::Restart(node) | Action::Remove(node) if done.has_done(Action::Remove(node)) => {
+        let is_rebuilding = |node| {
+            done.actions
+                .iter()
+                .any(|(at, it)| *it == Action::Replace(node) && now < *at + it.takes())
+        };
+        let is_repeated =
+            |(at, it): &(Instant, Action)| *it == action && (*at == now || action.node().is_none());
+        match (action, action.node()) {
+            (Action::RollBack, _) if story.deploy.is_none() => return Err(Refusal::NoDeploy),
+            (_, Some(node)) if is_rebuilding(node) => return Err(Refusal::BeingReplaced(node)),
+            (Action::Restart(node) | Action::Remove(node), _) if done.is_out_of_service(node) => {
                 return Err(Refusal::Removed(node));
             }
-            Action::Restart(_) if !done.actions.contains(&(now, action)) => {}
-            _ if done.has_done(action) => return Err(Refusal::AlreadyDone),
+            _ if done.actions.iter().any(is_repeated) => return Err(Refusal::AlreadyDone),
             _ => {}
         }
         self.before_acting.get_or_insert_with(|| self.run.clone());
-        self.run.schedule(action.inputs(story, now));
-        if let Some(deploy) = story.deploy.clone().filter(|_| action == Action::RollBack) {
-            self.run.announce(Deploy { is_rolled_back: true, ..deploy }, now + ACTION_TIME);
-        }
         self.dashboard.actions.push((now, action));
+        self.run.schedule(mitigation::inputs_of_last(story, &self.dashboard.actions));
+        if let Some(deploy) = story.deploy.clone().filter(|_| action == Action::RollBack) {
+            self.run.announce(Deploy { is_rolled_back: true, ..deploy }, now + action.takes());
+        }
         _ = self.wait();
         Ok(())
     }
@@ -150,6 +165,7 @@ impl Investigation {
         diagnoses.retain(|earlier| !is_replaced(earlier));
         diagnoses.truncate(self.case.answers.len() - 1);
         diagnoses.push(diagnosis);
+        self.answered.push((diagnosis, self.run.now, self.dashboard.actions.len()));
     }
 
     /// Returns the run at the moment of decision: the first action, or now if there was none.

@@ -12,6 +12,7 @@ pub(crate) mod diagnosis;
 pub(crate) mod evidence;
 pub(crate) mod history;
 pub(crate) mod investigation;
+pub(crate) mod marks;
 pub(crate) mod mitigation;
 pub(crate) mod observe;
 pub(crate) mod scoring;

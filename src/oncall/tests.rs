@@ -1,27 +1,30 @@
 //! Tests of dealing, playing and scoring. The long sweep checks 300 cases for fairness.
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 
 use super::case::Case;
-use super::case::dealer::{Dealer, Rejection};
+use super::case::dealer::Dealer;
 use super::case::fault::{Home, Kind};
+use super::case::generator;
 use super::case::number::{CaseNumber, Level};
-use super::debrief::{Debrief, Mark, Sequel};
+use super::debrief::Debrief;
 use super::history::History;
 use super::investigation::{Diagnosis, Investigation, Refusal, STEPS};
-use super::mitigation::Action;
+use super::marks::{Mark, Reason, Response};
+use super::mitigation::{self, Action};
 use super::observe::probe::Probe;
 use super::observe::telemetry::Alert;
-use super::scoring::Outcome;
+use super::scoring::{INCIDENT_LENGTH, Outcome};
 use super::system::SLO;
 use super::{Class, Node, System};
+use crate::experiments::harness::trials::parallel_map;
 use crate::lab::scenario::build_simulation::locations_and_versions;
 use crate::lab::{Names, Replay, Session};
 use crate::lessons::{self, LessonProgress};
 use crate::share::share;
 use crate::sim::Instant;
+use crate::tui::oncall::text::Report;
 
 fn number(number: u32) -> CaseNumber {
     CaseNumber::new(number).expect("in range")
@@ -66,7 +69,7 @@ fn a_number_always_gives_the_same_case() {
     let pinned = [
         16_279_549_686_754_182_303,
         1_681_887_069_629_827_295,
-        1_270_464_121_454_974_015,
+        16_092_249_552_470_320_123,
         5_183_788_446_176_963_384,
     ];
     assert_eq!(digests, pinned);
@@ -107,11 +110,12 @@ fn each_action_cures_only_what_it_can_reach() {
         for (action, cures) in [
             (Action::Restart(node), home == Home::Process),
             (Action::RollBack, home == Home::Release),
-            (Action::Remove(node), true),
+            (Action::Replace(node), home != Home::Release),
+            (Action::Escalate, home == Home::Environment),
         ] {
             let mut investigation = Investigation::new(case.clone());
             _ = investigation.act(action);
-            wait(&mut investigation, 3);
+            wait(&mut investigation, STEPS - 1);
             assert_eq!(is_harming(&investigation), !cures, "{kind:?} after {action:?}");
         }
     }
@@ -123,40 +127,117 @@ fn a_restart_that_only_moves_the_leadership_is_exposed_later() {
     let case = case_of(System::Store, Kind::DropsSent);
     let leader = case.story.leader;
     let debrief = Debrief::of(&Investigation::by_reference(case));
-    let [wait, restart, remove] = [&[][..], &[Action::Restart(leader)], &[Action::Remove(leader)]]
-        .map(|it| outcome(&debrief, it));
-    assert!(restart.during * 4 < wait.during, "{restart:?} {wait:?}");
-    assert!(restart.later > remove.later, "{restart:?} {remove:?}");
+    let [wait, restart, replace] =
+        [&[][..], &[Action::Restart(leader)], &[Action::Replace(leader)]]
+            .map(|it| outcome(&debrief, it));
+    assert!(restart.during * 2 < wait.during, "{restart:?} {wait:?}");
+    assert!(restart.later > replace.later, "{restart:?} {replace:?}");
 }
 
 fn outcome<'a>(debrief: &'a Debrief, actions: &[Action]) -> &'a Outcome {
-    debrief.outcomes.iter().find(|it| it.actions() == actions).expect("it is a candidate")
+    debrief
+        .comparison
+        .outcomes
+        .iter()
+        .find(|it| it.actions() == actions)
+        .expect("it is a candidate")
+}
+
+/// Takes each step in turn, where `None` waits, and then names the true classes.
+fn played(case: &Case, steps: &[Option<Action>]) -> Investigation {
+    let mut investigation = Investigation::new(case.clone());
+    for step in steps {
+        match step {
+            Some(action) => investigation.act(*action),
+            None => investigation.wait(),
+        }
+        .expect("the step is possible");
+    }
+    case.answers
+        .iter()
+        .for_each(|it| investigation.diagnose(Diagnosis { class: it.class, node: it.suspect }));
+    investigation
+}
+
+fn response(case: &Case, steps: &[Option<Action>]) -> Response {
+    Debrief::of(&played(case, steps)).comparison.own.expect("somebody played").1
 }
 
 #[test]
 #[ignore = "slow"]
-fn any_twin_is_right_and_only_time_tells_them_apart() {
+fn a_diagnosis_is_marked_against_what_had_been_seen() {
+    let mark = |case: &Case, steps: &[Option<Action>], class, node| {
+        let mut investigation = played(case, steps);
+        investigation.diagnose(Diagnosis { class, node });
+        let marked = investigation.marks().remove(0);
+        (marked.mark, marked.reason)
+    };
     let case = case_of(System::Store, Kind::MachineDied);
     let (dead, healthy) =
         (case.story.leader, case.story.system.nodes_except(&[case.story.leader])[0]);
-    let debrief = |class, node| {
-        let mut investigation = Investigation::new(case.clone());
-        investigation.diagnose(Diagnosis { class, node });
-        Debrief::begin(&investigation)
-    };
-    assert_eq!(debrief(Class::Timing, dead).marks[0].1, Mark::Right);
-    assert_eq!(debrief(Class::CrashStop, healthy).marks[0].1, Mark::WrongNode);
-    assert_eq!(debrief(Class::Gray, dead).marks[0].1, Mark::Wrong);
-    let sequels = Debrief::of(&Investigation::new(case)).sequels;
-    let sequels: Vec<_> = sequels.into_iter().map(|(_, kind, sequel)| (kind, sequel)).collect();
-    for expected in [
-        (Kind::MachineDied, Sequel::StaysSilent),
-        (Kind::LongReboot, Sequel::Restarts),
-        (Kind::Hang, Sequel::Resumes),
-        (Kind::SendsNothing, Sequel::KeptRunning),
-    ] {
-        assert!(sequels.contains(&expected), "{sequels:?}");
+    assert_eq!(mark(&case, &[], Class::Timing, dead), (Mark::Right, Reason::Twin(Kind::Hang)));
+    assert_eq!(mark(&case, &[], Class::CrashStop, healthy).0, Mark::WrongNode);
+    assert_eq!(mark(&case, &[], Class::Gray, dead).0, Mark::Wrong);
+    let restart = [Some(Action::Restart(dead))];
+    assert_eq!(
+        mark(&case, &restart, Class::Timing, dead),
+        (Mark::Wrong, Reason::Disproved(Kind::Hang))
+    );
+    assert_eq!(mark(&case, &restart, Class::Partition, dead).0, Mark::Right);
+
+    let case = case_of(System::Services, Kind::Hang);
+    let node = case.answers[0].suspect;
+    assert_eq!(mark(&case, &[Some(Action::Restart(node))], Class::Partition, node).0, Mark::Wrong);
+    let mut early = Investigation::new(case);
+    early.diagnose(Diagnosis { class: Class::Partition, node });
+    early.act(Action::Restart(node)).expect("time is left");
+    assert_eq!(early.marks()[0].mark, Mark::Right);
+
+    for (kind, class) in [(Kind::DropsRequests, Class::Omission), (Kind::ForgesValues, Class::Gray)]
+    {
+        let case = case_of(System::Store, kind);
+        assert_eq!(mark(&case, &[], class, case.story.leader).0, Mark::Right, "{kind:?}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_response_is_judged_over_the_faults_that_look_the_same() {
+    let [dead, hung] = [Kind::MachineDied, Kind::Hang].map(|kind| case_of(System::Store, kind));
+    for (case, restart_suffices) in [(&dead, false), (&hung, true)] {
+        let node = case.story.leader;
+        let [restart, remove, put_back, replace] =
+            [Action::Restart, Action::Remove, Action::Return, Action::Replace]
+                .map(|it| Some(it(node)));
+        assert_eq!(response(case, &[replace]), Response::Good);
+        assert_eq!(response(case, &[restart, replace]), Response::Good);
+        assert_eq!(response(case, &[remove, replace]), Response::Good);
+        assert_eq!(response(case, &[remove]), Response::Unfinished);
+        assert_eq!(response(case, &[restart]) == Response::Good, restart_suffices);
+        assert_eq!(response(case, &[remove, put_back]) == Response::Good, restart_suffices);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn delay_costs_and_a_rollback_does_not_repair_data() {
+    let case = case_of(System::Services, Kind::SlowWork);
+    let restart = Some(Action::Restart(case.answers[0].suspect));
+    assert_eq!(response(&case, &[None, restart]), Response::Good);
+    assert_eq!(response(&case, &[&[None; STEPS][..], &[restart]].concat()), Response::Slow);
+
+    let numbers =
+        (1..).map(number).filter(|it| it.class() == Class::Byzantine && it.level() == Level::One);
+    let case = numbers
+        .map(Dealer::deal)
+        .find(|it| it.story.faults[0].home == Home::Release)
+        .expect("one comes");
+    assert_eq!(response(&case, &[Some(Action::RollBack)]), Response::Unfinished);
+    assert!(!is_whole(&case, &vec![(case.arrival.now, Action::RollBack)]));
+    assert_eq!(
+        response(&case, &[Some(Action::RollBack), Some(Action::Replace(case.story.leader))]),
+        Response::Good
+    );
 }
 
 #[test]
@@ -170,6 +251,63 @@ fn two_faults_can_be_named_in_either_order() {
         let mut investigation = Investigation::new(case.clone());
         right.iter().for_each(|diagnosis| investigation.diagnose(*diagnosis));
         assert!(Debrief::begin(&investigation).is_right());
+    }
+}
+
+#[test]
+fn the_age_of_a_deploy_does_not_tell_whether_it_is_guilty() {
+    let stories = (1..3_000)
+        .map(number)
+        .filter(|it| it.level() > Level::One)
+        .map(|it| generator::draw(it, 0));
+    let deploys = stories.filter_map(|story| {
+        Some((
+            story.onset.since(story.deploy?.at).0 / 1_000_000,
+            story.faults[0].home == Home::Release,
+        ))
+    });
+    let deploys: Vec<(u64, bool)> = deploys.collect();
+    for seconds in 0..8 {
+        let recent = |is_guilty: bool| {
+            let all = deploys.iter().filter(|it| it.1 == is_guilty);
+            all.clone().filter(|it| it.0 <= seconds).count() * 100 / all.count()
+        };
+        assert!(recent(true).abs_diff(recent(false)) <= 10, "within {seconds} s");
+    }
+}
+
+/// A rule sees one log line or one alert of the first screen, and answers the pair of classes that
+/// most often goes with it.
+#[test]
+#[ignore = "slow"]
+fn no_single_line_solves_level_three() {
+    const CASES: usize = 120;
+    let cases = parallel_map(CASES, 2, |index| Dealer::deal(number(3 * index as u32 + 3)));
+    let mut answers: BTreeMap<String, Vec<&Case>> = BTreeMap::new();
+    for case in &cases {
+        let seen = case.arrival.telemetry();
+        let lines = seen.log.iter().rev().take(20).map(|it| format!("{:?}", it.event));
+        let signs = lines.chain(seen.page.iter().map(|it| format!("{it:?}")));
+        let kinds = signs.map(|it| it.replace(|c: char| c.is_ascii_digit(), ""));
+        kinds
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .for_each(|it| answers.entry(it).or_default().push(case));
+    }
+    for (sign, cases) in &answers {
+        let fits = |case: &Case, [one, other]: [Class; 2]| {
+            let [main, second] = [0, 1].map(|it| case.answers[it].accepted());
+            main.contains(&one) && second.contains(&other)
+                || main.contains(&other) && second.contains(&one)
+        };
+        let pairs = Class::ALL.into_iter().flat_map(|one| Class::ALL.map(|other| [one, other]));
+        let solved =
+            pairs.map(|pair| cases.iter().filter(|it| fits(it, pair)).count()).max().unwrap_or(0);
+        assert!(
+            solved * 3 <= CASES && (cases.len() < 12 || solved * 4 <= cases.len() * 3),
+            "{sign}: {solved} of {}",
+            cases.len()
+        );
     }
 }
 
@@ -226,98 +364,139 @@ fn check_in_the_lab(debrief: &Debrief) {
     assert!(counts.slow + counts.failed() < 8, "without the faults: {counts:?}");
 }
 
-/// Lists the ways in which the best action of a case would teach something false.
-fn artefacts(debrief: &Debrief) -> Vec<String> {
-    let faults = &debrief.case.story.faults;
-    let best = debrief.best().expect("there are outcomes").actions();
-    let on = |node: Node| faults.iter().find(|fault| fault.nodes.contains(&node));
-    let makes_sense = |action: &&Action| match **action {
-        Action::RollBack => faults.iter().any(|fault| fault.home == Home::Release),
-        Action::Shed => faults.iter().any(|fault| fault.kind == Kind::Surge),
-        // With a second fault, moving the leadership can beat giving up another replica.
-        Action::Restart(node) if faults.len() > 1 && debrief.telemetry.leader() == Some(node) => {
-            on(node).is_some_and(|fault| fault.kind != Kind::MonitorLink)
-        }
-        Action::Restart(node) => on(node).is_some_and(|fault| fault.home == Home::Process),
-        Action::Remove(node) => on(node).is_some_and(|fault| fault.kind != Kind::MonitorLink),
+/// Plays a plan to the end of the incident, and asks the probes whether anything is still wrong.
+fn is_whole(case: &Case, plan: &mitigation::Plan) -> bool {
+    let (story, mut run) = (&case.story, case.arrival.clone());
+    run.schedule(mitigation::inputs(story, plan));
+    run.advance_to(run.telemetry().paged_at + INCIDENT_LENGTH);
+    let is_well = |node| {
+        let (pings, links) = (run.ping(node), run.ping_from_peers(node));
+        let is_reached = links.iter().all(|(_, pings)| pings.is_some_and(|it| it.missed() < 4));
+        is_reached
+            && pings.answered.missed() < 4
+            && pings.median < Some(crate::sim::Span::millis(100))
     };
-    let senseless = best.iter().filter(|action| !makes_sense(action));
-    let mut found: Vec<String> = senseless.map(|it| format!("{it:?} is best")).collect();
-    let is_curable =
-        matches!(&faults[..], [it] if matches!(it.home, Home::Process | Home::Release));
-    found.extend((is_curable && best.is_empty()).then(|| "an uncured fault is free".to_owned()));
-    found
+    let is_harmed = run.telemetry().recent_traffic().is_harmed();
+    let agree = story.system == System::Services || run.compare().differing.is_empty();
+    !is_harmed && agree && story.system.nodes().all(is_well)
+}
+
+/// Lists the ways in which a case would teach something false.
+fn flaws(debrief: &Debrief) -> Vec<&'static str> {
+    let (case, all) = (&debrief.case, &debrief.comparison);
+    let (best, wait) = (&all.outcomes[all.best], &all.outcomes[0]);
+    let (system, suspect) = (case.story.system, case.answers[0].suspect);
+    let timed = |plan: &mitigation::Plan| -> Vec<_> {
+        let waits = std::iter::repeat_n(None, case.solution.probes.len());
+        waits.chain(plan.iter().map(|(_, action)| Some(*action))).collect()
+    };
+    let mark = |steps: &[_]| (case.number.get() % 4 == 0).then(|| response(case, steps));
+    // Stopping every node that is healthy is an outage, whatever else is done.
+    let faulty: Vec<Node> = case
+        .story
+        .faults
         .iter()
-        .map(|it| format!("case {}: {it}: {faults:?} {:?}", debrief.case.number, debrief.outcomes))
-        .collect()
+        .filter(|it| it.needs_repair())
+        .flat_map(|it| it.nodes.clone())
+        .collect();
+    let mut wrecking = timed(&best.plan);
+    wrecking.extend(system.nodes_except(&faulty).into_iter().map(|it| Some(Action::Replace(it))));
+    let checks = [
+        (best.plan.is_empty() == is_whole(case, &Vec::new()), "waiting is best unless all is well"),
+        (is_whole(case, &best.plan), "the best response does not restore service"),
+        (best.left[0].is_empty(), "the best response leaves something broken"),
+        (!best.harms_more(wait), "the best response is worse than waiting"),
+        (
+            mark(&timed(&best.plan)).is_none_or(|it| it == Response::Good),
+            "the best response is not praised",
+        ),
+        (
+            mark(&wrecking).is_none_or(|it| it <= Response::Needless(Action::Replace(Node(9)))),
+            "an outage is praised",
+        ),
+        (
+            case.story.faults[0].nodes.is_empty() || case.story.faults[0].nodes.contains(&suspect),
+            "the suspect is healthy",
+        ),
+    ];
+    checks.into_iter().filter(|it| !it.0).map(|it| it.1).chain(contradictions(debrief)).collect()
 }
 
-/// The fixed policies: wait, restart the leader (in a service graph, the suspect), and take the
-/// suspect out of service.
-fn policies(debrief: &Debrief) -> [Vec<Action>; 3] {
-    let suspect = debrief.case.answers[0].finding.nodes[0];
-    let leader = debrief.telemetry.leader().filter(|_| debrief.telemetry.system == System::Store);
-    [vec![], vec![Action::Restart(leader.unwrap_or(suspect))], vec![Action::Remove(suspect)]]
-}
-
-#[derive(Default)]
-struct Totals {
-    /// By class, the cases dealt and the draws rejected for each reason.
-    draws: BTreeMap<Class, (usize, BTreeMap<Rejection, usize>)>,
-    kinds: BTreeMap<Kind, usize>,
-    harming: usize,
-    /// For each fixed policy, the cases in which it is the best action, and those in which it is
-    /// within chance of the best.
-    wins: [(usize, usize); 3],
-    artefacts: Vec<String>,
-}
-
-impl Totals {
-    fn add(&mut self, debrief: &Debrief) {
-        let (dealt, rejected) = self.draws.entry(debrief.case.number.class()).or_default();
-        *dealt += 1;
-        debrief.case.rejected.iter().for_each(|why| *rejected.entry(*why).or_default() += 1);
-        *self.kinds.entry(debrief.case.story.faults[0].kind).or_default() += 1;
-        let firing = &debrief.telemetry.firing;
-        self.harming += usize::from(firing.iter().any(|it| matches!(it, Alert::BadRequests(_))));
-        let best = debrief.best().expect("there are outcomes");
-        for (wins, policy) in self.wins.iter_mut().zip(policies(debrief)) {
-            wins.0 += usize::from(best.actions() == policy);
-            wins.1 += usize::from(outcome(debrief, &policy).matches(best));
-        }
-        self.artefacts.extend(artefacts(debrief));
-    }
+/// Reads the debrief as a learner would, for statements that cannot both be true.
+fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
+    let report = Report::of(debrief);
+    let evidence: String = report
+        .evidence
+        .iter()
+        .flatten()
+        .map(|it| format!("{} {};", it.observation, it.conclusion))
+        .collect();
+    let (errors, failure) = (report.errors.concat(), report.failures.concat().to_lowercase());
+    let undetected = |node: Node| {
+        let name = debrief.telemetry.system.name(node);
+        errors.contains(&format!("Undetected errors: {name}"))
+            && debrief.telemetry.node(node).checks.missed() >= 3
+    };
+    let labels: BTreeSet<&String> = report.actions.iter().map(|it| &it.label).collect();
+    let rules_out_right = |it: &super::case::Answer| {
+        it.exclusions.iter().flat_map(|it| &it.classes).any(|class| it.accepted().contains(class))
+    };
+    let checks = [
+        (
+            debrief.telemetry.system.nodes().any(undetected),
+            "monitoring noticed an undetected error",
+        ),
+        (
+            errors.contains("Divergent") && evidence.contains("agree on every"),
+            "divergent logs agree",
+        ),
+        (
+            ["omission", "timing"].iter().any(|it| failure.contains(it)),
+            "the clients' failure has a node's class",
+        ),
+        (labels.len() < report.actions.len(), "an action is listed twice"),
+        (debrief.case.answers.iter().any(rules_out_right), "a right class is ruled out"),
+    ];
+    checks.into_iter().filter(|it| it.0).map(|it| it.1).collect()
 }
 
 #[test]
 #[ignore = "slow"]
 fn three_hundred_cases_are_fair_and_need_a_real_decision() {
     const CASES: usize = 300;
-    let totals = std::sync::Mutex::new(Totals::default());
     let numbers: Vec<u32> = share(1..=CASES as u32).collect();
-    crate::experiments::harness::trials::parallel_map(numbers.len(), 2, |index| {
-        let case = Dealer::deal(number(numbers[index]));
-        let debrief = Debrief::of(&Investigation::by_reference(case));
+    let results = parallel_map(numbers.len(), 2, |index| {
+        let debrief =
+            Debrief::of(&Investigation::by_reference(Dealer::deal(number(numbers[index]))));
         check_in_the_lab(&debrief);
-        totals.lock().expect("no other case failed").add(&debrief);
+        let (case, all) = (&debrief.case, &debrief.comparison);
+        let flaws = flaws(&debrief)
+            .into_iter()
+            .map(|it| format!("case {}: {it}: {:?}", case.number, case.story.faults));
+        (case.story.faults[0].kind, all.outcomes[all.best].actions(), flaws.collect::<Vec<_>>())
     });
-    let Totals { draws, kinds, harming, wins, artefacts } = totals.into_inner().expect("it ended");
-    let mut report =
-        format!("on call: {} cases, {harming} still harm users at the decision\n", numbers.len());
-    for (class, (dealt, rejected)) in &draws {
-        let _ = writeln!(report, "  {:15}{dealt} dealt, rejected: {rejected:?}", class.title());
+    let mut shares: BTreeMap<String, usize> = BTreeMap::new();
+    for (_, best, _) in &results {
+        let names = best
+            .iter()
+            .map(|it| format!("{it:?}").split('(').next().unwrap_or_default().to_owned());
+        let names: BTreeSet<String> =
+            names.chain(best.is_empty().then(|| "Wait".to_owned())).collect();
+        names.into_iter().for_each(|name| *shares.entry(name).or_default() += 1);
     }
-    let _ = writeln!(report, "  (best, about as good) to wait, restart, take out: {wins:?}");
+    let report =
+        format!("on call: of {} best responses, these include {shares:?}\n", numbers.len());
     // Unlike `println!`, this is not captured, so the figures appear in the CI log.
     std::io::stderr().write_all(report.as_bytes()).expect("written");
-    assert_eq!(artefacts, Vec::<String>::new());
-    if numbers.len() < CASES {
-        // The limits below are for the whole sample.
-        return;
+    let flaws: Vec<&str> = results.iter().flat_map(|it| &it.2).map(String::as_str).collect();
+    assert!(flaws.is_empty(), "{}", flaws.join("\n"));
+    // The limits below are for the whole sample.
+    if numbers.len() == CASES {
+        let kinds: BTreeSet<Kind> = results.iter().map(|it| it.0).collect();
+        assert_eq!(kinds.iter().filter(|it| it.class() == Class::FalseAlarm).count(), 4);
+        assert_eq!(kinds.len(), 24, "{kinds:?}");
+        assert!(shares.values().all(|count| count * 5 <= CASES * 3), "{shares:?}");
     }
-    assert_eq!((draws.len(), kinds.len()), (Class::ALL.len(), 21), "{kinds:?}");
-    assert!(harming * 2 >= CASES);
-    assert!(wins.iter().all(|(_, about_as_good)| about_as_good * 5 <= CASES * 2));
 }
 
 #[test]
@@ -328,7 +507,7 @@ fn a_false_alarm_is_right_whichever_node_is_selected() {
         for node in case.story.system.nodes_except(&[]) {
             let mut investigation = Investigation::new(case.clone());
             investigation.diagnose(Diagnosis { class: Class::FalseAlarm, node });
-            assert_eq!(Debrief::begin(&investigation).marks[0].1, expected);
+            assert_eq!(investigation.marks()[0].mark, expected);
         }
     }
 }

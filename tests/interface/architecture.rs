@@ -29,7 +29,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("talks", &["lessons", "lab", "faults", "oracles", "sim"]),
     // In these two, only the long sweeps use `experiments`, for the thread pool.
     ("oncall", &["lessons", "experiments", "lab", "protocols", "faults", "workloads", "sim"]),
-    ("design", &["oncall", "lessons", "experiments", "lab", "oracles", "sim"]),
+    ("design", &["oncall", "lessons", "experiments", "causes", "lab", "oracles", "sim"]),
     (
         "tui",
         &[

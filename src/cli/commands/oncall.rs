@@ -57,7 +57,7 @@ fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
     let seen = &debrief.telemetry;
     let mut out = paragraph(&capitalised(&text::titles(report.number, false)[0]));
     out += &paragraph(&format!("The page: {}.", text::alerts(seen.system, &seen.page)));
-    let _ = writeln!(out, "\n{}", paragraph(&report.summary.join(" ")));
+    let _ = writeln!(out, "\n{}", paragraph(&report.summary()));
     let chain =
         [("fault", &report.faults), ("error", &report.errors), ("failure", &report.failures)];
     out += &definitions(2, &chain.map(|(name, texts)| (name, texts.join(" "))));
@@ -71,11 +71,11 @@ fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
         out += "\nWhat could not be told apart\n";
         out.extend(report.lookalikes.iter().map(|text| paragraph(text)));
     }
-    let after = seen.now.since(seen.paged_at).0 / 1_000_000;
-    let _ =
-        writeln!(out, "\nBad requests in a rerun with each action, taken {after} s after the page");
-    let actions =
-        report.actions.iter().map(|it| (&it.label, format!("{}  {}", it.result(), it.tag)));
+    let _ = write!(out, "\n{}", paragraph(&format!("Each action, rerun: {}", report.measure[0])));
+    let actions = report
+        .actions
+        .iter()
+        .map(|it| (&it.label, format!("{}, {}  {}", it.result(), it.ending, it.tag)));
     out += &definitions(2, &actions.collect::<Vec<_>>());
     out.extend(report.notes.iter().map(|text| paragraph(text)));
     let lesson = format!("faultlab learn {}  ({})", report.lesson, lessons::label(report.lesson));

@@ -30,7 +30,7 @@ pub fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
         },
         "decoys": report.decoys,
         "lookalikes": report.lookalikes,
-        "actions": actions(debrief),
+        "actions": actions(debrief, report),
         "lesson": report.lesson,
         "token": token,
         "rejected_draws": case.rejected.len(),
@@ -69,9 +69,12 @@ fn faults(debrief: &Debrief, report: &Report) -> Vec<Value> {
     faults
 }
 
-fn actions(debrief: &Debrief) -> Vec<Value> {
+fn actions(debrief: &Debrief, report: &Report) -> Vec<Value> {
     let step = |action| {
         let (name, node) = match action {
+            Action::Escalate => ("escalate", None),
+            Action::Return(node) => ("put-back", Some(node)),
+            Action::Replace(node) => ("replace", Some(node)),
             Action::RollBack => ("roll-back", None),
             Action::Shed => ("shed-load", None),
             Action::Restart(node) => ("restart", Some(node)),
@@ -79,12 +82,14 @@ fn actions(debrief: &Debrief) -> Vec<Value> {
         };
         json!({ "action": name, "node": node.map(|node| debrief.telemetry.system.name(node)) })
     };
-    let outcomes = debrief.outcomes.iter().map(|outcome| {
+    let outcomes = report.actions.iter().map(|line| {
+        let outcome = &debrief.comparison.outcomes[line.index];
         json!({
             "steps": outcome.actions().into_iter().map(step).collect::<Vec<_>>(),
             "bad_during": outcome.during,
             "bad_later": outcome.later,
-            "best": debrief.best() == Some(outcome),
+            "best": debrief.comparison.best == line.index,
+            "restores": line.restores,
         })
     });
     outcomes.collect()

@@ -315,9 +315,12 @@ fn series(gauge: &Gauge, graph: &MeshSpec, samples: &Samples) -> Vec<f64> {
             let Some(window) = gauge.requests_over else {
                 return ratio(client, &|it| (it.dependencies[callee].attempts, it.started));
             };
-            let started: Vec<_> = samples.iter().map(|it| (it.services[client].started, 1)).collect();
+            let started: Vec<_> =
+                samples.iter().map(|it| (it.services[client].started, 1)).collect();
             let attempts = ratio(client, &|it| (it.dependencies[callee].attempts, 1));
-            let load = |(attempts, started): (f64, f64)| if started > 0.0 { attempts / started } else { 1.0 };
+            let load = |(attempts, started): (f64, f64)| {
+                if started > 0.0 { attempts / started } else { 1.0 }
+            };
             attempts.into_iter().zip(moving_ratio(&started, window)).map(load).collect()
         }
         Measure::Instances(name, state) => {

@@ -74,7 +74,7 @@ pub(super) fn check_incident(incident: &Incident) -> Checked {
     check_entries("gauges", &incident.gauges.0, |gauge| {
         check_count(&[Field("over")], gauge.over, 3_600, "seconds")?;
         check_count(&[Field("requests_over")], gauge.requests_over.unwrap_or(1), 3_600, "seconds")?;
-check_count(&[Field("each")], gauge.each, 1_000_000_000, "real items")?;
+        check_count(&[Field("each")], gauge.each, 1_000_000_000, "real items")?;
         let is_count = !gauge.is.is_fraction() && !matches!(gauge.is, Measure::Load(..));
         require(is_count || gauge.each == 1, &[Field("each")], "this is a ratio", "a count")?;
         check_measure(&gauge.is, graph).map_err(|problem| problem.under(&[Field("is")]))

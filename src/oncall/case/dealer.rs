@@ -109,19 +109,29 @@ impl Dealer {
             }
             Stage::Examine(index) => {
                 let (answer, seen) = (&mut case.answers[index], case.arrival.telemetry());
-                let examination = Examination::of(answer.finding.nodes[0], &case.arrival);
+                let examination = Examination::of(answer.suspect, &case.arrival);
                 answer.exclusions = examination.exclusions(&answer.finding, &seen, &case.arrival);
-                answer.is_also_gray =
-                    answer.class == Class::Timing && examination.passes_for_healthy(&seen);
+                answer.overlap = match (story.faults[index].kind, answer.class) {
+                    (Kind::DropsRequests, _) => Some(Class::Omission),
+                    (_, Class::Timing | Class::Byzantine) => {
+                        examination.passes_for_healthy(&seen).then_some(Class::Gray)
+                    }
+                    _ => None,
+                };
+                answer
+                    .exclusions
+                    .iter_mut()
+                    .for_each(|it| it.classes.retain(|class| Some(*class) != answer.overlap));
+                answer.exclusions.retain(|it| !it.classes.is_empty());
                 self.examinations.push(examination);
                 let (accepted, mut all) = (answer.accepted(), answer.exclusions.iter());
                 let misleads = all.any(|it| it.classes.iter().any(|it| accepted.contains(it)));
                 require(!misleads, Rejection::Misleading)
             }
             Stage::Twin(index, kind) => {
-                let mut twin = story.branch(&case.prelude, &story.with_twin(index, kind));
+                let mut twin = story.branch(&case.prelude, &story.with_twin(index, kind).faults);
                 twin.advance_to(case.arrival.now);
-                let node = case.answers[index].finding.nodes[0];
+                let node = case.answers[index].suspect;
                 let is_same = twin.telemetry() == case.arrival.telemetry()
                     && Examination::of(node, &twin) == self.examinations[index];
                 require(is_same, Rejection::TwinDiffers)
@@ -177,7 +187,14 @@ fn answer(story: &Story, fault: &Fault, finding: &Finding) -> Option<Answer> {
         class: fault.kind.class(),
         nodes: nameable_nodes(story.system, fault),
         twins: fault.lookalikes(story.system),
-        is_also_gray: false,
+        overlap: None,
+        suspect: fault
+            .nodes
+            .iter()
+            .copied()
+            .find(|it| *it == finding.nodes[0])
+            .or(fault.nodes.first().copied())
+            .unwrap_or(finding.nodes[0]),
         finding: finding.clone(),
         exclusions: Vec::new(),
     };

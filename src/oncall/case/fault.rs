@@ -5,8 +5,6 @@ use crate::oncall::system::VERSIONS;
 use crate::oncall::{Class, Node, System};
 use crate::sim::{Address, Content, CrashDurability, Domain, LieKind, Rate, Span};
 
-/// How long a fault lasts if it ends by itself. This is longer than a learner can investigate.
-pub(crate) const PASSES_AFTER: Span = Span::secs(26);
 /// The downtime of a quick reboot.
 pub(crate) const REBOOT_TIME: Span = Span::millis(2_500);
 pub(crate) const MONITOR: Address = Address::Monitor(1);
@@ -42,6 +40,12 @@ pub(crate) enum Kind {
     Unplugged,
     Surge,
     MonitorLink,
+    /// The monitor's link to one node loses some of the health checks.
+    MonitorLoss,
+    /// The monitor reaches no node.
+    MonitorUnplugged,
+    /// The load rises enough to raise an alert, and the system serves all of it.
+    BusyHour,
 }
 
 impl Kind {
@@ -57,7 +61,9 @@ impl Kind {
             Kind::ZonePowerLoss | Kind::ZoneUplink | Kind::VersionCrashes => Class::Correlated,
             Kind::Split | Kind::Unplugged => Class::Partition,
             Kind::Surge => Class::Overload,
-            Kind::MonitorLink => Class::FalseAlarm,
+            Kind::MonitorLink | Kind::MonitorLoss | Kind::MonitorUnplugged | Kind::BusyHour => {
+                Class::FalseAlarm
+            }
         }
     }
 }
@@ -71,7 +77,7 @@ pub(crate) enum Home {
     Release,
     /// In the hardware. It stays until the machine is replaced.
     Machine,
-    /// In the network, the power supply or the clients. It ends after [`PASSES_AFTER`].
+    /// In the network, the power supply or the clients. Another team must fix it.
     Environment,
 }
 
@@ -83,10 +89,17 @@ pub(crate) struct Fault {
     pub nodes: Vec<Node>,
     /// A percentage of messages, a delay in milliseconds or a load factor, depending on the kind.
     pub strength: u32,
+    /// How long it would last, if it is of a kind that ends by itself.
+    pub lasts: Span,
 }
 
 impl Fault {
-    /// Returns whether the fault ends by itself, after [`PASSES_AFTER`].
+    /// Returns whether something is still broken when the learner arrives.
+    pub fn needs_repair(&self) -> bool {
+        self.kind != Kind::Reboot && self.kind.class() != Class::FalseAlarm
+    }
+
+    /// Returns whether the scenario must end the fault after `lasts`.
     pub fn passes(&self) -> bool {
         let has_own_end = matches!(self.kind, Kind::Reboot | Kind::LongReboot | Kind::LateRestart);
         self.home == Home::Environment && !has_own_end
@@ -107,9 +120,13 @@ impl Fault {
         }
     }
 
-    /// Returns a fault of another kind on the same nodes, which ends by itself if it can.
+    /// Returns a fault of another kind on the same nodes, which looks the same.
     pub fn twin(&self, kind: Kind) -> Fault {
-        let home = if kind == Kind::MachineDied { Home::Machine } else { Home::Environment };
+        let home = match kind {
+            Kind::MachineDied | Kind::SendsNothing => Home::Machine,
+            Kind::Hang | Kind::LateRestart => Home::Process,
+            _ => Home::Environment,
+        };
         Fault { kind, home, ..self.clone() }
     }
 
@@ -127,8 +144,8 @@ impl Fault {
             Kind::MachineDied => FaultSpec::CrashStop { node },
             Kind::ProcessExited => FaultSpec::Kill { node, down: None },
             Kind::Reboot => reboot(node, REBOOT_TIME),
-            Kind::LongReboot => reboot(node, PASSES_AFTER),
-            Kind::LateRestart => FaultSpec::Kill { node, down: Some(PASSES_AFTER) },
+            Kind::LongReboot => reboot(node, self.lasts),
+            Kind::LateRestart => FaultSpec::Kill { node, down: Some(self.lasts) },
             Kind::FullDisk => FaultSpec::FullDisk { node },
             Kind::CrashLoop => {
                 let change = Change::BadVersion;
@@ -154,8 +171,11 @@ impl Fault {
             Kind::VersionCrashes => domain_fault(Domain::Version, VERSIONS[1], Effect::Poison),
             Kind::Split => FaultSpec::Partition { kind: Cut::Complete, isolate: node },
             Kind::Unplugged => return vec![cut(node.clone(), outside.clone()), cut(outside, node)],
-            Kind::Surge => FaultSpec::Surge { factor: self.strength },
-            Kind::MonitorLink => cut(Target::Node(MONITOR), node),
+            Kind::Surge | Kind::BusyHour => FaultSpec::Surge { factor: self.strength },
+            Kind::MonitorLink | Kind::MonitorUnplugged => cut(Target::Node(MONITOR), node),
+            Kind::MonitorLoss => {
+                FaultSpec::ChannelOmission { from: Target::Node(MONITOR), to: node, rate }
+            }
         }]
     }
 }

@@ -43,6 +43,9 @@ const MAIN: &[Entry] = &[
     (Kind::Split, Home::Environment, BOTH),
     (Kind::Surge, Home::Environment, BOTH),
     (Kind::MonitorLink, Home::Environment, BOTH),
+    (Kind::MonitorLoss, Home::Environment, BOTH),
+    (Kind::MonitorUnplugged, Home::Environment, BOTH),
+    (Kind::BusyHour, Home::Environment, STORE),
 ];
 
 /// The faults that can come on top of the main one. Each raises an alert even on a follower.
@@ -55,7 +58,7 @@ const SECOND: &[Entry] = &[
     (Kind::Hang, Home::Process, BOTH),
     (Kind::SlowWork, Home::Process, SERVICES),
     (Kind::DropsRequests, Home::Process, SERVICES),
-    (Kind::MonitorLink, Home::Environment, BOTH),
+    (Kind::MonitorLoss, Home::Environment, BOTH),
 ];
 
 /// A stream of random values.
@@ -81,12 +84,14 @@ impl Random {
 }
 
 /// Draws the story of a case. `attempt` counts the draws that were rejected.
-pub(super) fn draw(number: CaseNumber, attempt: usize) -> Story {
+pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Story {
     let (system, random) = (number.system(), &mut Random(number.hash(100 + attempt as u64)));
     let leader = random.pick(&system.nodes_except(&[]));
     let entries = |all: &[Entry], is_main: bool| -> Vec<Entry> {
         let fits = |(kind, _, systems): &&Entry| {
-            systems.contains(&system) && (kind.class() == number.class()) == is_main
+            // Without a monitor, a second fault could not be found.
+            let hides = *kind == Kind::MonitorUnplugged && number.level() == Level::Three;
+            systems.contains(&system) && (kind.class() == number.class()) == is_main && !hides
         };
         all.iter().filter(fits).copied().collect()
     };
@@ -94,8 +99,11 @@ pub(super) fn draw(number: CaseNumber, attempt: usize) -> Story {
     let mut steady = Random(number.hash(10_000 + attempt as u64 / 8));
     let (kind, home, _) = steady.pick(&entries(MAIN, true));
     let nodes = main_nodes(kind, system, leader, random);
-    let mut faults = vec![Fault { kind, home, nodes, strength: strength(kind, system, random) }];
-    let mut bystanders = system.nodes_except(&faults[0].nodes);
+    let lasts = Span::secs(steady.number(40..=120));
+    let mut faults =
+        vec![Fault { kind, home, nodes, strength: strength(kind, system, random), lasts }];
+    let mut bystanders =
+        system.nodes_except(if kind == Kind::MonitorUnplugged { &[] } else { &faults[0].nodes });
     bystanders.retain(|node| system == System::Services || *node != leader);
     if number.level() == Level::Three {
         // With two replicas out, a lossy third one would leave the harm to the luck of elections.
@@ -103,17 +111,19 @@ pub(super) fn draw(number: CaseNumber, attempt: usize) -> Story {
         seconds.retain(|(kind, ..)| *kind != Kind::DropsSent || faults[0].nodes.len() < 2);
         let ((kind, home, _), node) = (random.pick(&seconds), random.pick(&bystanders));
         let strength = strength(kind, system, random);
-        faults.push(Fault { kind, home, nodes: vec![node], strength });
+        faults.push(Fault { kind, home, nodes: vec![node], strength, lasts });
         bystanders.retain(|other| *other != node);
     }
     let last_tick = random.tick(24..=28);
-    let deploy = |at, nodes| Deploy { at, nodes, is_rolled_back: false };
+    // A bug may wait for its trigger, and an innocent deploy may come just before a fault.
+    let at = Random(number.hash(20_000 + attempt as u64)).tick(16..=last_tick.0 / TICK.0);
+    let deploy = |nodes| Deploy { at, nodes, is_rolled_back: false };
     let mut story = Story {
         system,
         seed: random.number(1..=1_000_000),
         leader,
         onset: Instant(last_tick.0 + random.number(100..=400) * 1_000),
-        deploy: (home == Home::Release).then(|| deploy(last_tick, faults[0].nodes.clone())),
+        deploy: (home == Home::Release).then(|| deploy(faults[0].nodes.clone())),
         faults,
         restart: None,
         spike: None,
@@ -121,7 +131,7 @@ pub(super) fn draw(number: CaseNumber, attempt: usize) -> Story {
     if number.level() > Level::One {
         let omitted = random.number(0..=2);
         if omitted != 0 && story.deploy.is_none() {
-            story.deploy = Some(deploy(random.tick(7..=15), vec![random.pick(&bystanders)]));
+            story.deploy = Some(deploy(vec![random.pick(&bystanders)]));
         }
         // A replica that was sampled at the very instant of its start would seem to lag.
         let restart = random.tick(7..=12) + Span::millis(100);
@@ -139,9 +149,10 @@ fn main_nodes(kind: Kind, system: System, leader: Node, random: &mut Random) -> 
         nodes.collect::<Vec<_>>()
     };
     let mut nodes = match (kind, system) {
-        (Kind::Surge, _) => Vec::new(),
+        (Kind::Surge | Kind::BusyHour, _) => Vec::new(),
+        (Kind::MonitorUnplugged, _) => system.nodes_except(&[]),
         (Kind::ZonePowerLoss, _) => system.nodes_in(random.pick(&LARGE_ZONES)),
-        (Kind::MonitorLink, _) => vec![random.pick(&system.nodes_except(&[]))],
+        (Kind::MonitorLink | Kind::MonitorLoss, _) => vec![random.pick(&system.nodes_except(&[]))],
         (Kind::Split, _) if random.one_in(4) => system.nodes_in(random.pick(&LARGE_ZONES)),
         (Kind::Split, System::Services) => vec![Node(random.number(0..=1) as usize)],
         (Kind::Split | Kind::VersionCrashes, _) => vec![leader, random.pick(&other_zones())],
@@ -155,6 +166,8 @@ fn strength(kind: Kind, system: System, random: &mut Random) -> u32 {
     let range = match (kind, system) {
         (Kind::DropsSent | Kind::DropsReceived, _) => 35..=45,
         (Kind::DropsRequests | Kind::ReturnsErrors, _) => 45..=65,
+        (Kind::MonitorLoss, _) => 45..=60,
+        (Kind::BusyHour, _) => 3..=3,
         (Kind::SlowDisk, _) => 260..=340,
         (Kind::SlowNetwork, System::Store) => 140..=180,
         (Kind::SlowNetwork | Kind::SlowWork, _) => 270..=330,

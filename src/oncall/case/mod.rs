@@ -2,7 +2,7 @@
 
 pub(crate) mod dealer;
 pub(crate) mod fault;
-mod generator;
+pub(super) mod generator;
 pub(crate) mod number;
 pub(crate) mod story;
 
@@ -11,8 +11,12 @@ use self::number::CaseNumber;
 use self::story::Story;
 use super::diagnosis::{Finding, Solution};
 use super::evidence::Exclusion;
+use super::mitigation::{self, Plan};
+use super::observe::probe::PROBE_TIME;
 use super::observe::run::Run;
+use super::observe::telemetry::NodeMetrics;
 use super::{Class, Node};
+use crate::sim::{Instant, Span};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Case {
@@ -29,6 +33,45 @@ pub(crate) struct Case {
     pub rejected: Vec<dealer::Rejection>,
 }
 
+impl Case {
+    /// Returns when the reference procedure has finished its probes.
+    pub fn solved_at(&self) -> Instant {
+        self.arrival.now + Span(PROBE_TIME.0 * self.solution.probes.len() as u64)
+    }
+
+    /// Lists the faults that look the same at first, each with the index of the real one.
+    pub fn twins(&self) -> Vec<(usize, Kind)> {
+        let answers = self.answers.iter().enumerate();
+        answers.flat_map(|(index, it)| it.twins.iter().map(move |kind| (index, *kind))).collect()
+    }
+
+    /// Lists the twins that would look the same at `now`, after the actions of `plan`.
+    pub fn twins_left(&self, plan: &Plan, now: Instant) -> Vec<(usize, Kind)> {
+        let mut twins = self.twins();
+        // No fault ends while a learner can watch, so only an action can tell two apart.
+        if plan.is_empty() || twins.is_empty() {
+            return twins;
+        }
+        // For each fault: does its node answer again and, if so, has it restarted?
+        let signs = |story: &Story| -> Vec<Option<bool>> {
+            let mut run = story.branch(&self.prelude, &story.faults);
+            run.schedule(mitigation::inputs(story, plan));
+            run.advance_to(now);
+            let seen = run.telemetry();
+            let sign = |node: &NodeMetrics| {
+                let has_restarted = node.restarts.last().is_some_and(|at| *at > story.onset);
+                (node.last_seen > self.arrival.now).then_some(has_restarted)
+            };
+            self.answers.iter().map(|answer| sign(seen.node(answer.suspect))).collect()
+        };
+        let real = signs(&self.story);
+        twins.retain(|(index, kind)| {
+            signs(&self.story.with_twin(*index, *kind))[*index] == real[*index]
+        });
+        twins
+    }
+}
+
 /// What counts as a right diagnosis of one fault, and why.
 #[derive(Clone, Debug)]
 pub(crate) struct Answer {
@@ -37,18 +80,20 @@ pub(crate) struct Answer {
     pub nodes: Vec<Node>,
     /// Other faults that were rerun and gave the same telemetry and probe results.
     pub twins: Vec<Kind>,
-    /// Whether the node is slow while it passes its health checks, which also makes it gray.
-    pub is_also_gray: bool,
+    /// Another class whose definition the fault meets too.
+    pub overlap: Option<Class>,
+    /// The node that the evidence and the actions are about.
+    pub suspect: Node,
     pub finding: Finding,
     pub exclusions: Vec<Exclusion>,
 }
 
 impl Answer {
-    /// Lists the classes that count as right, with the true one first.
+    /// Lists the classes that fit when the learner arrives, with the true one first.
     pub fn accepted(&self) -> Vec<Class> {
         let mut classes = vec![self.class];
         let twins = self.twins.iter().map(|twin| twin.class());
-        for class in twins.chain(self.is_also_gray.then_some(Class::Gray)) {
+        for class in twins.chain(self.overlap) {
             if !classes.contains(&class) {
                 classes.push(class);
             }

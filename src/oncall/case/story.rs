@@ -1,6 +1,6 @@
 //! What really happens in a case, and the scenario that simulates it.
 
-use super::fault::{self, Fault, PASSES_AFTER};
+use super::fault::{self, Fault, Kind};
 use crate::faults::FaultSpec;
 use crate::lab::Scenario;
 use crate::lab::scenario::{PlannedFault, VersionsSpec, build_simulation};
@@ -61,19 +61,24 @@ impl Story {
         // The main fault follows the other one, because the lab describes the latest.
         let mut further = Vec::new();
         for (fault, id) in faults.iter().zip(["main", "second"]).rev() {
-            let lasts = fault.passes().then_some(PASSES_AFTER);
+            let lasts = fault.passes().then_some(fault.lasts);
             let mut specs = fault.specs(self.system).into_iter();
             scenario.faults.extend(specs.next().map(|it| plan(id, self.onset, lasts, it)));
             further.extend(specs.map(|it| plan("further", self.onset, lasts, it)));
         }
         scenario.faults.append(&mut further);
+        let ends = scenario.faults.iter().filter_map(|fault| fault.until);
+        scenario.until = ends.fold(scenario.until, Span::max);
         scenario
     }
 
-    /// Returns the simulator's id for the story's fault at `index`.
-    pub fn fault_id(&self, index: usize) -> FaultId {
-        let decoys = usize::from(self.restart.is_some()) + usize::from(self.spike.is_some());
-        FaultId((decoys + self.faults.len() - index) as u32)
+    /// Returns the simulator's ids for the parts of the story's fault at `index`.
+    pub fn fault_ids(&self, index: usize) -> impl Iterator<Item = FaultId> + use<> {
+        let last = usize::from(self.restart.is_some())
+            + usize::from(self.spike.is_some())
+            + self.faults.len();
+        let further = (self.faults[index].kind == Kind::Unplugged).then_some(last + 1);
+        [last - index].into_iter().chain(further).map(|id| FaultId(id as u32))
     }
 
     /// Runs the story up to the last tick before the faults begin.
@@ -96,10 +101,10 @@ impl Story {
         run
     }
 
-    /// Returns the story's faults, with the one at `index` replaced by its twin.
-    pub fn with_twin(&self, index: usize, kind: fault::Kind) -> Vec<Fault> {
-        let mut faults = self.faults.clone();
-        faults[index] = faults[index].twin(kind);
-        faults
+    /// Returns the story in which the fault at `index` is replaced by its twin.
+    pub fn with_twin(&self, index: usize, kind: Kind) -> Story {
+        let mut story = self.clone();
+        story.faults[index] = story.faults[index].twin(kind);
+        story
     }
 }

@@ -13,6 +13,8 @@ const QUIET_START: Instant = Instant(Span::secs(3).0);
 const MISSES_MIN: u32 = 4;
 /// The replication lag, in log entries, that raises an alert.
 pub(crate) const LAG_MIN: u32 = 30;
+/// The requests per second that raise an alert.
+const RATE_MIN: u32 = 100;
 
 pub(super) fn firing(recorder: &Recorder, traffic: &[Traffic], now: Instant) -> Vec<Alert> {
     if now < QUIET_START {
@@ -26,10 +28,12 @@ pub(super) fn firing(recorder: &Recorder, traffic: &[Traffic], now: Instant) -> 
     };
     let unhealthy = nodes(&|node| recorder.checks(node, since).missed() >= MISSES_MIN);
     let lagging = nodes(&|node| recorder.vitals(node, now).is_some_and(|it| it.behind >= LAG_MIN));
+    let rate = traffic.started / (ALERT_WINDOW.0 / Span::secs(1).0) as u32;
     let alerts = [
         traffic.is_harmed().then_some(Alert::BadRequests(traffic)),
         unhealthy.map(Alert::HealthChecks),
         lagging.map(Alert::ReplicationLag),
+        (rate >= RATE_MIN).then_some(Alert::Load(rate)),
     ];
     alerts.into_iter().flatten().collect()
 }

@@ -7,7 +7,7 @@ use super::recorder::percentile;
 use super::requests::Verdict;
 use super::run::Run;
 use super::telemetry::Tally;
-use crate::lab::session::read_checker::BadRead;
+
 use crate::oncall::{Node, System};
 use crate::sim::client::PONG;
 use crate::sim::kernel::probes;
@@ -59,9 +59,8 @@ pub(crate) type Links = Vec<(Node, Option<Tally>)>;
 pub(crate) struct Responses {
     pub ok: u32,
     pub slow: u32,
-    pub stale: u32,
-    /// Reads of a value that no client wrote.
-    pub corrupt: u32,
+    /// Reads that differ from the latest write.
+    pub wrong: u32,
     /// Responses that name another node as the leader, or none.
     pub redirected: u32,
     pub refused: u32,
@@ -133,8 +132,7 @@ impl Run {
                     times.push(reply.took);
                     match served {
                         Verdict::Slow => &mut all.slow,
-                        Verdict::Wrong(BadRead::Stale) => &mut all.stale,
-                        Verdict::Wrong(BadRead::Wrong) => &mut all.corrupt,
+                        Verdict::Wrong => &mut all.wrong,
                         _ => &mut all.ok,
                     }
                 }

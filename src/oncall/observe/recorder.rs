@@ -6,7 +6,7 @@
 
 use super::calls::Calls;
 use super::logs::{self, Log, ROUTINE_EVERY};
-use super::requests::Verdict;
+
 use super::telemetry::{
     Alert, Deploy, Logged, NodeMetrics, NodeTick, Source, TICK, Tally, Telemetry, Traffic, Vitals,
     WINDOW, before, tick_of,
@@ -55,8 +55,7 @@ pub(super) struct Recorder {
     nodes: Vec<NodeRecords>,
     calls: Calls,
     log: Log,
-    /// The node that sent the latest response to a client.
-    last_responder: Option<Node>,
+
     deploy: Option<Deploy>,
     pub page: Option<(Instant, Vec<Alert>)>,
 }
@@ -64,24 +63,16 @@ pub(super) struct Recorder {
 impl Recorder {
     pub fn new(system: System) -> Recorder {
         let nodes = system.nodes().map(|_| NodeRecords::default()).collect();
-        let (calls, log, last_responder, deploy, page) = Default::default();
-        Recorder { system, nodes, calls, log, last_responder, deploy, page }
+        let (calls, log, deploy, page) = Default::default();
+        Recorder { system, nodes, calls, log, deploy, page }
     }
 
-    /// Takes note of a record. `verdict` judges the request that it ends, if any.
-    pub fn observe(&mut self, record: &Record, verdict: Option<Verdict>) {
+    pub fn observe(&mut self, record: &Record) {
         match record.who {
             Some(Address::Monitor(_)) => self.observe_monitor(record),
             Some(Address::Client(_)) => {
-                if let EventKind::Delivered { from, .. } = record.what {
-                    self.last_responder = Node::at(from);
-                }
                 self.calls.observe_client(record);
-                let wrong = match (verdict, self.last_responder) {
-                    (Some(Verdict::Wrong(read)), Some(node)) => Some(Logged::WrongRead(node, read)),
-                    _ => None,
-                };
-                let event = logs::of_client(self.system, record).or(wrong);
+                let event = logs::of_client(self.system, record);
                 event.inspect(|event| self.log.write(record.at, Source::Clients, *event));
             }
             Some(node) if record.at > Instant::ZERO => {
@@ -132,10 +123,13 @@ impl Recorder {
                 let done = node.open_writes.extract_if(.., |(write, _)| *write <= ticket);
                 node.writes.extend(done.map(|(_, began)| (at, at.since(began))));
             }
-            // A replica that restarts commits its whole log again.
+            // A replica that restarts commits its whole log again. One that was rebuilt has a new copy.
             EventKind::Noted(ProtocolEvent::Decided { slot, entry })
-                if slot as usize > node.entries.len() =>
+                if (1..=node.entries.len()).contains(&(slot as usize)) =>
             {
+                node.entries[slot as usize - 1] = entry.content;
+            }
+            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
                 node.entries.push(entry.content);
                 event = slot.is_multiple_of(ROUTINE_EVERY.into()).then_some(Logged::Applied(slot));
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::telemetry::{Traffic, tick_of};
 use crate::lab::Scenario;
-use crate::lab::session::read_checker::{BadRead, ReadChecker};
+use crate::lab::session::read_checker::ReadChecker;
 use crate::lab::session::request_log::{Contract, Status};
 use crate::oncall::system::SLO;
 use crate::sim::{ClientReport, EventKind, Instant, Op, Outcome, Record};
@@ -14,7 +14,7 @@ pub(crate) enum Verdict {
     Ok,
     Slow,
     Failed,
-    Wrong(BadRead),
+    Wrong,
 }
 
 #[derive(Clone, Debug)]
@@ -40,21 +40,20 @@ impl Requests {
         }
     }
 
-    /// Returns the verdict on the request that `record` ends, if it ends one.
-    pub(super) fn observe(&mut self, record: &Record) -> Option<Verdict> {
-        let EventKind::Client(report) = record.what else { return None };
+    pub(super) fn observe(&mut self, record: &Record) {
+        let EventKind::Client(report) = record.what else { return };
         let (call, op, outcome) = match report {
             ClientReport::Called { call, .. } => {
                 self.checker.iter_mut().for_each(|checker| checker.observe(record));
                 self.open.insert(call.key(), record.at);
                 self.tick(record.at).started += 1;
-                return None;
+                return;
             }
             ClientReport::Returned { call, op, outcome } => (call, op, Some(outcome)),
             ClientReport::GaveUp { call, op } => (call, op, None),
-            _ => return None,
+            _ => return,
         };
-        let began = self.open.remove(&call.key())?;
+        let Some(began) = self.open.remove(&call.key()) else { return };
         self.checker.iter_mut().for_each(|checker| checker.observe(record));
         let verdict = self.judge(op, outcome, (began, record.at));
         if verdict != Verdict::Ok {
@@ -65,9 +64,8 @@ impl Requests {
             Verdict::Ok => &mut tick.ok,
             Verdict::Slow => &mut tick.slow,
             Verdict::Failed => &mut tick.failed,
-            Verdict::Wrong(_) => &mut tick.wrong,
+            Verdict::Wrong => &mut tick.wrong,
         } += 1;
-        Some(verdict)
     }
 
     pub(super) fn judge(
@@ -78,9 +76,9 @@ impl Requests {
     ) -> Verdict {
         if let (Some(checker), Op::Read { key }, Some(Outcome::Read(value))) =
             (&self.checker, op, outcome)
-            && let Some(read) = checker.judge_read(key, value, began)
+            && checker.judge_read(key, value, began).is_some()
         {
-            return Verdict::Wrong(read);
+            return Verdict::Wrong;
         }
         match self.contract.status(outcome.filter(|it| it.failure().is_none()), ended.since(began))
         {

@@ -52,8 +52,8 @@ impl Run {
             self.now += TICK;
             while self.driver.advance_to_record(self.now, &mut self.sink) {
                 for record in self.sink.records.drain(..) {
-                    let verdict = self.requests.observe(&record);
-                    self.recorder.observe(&record, verdict);
+                    self.requests.observe(&record);
+                    self.recorder.observe(&record);
                 }
             }
             if let Some((at, deploy)) = self.pending_deploy.take_if(|(at, _)| *at <= self.now) {

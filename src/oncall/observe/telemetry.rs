@@ -1,6 +1,5 @@
 //! The data behind the dashboard. No type here can hold a fault or a node's true state.
 
-use crate::lab::session::read_checker::BadRead;
 use crate::oncall::system::{Node, System};
 use crate::sim::{CallFailure, Instant, Role, Span};
 
@@ -188,6 +187,8 @@ pub(crate) enum Alert {
     BadRequests(Traffic),
     HealthChecks(Vec<Node>),
     ReplicationLag(Vec<Node>),
+    /// The clients send this many requests per second.
+    Load(u32),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -230,7 +231,7 @@ pub(crate) enum Logged {
     Readmitted(Node),
     /// A call failed, at this node if it was sent at all.
     CallFailed(Option<Node>, CallFailure),
-    WrongRead(Node, BadRead),
+
     CheckMissed(Node),
 }
 
@@ -241,7 +242,6 @@ impl Logged {
             Logged::MissesLeader(node)
             | Logged::Ejected(node)
             | Logged::Readmitted(node)
-            | Logged::WrongRead(node, _)
             | Logged::CheckMissed(node) => Some(node),
             Logged::CallFailed(node, _) => node,
             _ => None,

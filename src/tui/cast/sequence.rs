@@ -91,7 +91,10 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, rows_max: Option<usize>, area:
     // The parts of the last actor are written to its right, where no arrow runs.
     let parts = scene.actors.last().filter(|_| !is_above_table && area.width >= 70);
     let parts = parts.into_iter().flat_map(|it| &it.lines);
-    let right = parts.map(|it| width(&it.label) + it.width as u16 + 4).fold(right, u16::max).min(MARGINS[1] + 4);
+    let right = parts
+        .map(|it| width(&it.label) + it.width as u16 + 4)
+        .fold(right, u16::max)
+        .min(MARGINS[1] + 4);
     let pitch = (area.width.saturating_sub(left + right) / (scene.actors.len().max(2) as u16 - 1))
         .clamp(2, PITCH_MAX);
     let columns: Vec<u16> =

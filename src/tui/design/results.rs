@@ -62,7 +62,7 @@ pub(super) fn details<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Vec<Row<'a>>
     let left = report.credits.iter().map(|it| it.choice.width()).max().unwrap_or(0) + 2;
     for credit in &report.credits {
         let label = frame.row().say(StyleRole::Title, padded(&credit.choice, left));
-        let style = if credit.is_wasteful { StyleRole::Active } else { StyleRole::Text };
+        let style = if credit.is_unneeded { StyleRole::Active } else { StyleRole::Text };
         rows.extend(frame.hanging(&label, style, &credit.text));
     }
     rows

@@ -5,8 +5,13 @@ use ratatui::layout::Rect;
 
 use super::text::Report;
 use crate::design::attempt::Attempt;
-use crate::design::evaluation::Breach;
+use crate::design::evaluation::{Breach, Evaluation};
+use crate::design::tests::designs;
 use crate::design::{self, records};
+use crate::experiments::harness::trials::parallel_map;
+use crate::lab::assessment::properties;
+use crate::lab::text::service_levels;
+use crate::share::share;
 use crate::tui::app::controllers::design as controller;
 use crate::tui::app::draw;
 use crate::tui::input::{Code, Event};
@@ -54,7 +59,7 @@ fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
         assert!(press(&mut state, "\n").contains("invented"));
         let defeat = press(&mut state, ">j>\n");
         assert!(
-            ["No leader", "CRASHED", "✗ seed 1"].iter().all(|it| defeat.contains(it)),
+            ["replicas=2", "CRASHED", "✗ seed 1"].iter().all(|it| defeat.contains(it)),
             "{defeat}"
         );
         press(&mut state, "l");
@@ -91,7 +96,7 @@ fn the_run_that_opens_shows_the_defeat() {
         assert!(Report::of(&attempt).defeat.is_some());
         let property = match &defeat.breach {
             Breach::Unsafe(finding) => finding.property,
-            Breach::Unexpected(property, _) => property,
+            Breach::Unexpected(property) => property,
             Breach::Slo(missed) => {
                 session.advance_to(crate::sim::Instant(session.scenario().until.0), u64::MAX);
                 assert!(session.objectives().contains(missed), "{}", brief.name);
@@ -101,4 +106,55 @@ fn the_run_that_opens_shows_the_defeat() {
         let is_seen = |it: &crate::oracles::Verdict| it.property == property && it.at.is_some();
         assert!(session.verdicts().iter().any(is_seen), "{}", brief.name);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_defeat_explains_the_requirement_that_it_broke() {
+    let all = design::all()
+        .iter()
+        .flat_map(|brief| designs(brief).into_iter().map(move |it| (brief, it)));
+    let all: Vec<_> = share(all).collect();
+    parallel_map(all.len(), 2, |index| {
+        let (brief, design) = &all[index];
+        let mut attempt = Attempt::new(brief, design.clone());
+        attempt.evaluation = Evaluation::quick(brief, design.clone());
+        while !attempt.is_decided() {
+            attempt.step();
+        }
+        let Some(((attack, defeat), postmortem)) =
+            attempt.evaluation.first_defeat().zip(attempt.postmortem())
+        else {
+            return;
+        };
+        let (report, name) = (Report::of(&attempt), brief.settings(design).join(" "));
+        let requirement = brief.requirement(defeat.breach.check()).expect(&name);
+        assert!(report.summary[0].contains(requirement), "{name}");
+        let explained = postmortem.explanation.as_ref().map(|(finding, _)| finding);
+        let failure = report.defeat.expect("it was defeated").failures.concat();
+        match &defeat.breach {
+            Breach::Unsafe(finding) => {
+                assert!(
+                    explained
+                        .is_some_and(|it| (it.property, it.at) == (finding.property, finding.at)),
+                    "{name}"
+                );
+            }
+            Breach::Unexpected(property) => {
+                assert!(explained.is_some_and(|it| it.property == *property), "{name}")
+            }
+            Breach::Slo(missed) => {
+                assert!(explained.is_none_or(|it| !properties::is_safety(it)), "{name}");
+                assert!(failure.contains(&service_levels::limit(missed)), "{name}: {failure}");
+            }
+        }
+        assert!(!failure.is_empty() && postmortem.blamed().count() > 0, "{name}");
+        let rerun = Evaluation::against(
+            brief,
+            postmortem.repaired.clone(),
+            (attack, defeat.breach.check()),
+        )
+        .finished();
+        assert!(rerun.first_defeat().is_none(), "{name}");
+    });
 }

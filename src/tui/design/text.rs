@@ -1,22 +1,25 @@
 //! The words of the design screen and of `faultlab design`.
 
+use crate::causes::Stage;
 use crate::design::attempt::Attempt;
 use crate::design::credits::Credit;
 use crate::design::evaluation::{Breach, Evaluation};
+use crate::design::postmortem::Postmortem;
 use crate::design::{self, Attack, Brief, Design};
 use crate::lab::Session;
-use crate::lab::assessment::{AssessedFault, Assessment, ErrorKind};
+use crate::lab::assessment::Assessment;
 use crate::lab::service_levels::{Indicator, ObjectiveResult};
 use crate::lab::text::durations::instant;
-use crate::lab::text::{fault_descriptions, service_levels};
+use crate::lab::text::service_levels;
 use crate::lessons::glossary;
 use crate::oncall::Class;
 use crate::oracles::display_names;
 use crate::oracles::finding::format_exact;
 use crate::sim::{Instant, ProcessState, Span};
-use crate::tui::widgets::assessment_text::{self, Description};
+
 pub(super) use crate::tui::widgets::styled_row::capitalised;
-use crate::tui::widgets::styled_row::count;
+
+use crate::tui::oncall::text::list;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const INTRODUCTION: &str = "Each brief describes an environment. Say which failure \
@@ -115,7 +118,7 @@ pub(crate) struct Report {
     pub credits: Vec<CreditLine>,
 }
 
-/// The run of the first defeat, as the lab assesses it at that moment.
+/// The run of the first defeat, with the explanation of the requirement that it broke.
 #[derive(Debug)]
 pub(crate) struct Defeat {
     pub moment: String,
@@ -133,25 +136,28 @@ pub(crate) struct Defeat {
 pub(crate) struct CreditLine {
     pub choice: String,
     pub text: String,
-    pub is_wasteful: bool,
+    pub is_unneeded: bool,
 }
 
 impl Report {
     pub fn of(attempt: &Attempt) -> Report {
         let evaluation = &attempt.evaluation;
         let (brief, cost) = (evaluation.brief, evaluation.cost());
-        let survived = evaluation.results.iter().filter(|it| it.defeat.is_none()).count();
-        let all = brief.attacks.len();
-        let first = match survived {
-            _ if survived == all => "Your design survives every attack.".to_owned(),
-            0 => "Your design survives no attack.".to_owned(),
-            _ => format!("Your design survives {survived} of the {}.", count(all, "attack")),
+
+        let defeat = evaluation.first_defeat().zip(attempt.postmortem());
+        let first = match defeat {
+            Some(((_, defeat), _)) => {
+                format!(
+                    "Broken requirement: {}.",
+                    brief.requirement(defeat.breach.check()).unwrap_or("keep its data safe")
+                )
+            }
+            None => "Your design survives every attack.".to_owned(),
         };
-        let (verdict, second) = match evaluation.first_defeat() {
-            Some((index, defeat)) => (
-                Verdict::Defeated,
-                format!("{}: {}.", brief.attacks[index].title, breach(&defeat.breach)),
-            ),
+        let (verdict, second) = match defeat {
+            Some(((index, _), postmortem)) => {
+                (Verdict::Defeated, blame(evaluation, index, postmortem))
+            }
             None if cost > brief.budget => (
                 Verdict::OverBudget,
                 format!("But it costs {cost}, and the budget is {}.", brief.budget),
@@ -174,28 +180,22 @@ impl Report {
         Report {
             verdict,
             summary: vec![first, second],
-            defeat: attempt.defeating_run().map(Defeat::of),
+            defeat: defeat.map(|((_, defeat), postmortem)| Defeat::of(postmortem, &defeat.breach)),
             credits,
         }
     }
 }
 
-/// Says which requirement a run did not meet.
-pub(crate) fn breach(breach: &Breach) -> String {
-    let at = |at: Instant| format!(" at {}", instant(at));
-    match breach {
-        Breach::Unsafe(it) => {
-            format!("a safety violation{} ({})", at(it.at), display_names::error_name(it.property))
-        }
-        Breach::Unexpected(property, when) => {
-            let name = display_names::error_name(property);
-            format!(
-                "the brief rules out what happened{} ({name})",
-                when.map(at).unwrap_or_default()
-            )
-        }
-        Breach::Slo(result) => missed(result),
-    }
+/// Names the choices that allowed a defeat, but not the values that would be right.
+fn blame(evaluation: &Evaluation, attack: usize, postmortem: &Postmortem) -> String {
+    let (brief, settings) = (evaluation.brief, evaluation.brief.settings(&evaluation.design));
+    let choices: Vec<&str> = postmortem.blamed().map(|option| settings[option].as_str()).collect();
+    let noun = if choices.len() == 1 { "choice" } else { "choices" };
+    format!(
+        "Your {noun} {} allowed that in \"{}\". A rerun with other values meets it.",
+        list(choices, "and"),
+        brief.attacks[attack].title
+    )
 }
 
 fn missed(result: &ObjectiveResult) -> String {
@@ -230,11 +230,15 @@ fn credit(evaluation: &Evaluation, credit: &Credit) -> CreditLine {
         }
         _ => format!("With [{first}], it fails {}.", titles.join(" and ")),
     };
+    let purpose = format!("It is there to {}.", brief.options[credit.option].purpose);
     let text = match credit.cheaper {
-        Some(0) => format!("Wasted. {effect}"),
+        Some(0) => format!("Not needed against these attacks. {purpose}"),
         Some(value) => {
             let saving = evaluation.cost() - brief.cost(&design.with(credit.option, value));
-            format!("{effect} But [{}] is enough, and saves {saving}.", values[value].name)
+            format!(
+                "{effect} Against these attacks [{}] is enough, and saves {saving}. {purpose}",
+                values[value].name
+            )
         }
         None => match credit.nearest {
             Some((value, attack)) => {
@@ -245,40 +249,46 @@ fn credit(evaluation: &Evaluation, credit: &Credit) -> CreditLine {
         },
     };
     let choice = brief.settings(design).swap_remove(credit.option);
-    CreditLine { choice, text, is_wasteful: credit.cheaper.is_some() }
+    CreditLine { choice, text, is_unneeded: credit.cheaper.is_some() }
 }
 
 impl Defeat {
-    fn of(session: &Session) -> Defeat {
-        let run = Assessment::of(session);
-        let fault = |it: &AssessedFault| {
-            let name = capitalised(&fault_descriptions::fault_name(&it.fault.spec));
-            format!(
-                "{name}, at {}: {}.",
-                instant(it.fault.at),
-                fault_descriptions::broke(session, &it.fault)
-            )
+    fn of(postmortem: &Postmortem, breach: &Breach) -> Defeat {
+        let (session, run) = (&postmortem.session, Assessment::of(&postmortem.session));
+        let lines = postmortem.explanation.iter().flat_map(|(_, it)| &it.lines);
+        let [faults, mut errors, mut failures] =
+            [Stage::Fault, Stage::Error, Stage::Failure].map(|stage| {
+                lines
+                    .clone()
+                    .filter(|it| it.stage == stage)
+                    .map(|it| it.text.clone())
+                    .collect::<Vec<_>>()
+            });
+        match breach {
+            Breach::Slo(result) => failures = vec![capitalised(&missed(result)) + "."],
+            // The brief rules this error out, so here it is the failure.
+            _ if failures.is_empty() => failures.extend(errors.pop()),
+            _ => {}
+        }
+        if let (Breach::Unexpected(property), true) = (breach, failures.is_empty()) {
+            failures.push(capitalised(display_names::error_name(property)) + ".");
+        }
+        let no_fault = if run.faults.is_empty() {
+            "None was injected."
+        } else {
+            "The attack's faults are not to blame."
         };
-        let sentence = |text: Description| {
-            let detail = text.details.first().map(|detail| format!(" ({detail})"));
-            format!("{}{}.", capitalised(&text.title), detail.unwrap_or_default())
-        };
-        let error = run.error().map(|it| match it.kind {
-            ErrorKind::Background => "None. The design is too slow without any fault.".to_owned(),
-            _ => sentence(assessment_text::error(&run, it)),
-        });
-        let failure = run
-            .failure()
-            .map(|it| sentence(assessment_text::failure(&run, it, &run.current.requests)));
+        let no_fault =
+            if postmortem.explanation.is_none() { &session.scenario().title } else { no_fault };
         let or = |texts: Vec<String>, none: &str| {
             if texts.is_empty() { vec![none.to_owned()] } else { texts }
         };
         let since = |bin: u64| run.counts_since(Instant(bin * BIN.0)).ok;
         Defeat {
             moment: format!("seed {}, at {}", session.seed(), instant(run.now)),
-            faults: or(run.faults.iter().map(fault).collect(), "None was injected."),
-            errors: or(error.into_iter().collect(), "None at this moment."),
-            failures: or(failure.into_iter().collect(), "None at this moment."),
+            faults: or(faults, no_fault),
+            errors: or(errors, "No step lies in between."),
+            failures,
             zones: zones(session),
             served: (0..run.now.0.div_ceil(BIN.0)).map(|bin| since(bin) - since(bin + 1)).collect(),
             fault_bin: run.fault().map(|it| (it.fault.at.0 / BIN.0) as usize),

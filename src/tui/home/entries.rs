@@ -96,8 +96,8 @@ const PRACTICE: (Page, Section) = (Page::Top, Section::Practice);
 const ON_CALL: [&str; 3] = [
     "On call",
     "diagnose a hidden fault",
-    "You are paged. Read the dashboard, probe the nodes, name the failure class and stop the \
-     harm. The debrief shows what each action would have done.",
+    "You are paged. Read the dashboard, probe the nodes, name the failure class and restore \
+     service. The debrief shows what each action would have done.",
 ];
 
 const DESIGN: [&str; 3] = [

@@ -6,9 +6,9 @@ use unicode_width::UnicodeWidthStr;
 
 use super::text;
 use crate::oncall::investigation::Dashboard;
-use crate::oncall::observe::probe::PROBE_TIME;
+
 use crate::oncall::{Class, Node, System};
-use crate::oracles::finding::format_exact;
+
 use crate::sim::collections::Sort;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, UP_DOWN};
@@ -19,18 +19,12 @@ use crate::tui::widgets::theme::StyleRole;
 /// A command with its long and its short label.
 type Key = (Command, &'static str, &'static str);
 
-const PROBES: [Key; 4] = [
+const PROBES: [Key; 5] = [
+    (Command::Wait, "wait", "wait"),
     (Command::Ping, "ping", "ping"),
     (Command::PingFromPeers, "ping from its peers", "ping from peers"),
     (Command::SendRequests, "real requests", "real requests"),
-    (Command::CompareReplicas, "compare the replicas' data", "compare replicas"),
-];
-pub(super) const ACTIONS: [Key; 5] = [
-    (Command::RestartNode, "restart", "restart"),
-    (Command::RemoveNode, "take out of service", "take out of service"),
-    (Command::ShedLoad, "shed load", "shed load"),
-    (Command::RollBack, "roll back the deploy", "roll back"),
-    (Command::Wait, "wait", "wait"),
+    (Command::CompareReplicas, "compare the replicas' data", "compare data"),
 ];
 /// The command that shows the selected node's charts.
 pub(super) const CHARTS: Command = Command::Action(Action::Details);
@@ -48,7 +42,23 @@ const OTHERS: [(&[Command], &str); 8] = [
 const WIDE: usize = 110;
 
 pub(super) fn probes(system: System) -> &'static [Key] {
-    if system == System::Store { &PROBES } else { &PROBES[..3] }
+    if system == System::Store { &PROBES } else { &PROBES[..4] }
+}
+
+pub(super) fn actions(seen: &Dashboard, selected: Node) -> [Key; 6] {
+    let toggle = if seen.is_out_of_service(selected) {
+        (Command::RemoveNode, "return to service", "put back")
+    } else {
+        (Command::RemoveNode, "take out of service", "take out")
+    };
+    [
+        (Command::RestartNode, "restart", "restart"),
+        toggle,
+        (Command::ReplaceNode, "replace and rebuild", "replace"),
+        (Command::RollBack, "roll back", "roll back"),
+        (Command::ShedLoad, "shed load", "shed load"),
+        (Command::Escalate, "escalate", "escalate"),
+    ]
 }
 
 /// Returns the command that names `class` as the diagnosis.
@@ -64,15 +74,14 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
     let (system, is_wide) = (seen.telemetry.system, frame.width() >= WIDE);
     let labelled = |title: &'static str, keys: &[Key]| {
         let mut row = frame.row().say(StyleRole::Title, title);
-        row.add(StyleRole::Muted, format!(" {}", format_exact(PROBE_TIME)));
-        row.add(StyleRole::Muted, if is_wide { " each" } else { "" });
-        row.tab(if is_wide { 17 } else { 10 });
+        row.tab(6);
         let keys = keys
             .iter()
             .map(|(it, long, short)| (slice::from_ref(it), if is_wide { *long } else { *short }));
         frame.keys(row, &keys.collect::<Vec<_>>())
     };
-    let mut rows = [labelled("PROBE", probes(system)), labelled("ACT", &ACTIONS)].concat();
+    let mut rows =
+        [labelled("PROBE", probes(system)), labelled("ACT", &actions(seen, selected))].concat();
     let gap = || (frame.area.height >= 34).then(|| frame.row());
     rows.extend(gap());
     match frame.toast {

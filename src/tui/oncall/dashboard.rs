@@ -8,11 +8,12 @@ use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::alerts::ALERT_WINDOW;
 use crate::oncall::observe::probe::PROBE_TIME;
 use crate::oncall::observe::telemetry::{LogLine, before};
+use crate::oracles::finding::format_exact;
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::styled_row::{Row, count};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The width from which the logs and the learner's steps are side by side.
@@ -61,8 +62,10 @@ pub(super) fn clock<'a>(frame: &Frame<'a, '_>, seen: &Dashboard) -> Row<'a> {
             if used < 100 { format!(" {used}% used   ") } else { " spent   ".into() },
         );
     }
-    let left = seen.steps_left as u64 * PROBE_TIME.0 / 1_000_000;
-    let time = if left == 0 { "no time left".to_owned() } else { format!("paused, {left} s left") };
+    let time = match seen.steps_left {
+        0 => "no time left".to_owned(),
+        left => format!("{} of {} left", count(left, "step"), format_exact(PROBE_TIME)),
+    };
     row.say(StyleRole::Accent, time)
 }
 

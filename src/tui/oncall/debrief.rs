@@ -2,12 +2,13 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use super::text::{self, Report, Verdict};
+use super::controls::CHARTS;
+use super::text::{self, Grade, Report, Verdict};
 use crate::lessons;
 use crate::oncall::Class;
 use crate::oncall::history::History;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, LEVELS};
+use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -17,41 +18,78 @@ use crate::tui::widgets::theme::StyleRole;
 const RECENT: usize = 10;
 const BAR_MAX: usize = 60;
 
-/// Draws the debrief, and returns how far it can be scrolled.
+/// Draws the marks or the details, and returns how far they can be scrolled.
 pub(super) fn draw(
     frame: &mut Frame<'_, '_>,
-    report: &Report,
-    history: &History,
+    (report, history): (&Report, &History),
+    is_detailed: bool,
     scroll: usize,
 ) -> usize {
-    let (word, style) = match report.verdict {
-        Verdict::Right => ("RIGHT", StyleRole::Contained),
-        Verdict::Close => ("CLOSE", StyleRole::Active),
-        Verdict::Wrong => ("WRONG", StyleRole::Failure),
-    };
-    let sections = [
-        frame.banner(word, style, &report.summary),
-        frame.chain([&report.faults, &report.errors, &report.failures]),
-        evidence(frame, report),
-        actions(frame, report),
-        lookalikes(frame, report),
-        record(frame, history),
-    ];
-    let sections: Vec<_> = sections.into_iter().filter(|rows| !rows.is_empty()).collect();
-    let body = sections.join(&frame.row());
     let (right, played) = history.recent(RECENT);
-    let score = frame.row().say(StyleRole::Muted, format!("{right} of your last {played} right"));
+    let score = frame
+        .row()
+        .say(StyleRole::Muted, format!("diagnoses: {right} of your last {played} right"));
     let header = frame.header(&[format!("case {}: debrief", report.number)], score);
-    let next = frame.main_key(&format!("Next case, level {}", history.level() as u8));
     let lesson = lessons::label(report.lesson);
-    let is_wide = frame.width() >= 76 + lesson.width();
-    let keys: [(&[Command], &str); 4] = [
-        (&LEVELS, "other level"),
+    let is_wide = frame.width() >= 90 + lesson.width();
+    let keys: [(&[Command], &str); 5] = [
+        (&[CHARTS], "details"),
+        (&LEVELS, if is_wide { "other level" } else { "level" }),
         (&[Command::OpenInLab], if is_wide { "this run in the lab" } else { "lab" }),
         (&[Action::Share.into()], "share"),
         (&[Command::CaseLesson], if is_wide { &lesson } else { "lesson" }),
     ];
-    frame.draw_scrolled((header, &body, frame.keys(next, &keys)), scroll)
+    let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
+    if is_detailed {
+        let notes = report.notes.iter().flat_map(|text| frame.paragraph(StyleRole::Muted, text));
+        let actions = actions(frame, report, usize::MAX, true).into_iter().chain(notes).collect();
+        let mut sections = vec![
+            chain,
+            evidence(frame, report),
+            actions,
+            lookalikes(frame, report),
+            record(frame, history),
+        ];
+        sections.retain(|rows| !rows.is_empty());
+        let footer = frame
+            .keys(frame.row(), &[(&UP_DOWN, "scroll"), (&[Command::BACK], "back to the marks")]);
+        return frame.draw_scrolled((header, &sections.join(&frame.row()), footer), scroll);
+    }
+    let footer =
+        frame.keys(frame.main_key(&format!("Next case, level {}", history.level() as u8)), &keys);
+    let notice = frame.toast.map_or(0, |text| frame.paragraph(StyleRole::Accent, text).len());
+    let room = usize::from(frame.area.height).saturating_sub(1 + notice + footer.len());
+    let mut findings =
+        vec![frame.heading("WHAT IT WAS", &["and the evidence that decided it"], frame.width())];
+    findings.extend(report.findings.iter().flat_map(|text| frame.paragraph(StyleRole::Text, text)));
+    let marks = [("DIAGNOSIS", &report.diagnosis), ("RESPONSE", &report.response)];
+    let mut sections: Vec<_> =
+        marks.iter().filter_map(|(name, it)| Some(verdict(frame, name, it.as_ref()?))).collect();
+    sections.push(findings);
+    sections.push(actions(frame, report, room.saturating_sub(sections.concat().len()), false));
+    let spaced =
+        |sections: &[Vec<Row<'_>>]| sections.iter().map(|rows| rows.len() + 1).sum::<usize>();
+    if spaced(&sections) + chain.len() <= room {
+        sections.insert(sections.len() - 1, chain);
+    }
+    let body =
+        if spaced(&sections) <= room + 1 { sections.join(&frame.row()) } else { sections.concat() };
+    frame.draw_scrolled((header, &body, footer), scroll)
+}
+
+fn verdict<'a>(frame: &Frame<'a, '_>, name: &str, verdict: &Verdict) -> Vec<Row<'a>> {
+    let (style, sign) = match verdict.grade {
+        Grade::Good => (StyleRole::Contained, '✓'),
+        Grade::Mixed => (StyleRole::Active, '~'),
+        Grade::Bad => (StyleRole::Failure, '✗'),
+    };
+    let row = frame
+        .row()
+        .say(StyleRole::Title, padded(name, 10))
+        .say(style, format!("{sign} {} ", verdict.word));
+    let rule = "━".repeat(frame.width().saturating_sub(row.width()));
+    let reasons = verdict.reasons.iter().flat_map(|text| frame.paragraph(StyleRole::Text, text));
+    [row.say(style, rule)].into_iter().chain(reasons).collect()
 }
 
 fn evidence<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
@@ -94,27 +132,48 @@ fn lookalikes<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
     rows
 }
 
-fn actions<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
-    let notes = ["bad requests in a rerun from the moment you decided", "bad requests, by rerun"];
+/// Returns the table of actions in at most `room` rows. Waiting, the best and the learner's always stay.
+fn actions<'a>(
+    frame: &Frame<'a, '_>,
+    report: &Report,
+    room: usize,
+    has_later: bool,
+) -> Vec<Row<'a>> {
+    let notes = report.measure.each_ref().map(String::as_str);
     let mut rows = vec![frame.heading("WHAT EACH ACTION WOULD HAVE DONE", &notes, frame.width())];
-    let lines = &report.actions;
-    let left =
-        lines.iter().map(|it| it.label.width()).max().unwrap_or(0).min(frame.width() * 2 / 5);
-    let right = lines.iter().map(|it| it.result().width() + it.tag.width()).max().unwrap_or(0);
-    let room = frame.width().saturating_sub(left + right + 4).min(BAR_MAX);
-    let most = lines.iter().map(|it| it.during + it.later).max().unwrap_or(0).max(1) as usize;
-    for line in lines {
-        let mut labels = wrapped(&line.label, left);
-        let last = labels.pop().unwrap_or_default();
-        let name = if line.is_own { StyleRole::Title } else { StyleRole::Text };
-        rows.extend(labels.into_iter().map(|label| frame.row().say(name, label)));
-        let style = if line.is_good { StyleRole::Contained } else { StyleRole::Failure };
-        let bar = "█".repeat(((line.during + line.later) as usize * room).div_ceil(most));
-        let row = frame.row().say(name, padded(&last, left + 1)).say(style, bar);
-        let row = row.say(StyleRole::Text, format!(" {}  ", line.result()));
-        rows.push(row.say(StyleRole::Accent, line.tag));
+    let mut lines: Vec<_> = report.actions.iter().collect();
+    while let Some(last) = lines
+        .iter()
+        .rposition(|it| it.index > 0 && it.tag.is_empty())
+        .filter(|_| lines.len() >= room)
+    {
+        lines.remove(last);
     }
-    rows.extend(report.notes.iter().flat_map(|text| frame.paragraph(StyleRole::Muted, text)));
+    let results: Vec<String> = lines
+        .iter()
+        .map(|it| if has_later { it.result() } else { it.during.to_string() })
+        .collect();
+    let widest = |texts: &mut dyn Iterator<Item = &str>| {
+        texts.map(UnicodeWidthStr::width).max().unwrap_or(0)
+    };
+    let left = widest(&mut lines.iter().map(|it| it.label.as_str())) + 1;
+    let middle = widest(&mut results.iter().map(String::as_str));
+    let right = widest(&mut lines.iter().map(|it| it.ending.as_str())) + 2;
+    let tags = widest(&mut lines.iter().map(|it| it.tag));
+    let bars = frame.width().saturating_sub(left + middle + right + tags + 3).min(BAR_MAX);
+    // A few bad requests must not fill the width.
+    let most = lines.iter().map(|it| it.during).fold(text::ERROR_BUDGET, u32::max) as usize;
+    for (line, result) in lines.iter().zip(results) {
+        let name = if line.is_own { StyleRole::Title } else { StyleRole::Text };
+        let style = if line.restores { StyleRole::Contained } else { StyleRole::Failure };
+        let bar = "█".repeat((line.during as usize * bars).div_ceil(most));
+        let row = frame
+            .row()
+            .say(name, padded(&line.label, left))
+            .say(style, padded(&line.ending, right));
+        let row = row.say(StyleRole::Accent, padded(line.tag, tags + 1));
+        rows.push(row.say(StyleRole::Text, format!("{result:>middle$} ")).say(style, bar));
+    }
     rows
 }
 

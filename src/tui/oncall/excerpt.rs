@@ -40,8 +40,7 @@ pub(crate) fn draw(
     let mut frame = Frame::new("", context, area, buf);
     frame.area = area;
     let rows = |panel: &Panel| match panel {
-        Panel::Page => frame
-            .paragraph(StyleRole::Text, &format!("PAGED {}", text::page(seen, false).join(" "))),
+        Panel::Page => frame.paragraph(StyleRole::Text, &format!("PAGED {}", text::paged(seen))),
         Panel::Clients => charts::clients(&frame, seen, 2),
         Panel::Nodes => node_table::rows(&frame, &seen.telemetry, Node(usize::MAX)),
         Panel::Logs => dashboard::logs(&frame, seen, LIST_ROWS),

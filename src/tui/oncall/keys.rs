@@ -4,9 +4,10 @@ use super::pages::Page;
 use super::{OnCall, Phase, controls, saved_history, text};
 use crate::lessons::progress::Answer;
 use crate::oncall::case::number::Level;
-use crate::oncall::debrief::{Debrief, Mark};
+use crate::oncall::debrief::Debrief;
 use crate::oncall::history::PROGRESS_NAME;
 use crate::oncall::investigation::{Dashboard, Diagnosis};
+use crate::oncall::marks::{Mark, Marked};
 use crate::oncall::mitigation::Action as Mitigation;
 use crate::oncall::observe::probe::Probe;
 use crate::oncall::{Class, Node};
@@ -33,7 +34,7 @@ impl OnCall {
             (Command::BACK | Command::OPEN | controls::CHARTS | Command::Logs, _)
                 if self.page.is_some() =>
             {
-                self.page = None;
+                (self.page, self.scroll) = (None, 0);
             }
             (Command::BACK, _) => return Some(vec![Request::Home]),
             _ if command.is_global() => return None,
@@ -63,7 +64,12 @@ impl OnCall {
             Command::SendRequests => investigation.probe(Probe::Requests(node)),
             Command::CompareReplicas => investigation.probe(Probe::Compare),
             Command::RestartNode => investigation.act(Mitigation::Restart(node)),
+            Command::RemoveNode if investigation.dashboard.is_out_of_service(node) => {
+                investigation.act(Mitigation::Return(node))
+            }
             Command::RemoveNode => investigation.act(Mitigation::Remove(node)),
+            Command::ReplaceNode => investigation.act(Mitigation::Replace(node)),
+            Command::Escalate => investigation.act(Mitigation::Escalate),
             Command::ShedLoad => investigation.act(Mitigation::Shed),
             Command::RollBack => investigation.act(Mitigation::RollBack),
             Command::Wait => investigation.wait(),
@@ -95,7 +101,7 @@ impl OnCall {
     fn finish(&mut self, context: &Context<'_>) -> Option<Vec<Request>> {
         let Phase::Investigating(investigation) = &self.phase else { return None };
         if self.is_exam {
-            let (given, mark) = *investigation.marks().first()?;
+            let Marked { given, mark, .. } = *investigation.marks().first()?;
             let (choice, right) = (Some(given.class as usize), mark == Mark::Right);
             let answer = Answer { choice, right, ..Answer::default() };
             return Some(vec![Request::Close, Request::Answer(answer)]);
@@ -115,6 +121,10 @@ impl OnCall {
         let Phase::Debriefing(debrief, report) = &self.phase else { return None };
         Some(match command {
             Command::OPEN => self.deal_next(None, context),
+            controls::CHARTS => {
+                (self.page, self.scroll) = (Some(Page::Details), 0);
+                Vec::new()
+            }
             Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
             Command::OpenInLab => {
                 let (session, name) = (Box::new(debrief.session.clone()), self.name.clone());
@@ -152,7 +162,9 @@ impl OnCall {
             offers.push(Offer::new(&[Command::Undo], "undo", "Takes back your diagnosis."));
         }
         offers.push(Offer::new(&[Command::OPEN], "done", text::ENDING));
-        for (command, _, label) in controls::probes(system).iter().chain(&controls::ACTIONS) {
+        for (command, _, label) in
+            controls::probes(system).iter().chain(&controls::actions(seen, self.selected))
+        {
             offers.push(match command {
                 Command::ShedLoad => Offer::new(&[*command], label, text::shedding(system)),
                 _ => Offer::of(*command, label),
@@ -180,6 +192,11 @@ impl Commands for OnCall {
             Phase::Debriefing(..) => vec![
                 Offer::new(&UP_DOWN, "scroll", "Scrolls the debrief."),
                 Offer::new(&[Command::OPEN], "next case", "Deals a case of your own level."),
+                Offer::new(
+                    &[controls::CHARTS],
+                    "details",
+                    "Shows the chain, all the evidence and the method.",
+                ),
                 Offer::new(&LEVELS, "other level", "Deals a case of that level."),
                 Offer::of(Command::OpenInLab, "open in the lab"),
                 Offer::of(Command::CaseLesson, "lesson"),
@@ -188,6 +205,7 @@ impl Commands for OnCall {
             Phase::Dealing(_) | Phase::Rerunning(_) => Vec::new(),
         };
         let leaves = match self.page {
+            Some(Page::Details) => "Returns to the marks.",
             Some(_) => "Returns to the dashboard.",
             None => "Goes to the home screen. The case stays open.",
         };

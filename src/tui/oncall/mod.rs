@@ -156,7 +156,7 @@ impl Screen for OnCall {
         match &self.phase {
             Phase::Dealing(_) | Phase::Rerunning(_) => "Please wait.".to_owned(),
             Phase::Investigating(it) => dashboard::aloud(&it.dashboard, self.selected),
-            Phase::Debriefing(_, report) => report.summary.join(" "),
+            Phase::Debriefing(_, report) => report.summary(),
         }
     }
 
@@ -179,8 +179,13 @@ impl Screen for OnCall {
             (Phase::Investigating(it), Some(page)) => {
                 return frame.draw_page(page, &it.dashboard, self.selected, self.scroll);
             }
-            (Phase::Debriefing(_, report), _) => {
-                return debrief::draw(&mut frame, report, &self.history, self.scroll);
+            (Phase::Debriefing(_, report), page) => {
+                return debrief::draw(
+                    &mut frame,
+                    (report, &self.history),
+                    page.is_some(),
+                    self.scroll,
+                );
             }
         }
         0

@@ -14,6 +14,8 @@ use crate::tui::widgets::theme::StyleRole;
 pub(super) enum Page {
     Node,
     Log,
+    /// The rest of the debrief.
+    Details,
 }
 
 impl<'a> Frame<'a, '_> {

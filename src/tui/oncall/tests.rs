@@ -75,7 +75,7 @@ fn faults_that_cannot_be_told_apart_give_identical_frames() {
         let with = |twin: Kind| {
             let mut case = case.clone();
             let now = case.arrival.now;
-            case.story.faults = case.story.with_twin(0, twin);
+            case.story = case.story.with_twin(0, twin);
             case.arrival = case.story.branch(&case.prelude, &case.story.faults);
             case.arrival.advance_to(now);
             frames(case, row)
@@ -110,7 +110,7 @@ fn check_screens(number: u32) {
     always.extend(Class::ALL.map(Class::title));
     always.extend(["CLIENTS", "▲ page", "queue", "PROBE", "ACT"]);
     always.extend((system == System::Store).then_some("fsync"));
-    check(&mut state, &[&always[..], &["LOGS"]].concat());
+    check(&mut state, &[&always[..], &["LOGS", "restore service", "Time passes only"]].concat());
     for answer in &answers {
         let moves = "k".repeat(6) + &"j".repeat(answer.finding.nodes[0].0);
         for key in format!("{moves}per{}", answer.class.digit()).chars() {
@@ -125,9 +125,31 @@ fn check_screens(number: u32) {
         check(&mut state, &[]);
     }
     press(&mut state, '\n');
-    check(&mut state, &["It was", "FAULT", "ERROR", "FAILURE", "1 of your last 1 right"]);
-    let whole = screen(&mut state, (80, 120));
-    assert!(whole.contains("RIGHT") && whole.contains("yours") && !whole.contains('…'), "{whole}");
+    check(&mut state, &["✓ RIGHT", "RESPONSE", "WHAT IT WAS", "yours", "1 of your last 1 right"]);
+    check_fit(&mut state);
+    press(&mut state, 'd');
+    check(&mut state, &["FAULT", "ERROR", "FAILURE"]);
+}
+
+fn check_fit(state: &mut State) {
+    let text = screen(state, (80, 24));
+    assert!(!text.contains("more below") && text.contains("wait"), "{text}");
+}
+
+/// Wrong answers and a harmful response give the longest debriefs.
+#[test]
+#[ignore = "slow"]
+fn the_marks_of_a_bad_game_fit_the_smallest_screen() {
+    for number in share(1..=40) {
+        let case = Dealer::deal(CaseNumber::new(3 * number).expect("in range"));
+        let mut rows: Vec<usize> = case.answers.iter().map(|it| it.suspect.0).collect();
+        rows[0] = (rows[0] + usize::from(rows[0] == rows[1])) % 5;
+        let mut state = playing(case);
+        let keys =
+            format!("xjx{0}{1}5{0}{2}6\n", "k".repeat(6), "j".repeat(rows[0]), "j".repeat(rows[1]));
+        keys.chars().for_each(|key| press(&mut state, key));
+        check_fit(&mut state);
+    }
 }
 
 #[test]

@@ -270,7 +270,8 @@ fn the_columns_are_reported_and_can_be_chosen() {
 fn stale_read() -> Replay {
     let switch = RunCommand::Set { switch: "read_index".to_owned(), on: false };
     // It depends on the seed whether a client is still reading at the old leader.
-    let mut runs = (1..6).map(|seed| play("steady", seed, &[switch.clone(), keys('8', 'c')], 2_500));
+    let mut runs =
+        (1..6).map(|seed| play("steady", seed, &[switch.clone(), keys('8', 'c')], 2_500));
     runs.find(|it| mark(it, None).unwrap().broke.contains(&"linearizable")).unwrap()
 }
 

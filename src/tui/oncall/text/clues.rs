@@ -30,15 +30,20 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
             let median = latency(pings.median.unwrap_or_default());
             format!("{} answers pings, but only after {median}", name(node))
         }
-        Clue::OnlyMonitor { node, pings } => format!(
-            "{} fails every health check, but answers {} of {MESSAGES} pings from a client",
+        Clue::HarmlessLoad { rate } => format!(
+            "clients send {rate} requests/s instead of {USUAL_RATE}, and are served in time"
+        ),
+        Clue::OnlyMonitor { node, checks, pings } => format!(
+            "{} fails {} of {} health checks, but answers {} of {MESSAGES} pings from a client",
             name(node),
+            checks.missed(),
+            checks.of,
             pings.answered.passed
         ),
         Clue::SharedCause { nodes, zone } => {
             let version = || format!("only they run version {}", VERSIONS[1]);
             let shared = zone.map_or_else(version, |zone| format!("they make up zone {zone}"));
-            format!("{} fail in the same way, and {shared}", names(system, nodes))
+            format!("{} nodes fail in the same way, and {shared}", nodes.len())
         }
         Clue::CutOff { node, far } => {
             format!(
@@ -54,7 +59,7 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
             )
         }
         Clue::WrongReadsOnly { node, count: reads } => format!(
-            "{} is healthy and stores the right data, but served {} in 4 s",
+            "{} passes its checks and stores the right data, but served {} in 4 s",
             name(node),
             count(*reads as usize, "stale read")
         ),
@@ -83,22 +88,14 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
             )
         }
         Clue::FailsChecks { node, checks } => {
-            format!(
-                "monitoring notices: {} fails {} of {} health checks",
-                name(node),
-                checks.missed(),
-                checks.of
-            )
+            format!("{} fails {} of {} health checks", name(node), checks.missed(), checks.of)
         }
         Clue::NormalLoad { rate } => {
             format!("the load is {rate} requests/s; {USUAL_RATE} is usual")
         }
-        Clue::ReplicasAgree => "the replicas that answer store the same data".to_owned(),
+        Clue::ReplicasAgree => "the replicas that answer agree on every committed entry".to_owned(),
         Clue::Alone { node } => {
-            format!(
-                "the symptom of {} is not shared by a zone or version of several nodes",
-                name(node)
-            )
+            format!("no other node of its zone or version fails as {} does", name(node))
         }
     }
 }

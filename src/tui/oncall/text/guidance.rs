@@ -18,8 +18,8 @@ pub(crate) const PLAYED_BEFORE: &str =
 /// `arrows` names the keys that move the cursor.
 pub(crate) fn how_to_play(arrows: &str) -> String {
     format!(
-        "Choose a suspect with {arrows}, and probe it. Name the failure class with a digit, and act \
-         if that would help. Time passes only when you probe, act or wait."
+        "Choose a suspect with {arrows}, and probe it. Name the failure class with a digit, and \
+         repair what is broken. Each probe, action or wait takes one step."
     )
 }
 
@@ -53,6 +53,7 @@ pub(crate) fn refusal(system: System, why: Refusal) -> String {
         Refusal::NoReplicas => "These services store no data to compare.".into(),
         Refusal::NoDeploy => "There has been no deploy to roll back.".into(),
         Refusal::AlreadyDone => "You have already done that.".into(),
+        Refusal::BeingReplaced(node) => format!("{} is still being replaced.", system.name(node)),
         Refusal::Removed(node) => format!("You have taken {} out of service.", system.name(node)),
     }
 }
@@ -76,10 +77,13 @@ pub(crate) fn shedding(system: System) -> &'static str {
 pub(crate) fn terms(system: System) -> Vec<(&'static str, String)> {
     let budget = format!("The bad requests so far, as a share of {ERROR_BUDGET}.");
     let mut terms = vec![
-        ("bad", "A request is bad if it takes over 250 ms, fails or returns wrong data."),
+        (
+            "bad",
+            "A request is bad if it takes over 250 ms, fails or returns wrong data. A checker finds wrong data by comparing all reads with all writes.",
+        ),
         (
             "score",
-            "Actions are scored by the bad requests until the incident ends and in later failures, so an uncured fault and lost redundancy both count.",
+            "The diagnosis and the response are marked separately. A good response leaves nothing broken, and causes few bad requests from the page on.",
         ),
         ("budget", &budget),
         (

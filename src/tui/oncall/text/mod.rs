@@ -2,6 +2,7 @@
 
 mod clues;
 mod guidance;
+mod marks;
 mod report;
 mod symptoms;
 mod truth;
@@ -10,10 +11,10 @@ pub(super) use self::guidance::{
     ENDING, ERROR_BUDGET, NAMING, PLAYED_BEFORE, hint, how_to_play, refusal, sharing, shedding,
     terms,
 };
+pub(super) use self::marks::{Grade, Verdict};
 pub(crate) use self::report::Report;
-pub(super) use self::report::Verdict;
 pub(crate) use self::symptoms::titles;
-pub(super) use self::symptoms::{logged, page, source, steps, time};
+pub(super) use self::symptoms::{logged, page, paged, source, steps, time};
 #[cfg(feature = "terminal")]
 pub(crate) use self::{report::Evidence, symptoms::alerts};
 use crate::oncall::history::History;
@@ -23,7 +24,7 @@ use crate::oncall::{Class, Node, System};
 use crate::sim::Span;
 
 /// Joins items as in "a, b and c".
-fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>, conjunction: &str) -> String {
+pub(crate) fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>, conjunction: &str) -> String {
     let mut items: Vec<String> = items.into_iter().map(|it| it.as_ref().to_owned()).collect();
     let last = items.pop().unwrap_or_default();
     if items.is_empty() { last } else { format!("{} {conjunction} {last}", items.join(", ")) }
@@ -43,13 +44,16 @@ pub(super) fn latency(span: Span) -> String {
 
 pub(super) fn diagnosis(system: System, given: Diagnosis) -> String {
     match given.class {
-        Class::Overload => given.class.title().to_owned(),
+        class if !class.has_node() => class.title().to_owned(),
         class => format!("{} ({})", class.title(), system.name(given.node)),
     }
 }
 
 fn action(system: System, action: Action) -> String {
     match action {
+        Action::Escalate => "escalate".to_owned(),
+        Action::Return(node) => format!("put {} back", system.name(node)),
+        Action::Replace(node) => format!("replace {}", system.name(node)),
         Action::RollBack => "roll back".to_owned(),
         Action::Shed => "shed load".to_owned(),
         Action::Restart(node) => format!("restart {}", system.name(node)),

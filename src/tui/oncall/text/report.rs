@@ -1,35 +1,35 @@
 //! The text of a debrief, as plain strings that the screen and the command line lay out.
 
-use super::{action, clues, diagnosis, list, truth};
+use super::marks::{self, Verdict};
+use super::{clues, list, truth};
 use crate::lab::Names;
-use crate::lab::assessment::Assessment;
-use crate::oncall::case::fault::{Home, Kind, MONITOR};
+use crate::lab::assessment::{Assessment, Error, properties};
+use crate::oncall::case::Answer;
+use crate::oncall::case::fault::{Fault, Home, MONITOR};
 use crate::oncall::case::number::CaseNumber;
-use crate::oncall::debrief::{Debrief, Mark};
-use crate::oncall::mitigation::{Action, INCIDENT_LENGTH};
-use crate::oncall::scoring::{LOOK_AHEAD, NOISE, Outcome};
+use crate::oncall::debrief::Debrief;
+use crate::oncall::evidence::Clue;
+use crate::oncall::marks::Mark;
+use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE};
 use crate::oncall::{Class, System};
-use crate::oracles::display_names::FailureClass;
+use crate::oracles::errors::{diverged_log, gray_failure};
 use crate::oracles::finding::format_exact;
+use crate::sim::Instant;
+use crate::sim::collections::Sort;
 use crate::tui::widgets::assessment_text;
 use crate::tui::widgets::styled_row::{capitalised, count};
 
 /// The bad requests that background packet loss can cause in one case.
 const BACKGROUND_MAX: u32 = 7;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    Right,
-    Close,
-    Wrong,
-}
-
 #[derive(Clone, Debug)]
 pub(crate) struct Report {
     pub number: CaseNumber,
-    pub verdict: Verdict,
-    /// What it was, followed by how the learner did.
-    pub summary: Vec<String>,
+    /// The two marks, if anybody played.
+    pub diagnosis: Option<Verdict>,
+    pub response: Option<Verdict>,
+    /// For each fault, its name and the evidence that decided it.
+    pub findings: Vec<String>,
     pub faults: Vec<String>,
     pub errors: Vec<String>,
     pub failures: Vec<String>,
@@ -37,8 +37,10 @@ pub(crate) struct Report {
     pub evidence: Vec<Vec<Evidence>>,
     pub decoys: Option<String>,
     pub lookalikes: Vec<String>,
-    /// One line for each of the debrief's outcomes.
+    /// One line for each of the debrief's outcomes, with the best first.
     pub actions: Vec<ActionLine>,
+    /// What the numbers of those lines count, in a long and a short form.
+    pub measure: [String; 2],
     /// How to read the actions' results.
     pub notes: Vec<String>,
     pub lesson: &'static str,
@@ -53,11 +55,14 @@ pub(crate) struct Evidence {
 
 #[derive(Clone, Debug)]
 pub(crate) struct ActionLine {
+    /// The index of the outcome. Waiting is 0.
+    pub index: usize,
     pub label: String,
     pub during: u32,
     pub later: u32,
-    /// Whether it matches the best score.
-    pub is_good: bool,
+    /// Whether the plan leaves anything broken.
+    pub ending: String,
+    pub restores: bool,
     pub is_own: bool,
     pub tag: &'static str,
 }
@@ -71,110 +76,86 @@ impl ActionLine {
 impl Report {
     pub fn of(debrief: &Debrief) -> Report {
         let (case, system) = (&debrief.case, debrief.case.story.system);
-        let faults = &case.story.faults;
-        let names: Vec<String> = faults.iter().map(|fault| truth::name(system, fault)).collect();
-        let was = names.join(", together with ");
-        let mut summary = vec![format!("It was {was}.")];
-        summary.extend(diagnoses(debrief).chain(action_verdict(debrief)));
-        let mut lookalikes = Vec::new();
-        for (index, pair) in faults.iter().zip(&case.answers).enumerate() {
-            let own = debrief.sequels.iter().filter(|(of, ..)| *of == index);
-            let sequels: Vec<_> = own.map(|(_, kind, sequel)| (*kind, *sequel)).collect();
-            lookalikes.extend(truth::lookalikes(system, pair, &sequels));
-        }
-        let missed = debrief.marks.iter().position(|(_, mark)| *mark != Mark::Right);
-        let fault = |fault: &_| {
-            let story = truth::story(system, fault);
-            format!("{}: {story}.", capitalised(fault.kind.class().title()))
+        let pairs = || case.story.faults.iter().zip(&case.answers);
+        let missed = debrief.marks.iter().position(|it| it.mark != Mark::Right);
+        let fault = |fault: &Fault| {
+            format!("{}: {}.", capitalised(fault.kind.class().title()), truth::story(system, fault))
+        };
+        let finding = |(fault, answer): (&Fault, &Answer)| {
+            let (name, clue) = (
+                capitalised(&truth::name(system, fault)),
+                clues::clue(system, &answer.finding.clue),
+            );
+            if answer.twins.is_empty() || fault.nodes.len() > 1 {
+                format!("{name}: {clue}.")
+            } else {
+                format!(
+                    "{name}, {}. All that showed at first: {clue}.",
+                    truth::short_name(fault.kind)
+                )
+            }
+        };
+        let (all, begun) = (&debrief.comparison, since_page(debrief, case.solved_at()));
+        let mut order: Vec<usize> = (0..all.outcomes.len()).collect();
+        order.order_by_key(|it| {
+            (*it != all.best, all.outcomes[*it].leftovers(), all.outcomes[*it].during)
+        });
+        let mean = match all.outcomes[0].left.len() {
+            1 => String::new(),
+            count => format!(", mean of {count} possible faults"),
         };
         Report {
             number: case.number,
-            verdict: match debrief.marks.iter().map(|(_, mark)| *mark).max() {
-                _ if debrief.is_right() => Verdict::Right,
-                Some(Mark::Wrong) => Verdict::Wrong,
-                _ => Verdict::Close,
-            },
-            summary,
-            faults: faults.iter().map(fault).collect(),
+            diagnosis: marks::of_diagnosis(debrief),
+            response: marks::of_response(debrief),
+            findings: pairs().map(finding).collect(),
+            faults: case.story.faults.iter().map(fault).collect(),
             errors: errors(debrief),
             failures: vec![failure(debrief)],
             evidence: evidence(debrief),
             decoys: decoys(debrief),
-            lookalikes,
-            actions: debrief.outcomes.iter().map(|it| action_line(debrief, it)).collect(),
+            lookalikes: pairs()
+                .filter_map(|(fault, it)| truth::lookalikes(system, fault, it))
+                .collect(),
+            actions: order.into_iter().map(|it| action_line(debrief, it)).collect(),
+            measure: [
+                format!("bad requests if begun {begun} s after the page{mean}"),
+                format!("bad requests{mean}"),
+            ],
             notes: notes(debrief),
             lesson: case.answers[missed.unwrap_or(0)].class.lesson(),
         }
     }
+
+    /// Returns the marks and the findings as one paragraph.
+    pub fn summary(&self) -> String {
+        let marks = [("Diagnosis", &self.diagnosis), ("Response", &self.response)].into_iter();
+        let marks = marks.filter_map(|(name, it)| {
+            it.as_ref()
+                .map(|it| format!("{name}: {}. {}", it.word.to_lowercase(), it.reasons.join(" ")))
+        });
+        marks.chain(self.findings.clone()).collect::<Vec<_>>().join(" ")
+    }
 }
 
-/// Comments on each diagnosis, unless it is exactly right.
-fn diagnoses(debrief: &Debrief) -> impl Iterator<Item = String> {
-    let system = debrief.case.story.system;
-    debrief.marks.iter().zip(&debrief.case.answers).filter_map(move |((given, mark), answer)| {
-        let comment = match mark {
-            Mark::Right if given.class == answer.class && debrief.is_right() => return None,
-            Mark::Right if given.class == answer.class => ", which is right",
-            Mark::Right => ", which fits the evidence just as well",
-            Mark::MissedCause => ", which misses the common cause",
-            Mark::TooBroad => ", which is too broad: old values need no lie, and no BFT",
-            Mark::WrongNode => ": a right class, but the wrong node",
-            Mark::Wrong => ", which is wrong",
-        };
-        Some(format!("You said {}{comment}.", diagnosis(system, *given)))
-    })
+fn since_page(debrief: &Debrief, at: Instant) -> u64 {
+    at.since(debrief.telemetry.paged_at).0 / 1_000_000
 }
 
-fn label(system: System, outcome: &Outcome) -> String {
-    let actions: Vec<String> = outcome.actions().into_iter().map(|it| action(system, it)).collect();
-    if actions.is_empty() { "wait".to_owned() } else { actions.join(", ") }
-}
-
-fn action_verdict(debrief: &Debrief) -> Option<String> {
-    let (system, best) = (debrief.case.story.system, debrief.best()?);
-    let bad = |outcome: &Outcome| count(outcome.total() as usize, "bad request");
-    let (name, cost) = (label(system, best), bad(best));
-    let Some(own) = debrief.own() else {
-        return Some(format!("The best action: {name} ({cost})."));
-    };
-    let wait = debrief.outcomes.iter().find(|outcome| outcome.plan.is_empty())?;
-    Some(if own == best && own == wait {
-        "Doing nothing was right: no other action did clearly better.".to_owned()
-    } else if own == best {
-        format!("Your action was the best: {cost}, against {} for waiting.", wait.total())
-    } else if own.matches(best) && restarts_silent_node(debrief, own) {
-        "The restart was worth a try: it would have revived a stuck process, at little cost."
-            .to_owned()
-    } else if own.matches(best) && own.cures < best.cures {
-        format!("Your choice cost {}, but left a fault in place. Better: {name}.", bad(own))
-    } else if own.matches(best) {
-        format!("Your action cost {}. A simpler one did about as well: {name}.", bad(own))
-    } else if own.actions().into_iter().rev().eq(best.actions()) && own.actions() != best.actions()
-    {
-        format!("Your actions cost {}. The other order is better ({}).", bad(own), best.total())
-    } else {
-        let when = if own.later > own.during { ", mostly in later failures" } else { "" };
-        format!(
-            "Your choice cost {}{when}. In hindsight, better: {name} ({}).",
-            bad(own),
-            best.total()
-        )
-    })
-}
-
-/// Returns whether a plan is the best one plus restarts of silent nodes, which might have hung.
-fn restarts_silent_node(debrief: &Debrief, own: &Outcome) -> bool {
-    let silent = debrief.case.answers.iter().filter(|it| it.accepted().contains(&Class::CrashStop));
-    let tries: Vec<Action> = silent.map(|it| Action::Restart(it.nodes[0])).collect();
-    let (done, best) = (own.actions(), debrief.best().map(Outcome::actions).unwrap_or_default());
-    best.iter().all(|it| done.contains(it))
-        && done.iter().all(|it| best.contains(it) || tries.contains(it))
-}
-
-/// Describes the errors as the lab does for the same run.
+/// Describes the errors as the lab does for the same run. The lab also reports brief states, and
+/// those are left out if the evidence shows the opposite.
 fn errors(debrief: &Debrief) -> Vec<String> {
     let (run, names) = (Assessment::of(&debrief.session), Names::of(debrief.session.scenario()));
-    let errors = run.current.errors.iter().take(debrief.case.answers.len());
+    let answers = &debrief.case.answers;
+    let agree =
+        answers.iter().flat_map(|it| &it.exclusions).any(|it| it.clue == Clue::ReplicasAgree);
+    let is_gray = answers.iter().any(|it| it.accepted().contains(&Class::Gray));
+    let is_shown = |error: &&Error<'_>| {
+        error.finding().is_none_or(|it| {
+            !(agree && properties::is(it, &[&diverged_log::KIND]))
+                && (is_gray || !properties::is(it, &[&gray_failure::KIND]))
+        })
+    };
     let describe = |error| {
         let text = assessment_text::error(&run, error);
         let detail = text.details.first().map(|detail| format!(" ({detail})"));
@@ -182,10 +163,12 @@ fn errors(debrief: &Debrief) -> Vec<String> {
             .tell(&format!("{}{}.", capitalised(&text.title), detail.unwrap_or_default()))
             .replace(&MONITOR.to_string(), "the monitor")
     };
-    let errors: Vec<String> = errors.map(describe).collect();
-    if errors.is_empty() { vec!["None.".to_owned()] } else { errors }
+    let errors: Vec<String> =
+        run.current.errors.iter().filter(is_shown).take(answers.len()).map(describe).collect();
+    if errors.is_empty() { vec!["None that the lab can name.".to_owned()] } else { errors }
 }
 
+/// Says what clients saw. It names no class, because the classes describe nodes.
 fn failure(debrief: &Debrief) -> String {
     let traffic = debrief.telemetry.traffic_since(debrief.case.story.onset);
     let all = count(traffic.ended() as usize, "request");
@@ -193,15 +176,10 @@ fn failure(debrief: &Debrief) -> String {
         let none = if traffic.bad() == 0 { "None" } else { "Next to none" };
         return format!("{none}: {} of {all} met the SLO.", traffic.ok);
     }
-    let kinds = [
-        (traffic.slow, "slow", FailureClass::Timing),
-        (traffic.failed, "failed", FailureClass::Omission),
-        (traffic.wrong, "wrong", FailureClass::Value),
-    ];
-    let class = kinds.iter().max_by_key(|(count, ..)| *count).map_or("", |(.., it)| it.title());
-    let counts = kinds.iter().filter(|(count, ..)| *count > 0);
-    let counts = list(counts.map(|(count, what, _)| format!("{count} {what}")), "and");
-    format!("{}: {counts}, of {all} up to the decision.", capitalised(class))
+    let kinds = [(traffic.slow, "slow"), (traffic.failed, "failed"), (traffic.wrong, "wrong")];
+    let counts = kinds.iter().filter(|(count, _)| *count > 0);
+    let counts = list(counts.map(|(count, what)| format!("{count} {what}")), "and");
+    format!("Clients saw {counts}, of {all} up to the decision.")
 }
 
 fn evidence(debrief: &Debrief) -> Vec<Vec<Evidence>> {
@@ -240,15 +218,25 @@ fn decoys(debrief: &Debrief) -> Option<String> {
         .then(|| format!("Unrelated: {decoys}. A rerun without the {faults} raises no alert."))
 }
 
-fn action_line(debrief: &Debrief, outcome: &Outcome) -> ActionLine {
-    let (best, is_own) = (debrief.best(), debrief.own() == Some(outcome));
+fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
+    let (all, outcome) = (&debrief.comparison, &debrief.comparison.outcomes[index]);
+    let (is_own, restores) = (all.own.is_some_and(|(own, _)| own == index), outcome.restores());
     ActionLine {
-        label: label(debrief.case.story.system, outcome),
+        index,
+        label: match outcome.plan.first().filter(|_| debrief.is_custom(index)) {
+            Some((at, _)) => format!("your steps, from +{} s", since_page(debrief, *at)),
+            None => marks::label(debrief.case.story.system, outcome),
+        },
         during: outcome.during,
         later: outcome.later,
-        is_good: best.is_some_and(|best| outcome.matches(best)),
+        ending: match outcome.left.len() {
+            all if all == restores => "all well".to_owned(),
+            _ if restores == 0 => "still broken".to_owned(),
+            all => format!("repairs {restores} of {all}"),
+        },
+        restores: restores == outcome.left.len(),
         is_own,
-        tag: match (is_own, best == Some(outcome)) {
+        tag: match (is_own, all.best == index) {
             (true, true) => "yours, best",
             (true, false) => "yours",
             (false, true) => "best",
@@ -258,24 +246,22 @@ fn action_line(debrief: &Debrief, outcome: &Outcome) -> ActionLine {
 }
 
 fn notes(debrief: &Debrief) -> Vec<String> {
-    let (story, seen) = (&debrief.case.story, &debrief.telemetry);
+    let story = &debrief.case.story;
     let cures: Vec<String> = story.faults.iter().map(|fault| truth::cure(story, fault)).collect();
-    let seconds = ((story.onset + INCIDENT_LENGTH).since(seen.now).0 + 500_000) / 1_000_000;
-    let is_out = matches!(story.faults[0].kind, Kind::MachineDied | Kind::FullDisk);
     let tests = match story.system {
-        System::Store if is_out => "a node reboots, and a zone loses power".to_owned(),
         System::Store => {
-            let leader = story.system.name(story.leader);
             format!(
-                "{leader} is made leader if it is running, a node reboots, and a zone loses power"
+                "{} is made leader if it is running, a node reboots, and a zone loses power",
+                story.system.name(story.leader)
             )
         }
         System::Services => "a zone loses power".to_owned(),
     };
     let method = format!(
-        "The first number covers the remaining {seconds} s of the incident. \"Later\" is a test of \
-         {} for uncured faults and lost redundancy: {tests}. Totals within {NOISE} requests or an \
-         eighth count as equal, and then a cure or the simpler action wins.",
+        "The first number covers {} from the page. \"Later\" is a test of {} for uncured faults and \
+         lost redundancy: {tests}. The best response leaves the least broken without making things \
+         worse. Totals within {NOISE} requests or an eighth count as equal, and then the simpler one wins.",
+        format_exact(INCIDENT_LENGTH),
         format_exact(LOOK_AHEAD),
     );
     vec![cures.join(" "), method]

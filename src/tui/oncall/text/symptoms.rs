@@ -1,14 +1,15 @@
 //! The text of the dashboard: alerts, log lines and probe results.
 
 use super::{action, latency, list, names};
-use crate::lab::session::read_checker::BadRead;
+
 use crate::oncall::case::number::{CaseNumber, Level};
-use crate::oncall::investigation::Dashboard;
-use crate::oncall::mitigation::Action;
+use crate::oncall::investigation::{Dashboard, STEPS};
+use crate::oncall::mitigation::{Action, SHEDDING_TIME};
 use crate::oncall::observe::probe::{Comparison, Links, MESSAGES, Pings, Reading, Responses};
 use crate::oncall::observe::telemetry::{Alert, Logged, Source, Tally, Telemetry};
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Node, System};
+use crate::oracles::finding::format_exact;
 use crate::sim::collections::Sort;
 use crate::sim::{CallFailure, Instant};
 
@@ -43,23 +44,29 @@ pub(crate) fn alerts(system: System, alerts: &[Alert]) -> String {
         Alert::ReplicationLag(nodes) => {
             format!("{} {} behind", names(system, nodes), plural(nodes, "lags", "lag"))
         }
+        Alert::Load(rate) => format!("{rate} requests/s"),
     };
     alerts.iter().map(alert).collect::<Vec<_>>().join("; ")
 }
 
+/// Says when and why the learner was paged.
+pub(in crate::tui::oncall) fn paged(seen: &Dashboard) -> String {
+    let Telemetry { system, page, now, paged_at, .. } = &seen.telemetry;
+    format!("{} s ago: {}.", now.since(*paged_at).0 / 1_000_000, alerts(*system, page))
+}
+
 /// Returns the paragraphs beside the banner: the page, the current alerts and the task.
 pub(in crate::tui::oncall) fn page(seen: &Dashboard, has_room: bool) -> Vec<String> {
-    let Telemetry { system, page, firing, now, paged_at, .. } = &seen.telemetry;
-    let ago = now.since(*paged_at).0 / 1_000_000;
+    let Telemetry { system, firing, .. } = &seen.telemetry;
     let now = if firing.is_empty() { "no alert".into() } else { alerts(*system, firing) };
-    let task = match seen.number.level() {
-        Level::Three => "Two things are wrong. Find both, and stop the harm.",
-        _ => "Find out what is wrong, and stop the harm.",
-    };
-    let mut texts =
-        vec![format!("{ago} s ago: {}.", alerts(*system, page)), format!("Last 2 s: {now}.")];
-    texts.push(task.to_owned());
-    if has_room { texts } else { vec![texts[..2].join(" ")] }
+    let (page, now) = (paged(seen), format!("Last 2 s: {now}."));
+    let task =
+        "Diagnose it and restore service. Time passes only when you probe or act.".to_owned();
+    match (has_room, seen.steps_left) {
+        (true, _) => vec![page, now, task],
+        (false, STEPS) => vec![page, task],
+        (false, _) => vec![format!("{page} {now}")],
+    }
 }
 
 /// Formats a time in seconds since the page, padded to a column.
@@ -107,12 +114,6 @@ pub(in crate::tui::oncall) fn logged(system: System, event: Logged) -> (bool, St
             };
             warning(&format!("call to {} {how}", name(node)))
         }
-        Logged::WrongRead(node, BadRead::Stale) => {
-            warning(&format!("{} returned an outdated value", name(node)))
-        }
-        Logged::WrongRead(node, BadRead::Wrong) => {
-            warning(&format!("{} returned a value that no client wrote", name(node)))
-        }
         Logged::CheckMissed(node) => warning(&format!("health check of {} timed out", name(node))),
     }
 }
@@ -135,14 +136,24 @@ pub(in crate::tui::oncall) fn steps(seen: &Dashboard) -> Vec<(Instant, String, S
         (*at, title, result)
     });
     let actions = seen.actions.iter().map(|(at, done)| {
+        let (left, lasts) = (
+            (*at + done.takes()).max(seen.telemetry.now).since(seen.telemetry.now),
+            format_exact(SHEDDING_TIME),
+        );
         let result = match (done, system) {
-            (Action::RollBack, _) => "old version restored",
-            (Action::Shed, System::Store) => "retries limited, expired requests dropped",
-            (Action::Shed, System::Services) => "web now rejects half of all requests",
-            (Action::Restart(_), _) => "command sent",
-            (Action::Remove(_), _) => "stopped for the rest of the case",
+            _ if left.0 > 0 => format!("{} to go", format_exact(left)),
+            (Action::RollBack, _) => "old version restored".to_owned(),
+            (Action::Escalate, _) => "the other team has done what it can".to_owned(),
+            (Action::Shed, System::Store) => format!("retries limited for {lasts}"),
+            (Action::Shed, System::Services) => {
+                format!("web rejects half of all requests for {lasts}")
+            }
+            (Action::Remove(_), _) => "stopped".to_owned(),
+            (Action::Restart(_) | Action::Return(_) | Action::Replace(_), _) => {
+                "start command sent".to_owned()
+            }
         };
-        (*at, action(system, *done), result.to_owned())
+        (*at, action(system, *done), result)
     });
     let mut steps: Vec<_> = probes.chain(actions).collect();
     steps.order_by_key(|(at, ..)| *at);
@@ -175,8 +186,7 @@ pub(super) fn responses(all: Responses) -> String {
     let parts = [
         (all.ok, "ok"),
         (all.slow, "slow"),
-        (all.stale, "returned an outdated value"),
-        (all.corrupt, "returned a value that no client wrote"),
+        (all.wrong, "differed from the latest write"),
         (all.errors, "failed with an error"),
         (all.refused, "had the connection refused"),
         (all.timed_out, "timed out"),

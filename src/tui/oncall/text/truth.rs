@@ -2,9 +2,9 @@
 
 use super::{list, names};
 use crate::oncall::case::Answer;
-use crate::oncall::case::fault::{Fault, Home, Kind, PASSES_AFTER, REBOOT_TIME};
+use crate::oncall::case::fault::{Fault, Home, Kind, REBOOT_TIME};
 use crate::oncall::case::story::Story;
-use crate::oncall::debrief::Sequel;
+
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Class, System};
 use crate::oracles::finding::format_exact;
@@ -13,8 +13,12 @@ use crate::oracles::finding::format_exact;
 pub(super) fn name(system: System, fault: &Fault) -> String {
     let nodes = names(system, &fault.nodes);
     match fault.kind.class() {
+        Class::FalseAlarm if fault.nodes.len() != 1 => "a false alarm".to_owned(),
         Class::FalseAlarm => format!("a false alarm about {nodes}"),
         Class::Overload => "an overload".to_owned(),
+        Class::Partition if fault.nodes.len() * 2 == system.nodes().count() => {
+            "a partition between the zones".to_owned()
+        }
         Class::Partition => format!("a partition around {nodes}"),
         Class::Omission => format!("an omission failure of {nodes}"),
         class => format!("a {} failure of {nodes}", class.title()),
@@ -29,7 +33,9 @@ pub(super) fn story(system: System, fault: &Fault) -> String {
         Kind::MachineDied => format!("the machine of {who} died"),
         Kind::ProcessExited => format!("the process of {who} exited, and nothing restarted it"),
         Kind::Reboot => format!("{who} rebooted, which took {}", format_exact(REBOOT_TIME)),
-        Kind::LongReboot => format!("{who} rebooted, which took {}", format_exact(PASSES_AFTER)),
+        Kind::LongReboot => {
+            format!("{who} rebooted, which was to take {}", format_exact(fault.lasts))
+        }
         Kind::LateRestart => format!("the process of {who} exited, and restarted late"),
         Kind::FullDisk => format!("the disk of {who} filled up, so it crashed at every write"),
         Kind::CrashLoop | Kind::VersionCrashes => format!("{who} crashed on every message"),
@@ -48,8 +54,14 @@ pub(super) fn story(system: System, fault: &Fault) -> String {
         Kind::ZoneUplink => format!("zone {zone} lost its link to the other zones"),
         Kind::Split => format!("the links between {who} and the other nodes failed"),
         Kind::Unplugged => format!("every link to {who} failed"),
-        Kind::Surge => format!("clients sent {strength} times as many requests as usual"),
+        Kind::Surge | Kind::BusyHour => {
+            format!("clients sent {strength} times as many requests as usual")
+        }
         Kind::MonitorLink => format!("the link from the monitor to {who} failed"),
+        Kind::MonitorLoss => {
+            format!("the link from the monitor to {who} lost {strength}% of its messages")
+        }
+        Kind::MonitorUnplugged => "the monitor lost its own link to the network".to_owned(),
     };
     if fault.home == Home::Release { format!("in version {}, {text}", VERSIONS[1]) } else { text }
 }
@@ -62,27 +74,42 @@ pub(super) fn cure(story: &Story, fault: &Fault) -> String {
         (true, []) => "The overload".to_owned(),
         (true, nodes) => format!("The fault of {}", names(system, nodes)),
     };
+    let rebuild = if fault.kind == Kind::ForgesValues {
+        " The node's copy of the data differs until it is rebuilt."
+    } else {
+        ""
+    };
     match fault.home {
-        Home::Process => format!("{subject} lived in the process, so a restart cures it."),
-        Home::Release => format!("{subject} came with the deploy, so a rollback cures it."),
-        Home::Machine => {
-            let leads = system == System::Store
-                && fault.nodes == [story.leader]
-                && fault.kind.class() > Class::CrashRecovery;
-            let moves = if leads { " It can only move the leadership away." } else { "" };
-            format!("{subject} lived in the machine, so a restart does not cure it.{moves}")
-        }
-        Home::Environment if fault.kind == Kind::Reboot => {
+        _ if fault.kind == Kind::Reboot => {
             format!("{subject} was over after {}.", format_exact(REBOOT_TIME))
         }
-        Home::Environment => format!(
-            "{subject} lay outside the process, and ended by itself after {}.",
-            format_exact(PASSES_AFTER)
-        ),
+        _ if !fault.needs_repair() => "The false alarm needs no action on the service.".to_owned(),
+        Home::Process => format!("{subject} lived in the process, so a restart cures it."),
+        Home::Release => format!("{subject} came with the deploy, so a rollback ends it.{rebuild}"),
+        Home::Machine => {
+            format!("{subject} lived in the machine, so only a replacement cures it.{rebuild}")
+        }
+        Home::Environment => {
+            let team = if fault.passes() { " Another team can end it sooner." } else { "" };
+            format!(
+                "{subject} lay outside the process, and would have lasted {}.{team}",
+                format_exact(fault.lasts)
+            )
+        }
     }
 }
 
-const fn short_name(kind: Kind) -> &'static str {
+/// Says that a fault remains, as a clause.
+pub(super) fn unrepaired(system: System, fault: &Fault) -> String {
+    match fault.kind {
+        Kind::Surge => "the surge goes on".to_owned(),
+        Kind::Split => "the partition remains".to_owned(),
+        Kind::ZonePowerLoss => format!("zone {} has no power", system.zone(fault.nodes[0])),
+        _ => format!("the fault of {} remains", names(system, &fault.nodes)),
+    }
+}
+
+pub(super) const fn short_name(kind: Kind) -> &'static str {
     match kind {
         Kind::MachineDied => "a dead machine",
         Kind::ProcessExited => "a process that stays down",
@@ -97,47 +124,19 @@ const fn short_name(kind: Kind) -> &'static str {
     }
 }
 
-/// Explains why other classes are accepted too, and what waiting would have shown.
-pub(super) fn lookalikes(
-    system: System,
-    (fault, answer): (&Fault, &Answer),
-    sequels: &[(Kind, Sequel)],
-) -> Vec<String> {
+/// Explains why other classes are accepted too.
+pub(super) fn lookalikes(system: System, fault: &Fault, answer: &Answer) -> Option<String> {
     let who = names(system, &fault.nodes);
-    if answer.is_also_gray {
-        return vec![format!(
-            "{who} was late with everything that clients asked of it, which is a timing failure. \
-             It also passed its health checks, which makes the failure gray. Both are right."
-        )];
-    }
-    if answer.twins.is_empty() {
-        return Vec::new();
-    }
     let twin = |kind: &Kind| format!("{} ({})", short_name(*kind), kind.class().title());
-    let mut texts = vec![format!(
-        "When you arrived, the dashboard, logs and probes of {who} were the same as in a rerun with {}. So {} \
-         is right too.",
-        list(answer.twins.iter().map(twin), "or"),
-        if answer.twins.len() == 1 { "that" } else { "each of those" }
-    )];
-    let mut reveals = Vec::new();
-    for (sequel, what) in [
-        (Sequel::StaysSilent, "never answers again"),
-        (Sequel::Restarts, "answers again as a new process"),
-        (Sequel::Resumes, "answers again without a restart, with a gap in its log"),
-        (Sequel::KeptRunning, "answers again, and its log shows that it kept running"),
-    ] {
-        let is_own_hang = |kind: Kind| kind == Kind::Hang && kind == fault.kind;
-        let kinds = sequels.iter().filter(|(kind, it)| *it == sequel && !is_own_hang(*kind));
-        let kinds = list(kinds.map(|(kind, _)| short_name(*kind)), "or");
-        reveals.extend((!kinds.is_empty()).then(|| format!("With {kinds}, the node {what}.")));
+    match answer.overlap {
+        Some(Class::Gray) => Some(format!("{who} failed its clients while it passed its health checks, so gray is right too.")),
+        Some(_) => Some(format!("{who} failed to process messages that it had received, so omission is right too.")),
+        None => (!answer.twins.is_empty()).then(|| {
+            format!(
+                "When you arrived, the dashboard, logs and probes of {who} were the same as in a rerun with {}. Such \
+                 an answer is right too, unless an action of yours had ruled it out.",
+                list(answer.twins.iter().map(twin), "or"),
+            )
+        }),
     }
-    let hang = "This process was still alive, but paused until something restarted it.";
-    reveals.extend((fault.kind == Kind::Hang).then(|| hang.to_owned()));
-    texts.push(if reveals.is_empty() {
-        "The same links are down in both, so waiting does not tell them apart either.".to_owned()
-    } else {
-        format!("Only time or a restart tells them apart. {}", reveals.join(" "))
-    });
-    texts
 }
