@@ -139,6 +139,38 @@ async function anOnCallCase(page, address) {
   hold("the result is saved", saved.includes("4817/omission"));
 }
 
+// Moves progress to other browsers: one with unreadable progress, and one that can store nothing.
+async function storedProgress(browser, page, address) {
+  const [download] = await Promise.all([page.waitForEvent("download"), page.click("#export")]);
+  const buffer = readFileSync(await download.path());
+  await page.focus("#screen");
+  hold("the export has the terminal's format", JSON.parse(buffer).lessons["on-call"]);
+  const file = { name: "progress.json", mimeType: "application/json", buffer };
+  const stored = (it, key) => it.evaluate((name) => localStorage.getItem(name), key);
+
+  const newer = '{"version": 99}', damaged = await browser.newPage();
+  await damaged.addInitScript((text) => localStorage.setItem("faultlab.progress", text), newer);
+  await damaged.goto(address);
+  await sees(damaged, "wrong", /cannot be read.*version 99/);
+  hold("the warning is visible", await damaged.isVisible("#wrong"));
+  await damaged.setInputFiles("#progress", { ...file, buffer: Buffer.from("{") });
+  await sees(damaged, "wrong", /was not imported/);
+  await damaged.setInputFiles("#progress", file);
+  await sees(damaged, "wrong", /json was imported/);
+  hold("the import is saved", (await stored(damaged, "faultlab.progress")).includes("4817/omission"));
+  hold("unreadable data is kept", await stored(damaged, "faultlab.progress.unreadable") === newer);
+  await damaged.close();
+
+  const full = await browser.newPage();
+  await full.addInitScript(() => { Storage.prototype.setItem = () => { throw new Error("full"); }; });
+  await full.goto(address);
+  await sees(full, "screen", /LESSONS/);
+  await full.setInputFiles("#progress", file);
+  await sees(full, "wrong", /cannot be saved/);
+  hold("the warning is visible", await full.isVisible("#wrong"));
+  await full.close();
+}
+
 // Solves the tutorial brief; the browser saves the cost.
 async function aDesign(page, address) {
   await page.goto(`${address}?design#design-first-cluster`);
@@ -226,6 +258,7 @@ async function main() {
     await manualMode(page, address);
     await aTalk(page, address);
     await aDesign(page, address);
+    await storedProgress(browser, page, address);
     await page.keyboard.press("q");
     await aFile(page);
     await anIncident(page, address);

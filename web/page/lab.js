@@ -7,6 +7,7 @@ const TEXT = { usual: 15, least: 10, instead: 12 }; // Below `least`, show fewer
 const TURN = 40; // Pixels per scroll step.
 const ROW = 1.16; // Line height at which box-drawing characters join in most fonts.
 const DROP_MAX = 2 << 20; // Bytes read from a dropped file; the lab refuses a file this large.
+const PROGRESS_MAX = 9 << 20; // Likewise for imported progress.
 const IS_APPLE = /Mac|iPhone|iPad/.test(navigator.platform);
 
 const at = (id) => document.getElementById(id);
@@ -18,9 +19,40 @@ let began = 0; // Start time of the last frame; 0 when idle.
 // Storage is shared with other tabs, and is unavailable in some browsers.
 const kept = (name) => { try { return localStorage.getItem(name); } catch { return null; } };
 const keep = (name, text) => {
-  try { localStorage.setItem(name, text); }
-  catch { says.textContent = "Progress cannot be saved in this browser."; }
+  try { localStorage.setItem(name, text); return true; } catch { return false; }
 };
+const UNSAVED = "Progress cannot be saved in this browser. Use Export progress to keep it.";
+
+// Merges the stored progress and stores the result. What cannot be read is kept under another key.
+function save() {
+  const stored = kept(PROGRESS), { Err: damage } = ask({ Merge: stored });
+  if (damage) {
+    let key = `${PROGRESS}.unreadable`;
+    for (let n = 2; ![null, stored].includes(kept(key)); n++) key = `${PROGRESS}.unreadable${n}`;
+    if (!keep(key, stored)) return complain(`${UNSAVED}\nThe stored progress stays: ${damage}.`);
+    complain(`The stored progress cannot be read: ${damage}. It is kept under the key ${key}.`);
+  }
+  if (!keep(PROGRESS, ask({ Merge: null }).Ok)) complain(UNSAVED);
+}
+
+// The file has the terminal's format, so progress can move between the two.
+function transfer() {
+  const file = at("progress");
+  at("export").onclick = () => {
+    const href = URL.createObjectURL(new Blob([ask({ Merge: null }).Ok], { type: "application/json" }));
+    Object.assign(document.createElement("a"), { href, download: "progress.json" }).click();
+  };
+  at("import").onclick = () => file.click();
+  file.onchange = async () => {
+    const [chosen] = file.files;
+    if (!chosen) return;
+    const { Err: damage } = ask({ Merge: await chosen.slice(0, PROGRESS_MAX).text() });
+    file.value = "";
+    tell({ Frame: 0 });
+    complain(damage ? `${chosen.name} was not imported: ${damage}.` : `${chosen.name} was imported.`);
+    if (!damage) save();
+  };
+}
 
 async function load() {
   const packed = await fetch("lab.wasm.packed");
@@ -65,9 +97,9 @@ function show(changes) {
   while (screen.children.length < changes.height) screen.append(document.createElement("div"));
   for (const [row, markup] of changes.rows) screen.children[row].innerHTML = markup;
   if (changes.buttons) offer(changes.buttons);
-  if (changes.keep) keep(PROGRESS, changes.keep);
   if (changes.theme !== last?.theme) keep(THEME, changes.theme);
   if (changes.wrong !== (last?.wrong ?? null)) complain(changes.wrong);
+  if (changes.keep) save();
   if (changes.says !== last?.says) says.textContent = changes.says;
   if (changes.word && changes.word !== shared) {
     shared = changes.word;
@@ -269,8 +301,10 @@ try {
   screen.replaceChildren();
   const known = { word: word(), kept: kept(PROGRESS), theme: kept(THEME), today, calm };
   show(ask({ Open: { ...known, size: size() } }));
+  if (known.kept) save();
   listen();
   edit();
+  transfer();
   screen.focus();
 } catch (error) {
   screen.textContent = "The lab can't run here. It needs a browser from 2023 or later and a web "

@@ -10,7 +10,7 @@ use faultlab::tui::export::html;
 use faultlab::tui::export::svg::Paper;
 use faultlab::tui::home::user_lessons::in_a_line;
 use faultlab::tui::input::{Code, Event, Held, Key, Mouse};
-use faultlab::tui::screen_context::startup_options::{Options, Start};
+use faultlab::tui::screen_context::startup_options::Start;
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
@@ -61,6 +61,9 @@ pub enum Request {
     },
     /// Lesson progress stored by another browser window.
     Kept(String),
+    /// Progress to merge. The response is `{"Ok": progress}` with all that is known, or
+    /// `{"Err": message}`.
+    Merge(Option<String>),
     /// An animation frame, with the milliseconds since the previous one.
     Frame(f64),
 }
@@ -116,8 +119,9 @@ pub struct Page {
 impl Page {
     pub fn open(opened: StartupOptions) -> Page {
         storage::set_today(opened.today);
-        let damaged = opened.kept.and_then(|kept| storage::merge_progress(&kept).err());
-        let mut options = Options { notice: damaged, ..storage::options() };
+        // The page reports progress that cannot be read, when it sets it aside.
+        _ = opened.kept.map(|kept| storage::merge_progress(&kept));
+        let mut options = storage::options();
         options.reduced_motion = opened.calm;
         options.theme = opened.theme.unwrap_or(options.theme);
         let state = State::new(Start::Home, options).expect("no keymap of one's own");
@@ -158,6 +162,12 @@ impl Page {
                 // reported the error.
                 let _ = storage::merge_progress(&text);
                 self.state.home.listed = None;
+            }
+            Request::Merge(text) => {
+                let merged = text.map_or(Ok(()), |text| storage::merge_progress(&text));
+                self.state.home.listed = None;
+                return serde_json::to_string(&merged.map(|()| storage::progress()))
+                    .unwrap_or_default();
             }
             Request::Frame(passed) => self.tick(passed),
         }

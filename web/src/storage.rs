@@ -84,6 +84,10 @@ pub fn merge_progress(kept: &str) -> Result<(), String> {
     Ok(())
 }
 
+pub fn progress() -> String {
+    STORAGE.with_borrow(|storage| storage.progress.write())
+}
+
 /// Returns the serialised progress if it has changed since the last call.
 pub fn take_unsaved_progress() -> Option<String> {
     STORAGE.with_borrow_mut(|storage| {

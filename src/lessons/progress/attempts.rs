@@ -22,6 +22,8 @@ fn result_key(attempt: u32) -> String {
 /// The key of the number that makes one learner's exams differ from another's. No attempt has the
 /// number 0.
 const SALT: &str = "attempt:0:salt";
+/// The key of a pass that another window's failure of the same attempt would have hidden.
+const PASSED: &str = "attempt:0:passed";
 const SALT_MAX: u64 = 1 << 20;
 
 impl LessonProgress {
@@ -77,10 +79,40 @@ impl LessonProgress {
         self.finished = self.attempt();
     }
 
+    pub(super) fn keep_pass(&mut self) {
+        if !self.is_passed() {
+            self.answers.insert(PASSED.to_owned(), Answer { right: true, ..Answer::default() });
+        }
+    }
+
     /// Returns whether any attempt has reached the pass mark.
     pub(crate) fn is_passed(&self) -> bool {
         let is_result =
             |key: &&String| key.strip_prefix(PREFIX).is_some_and(|it| !it.contains(':'));
-        self.finished as usize > self.answers.keys().filter(is_result).count()
+        self.answers.contains_key(PASSED)
+            || self.finished as usize > self.answers.keys().filter(is_result).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LessonProgress;
+    use crate::sim::rng::mix;
+
+    #[test]
+    fn a_pass_survives_any_other_window() {
+        for seed in 0..500 {
+            let (mut saved, mut windows) =
+                (LessonProgress::default(), <[LessonProgress; 3]>::default());
+            let mut has_passed = false;
+            for random in (0..6).map(|turn| mix(seed * 8 + turn)) {
+                let (window, is_pass) =
+                    (&mut windows[(random % 3) as usize], (random / 3).is_multiple_of(4));
+                window.record_result(is_pass);
+                saved.go_on(window.clone());
+                has_passed |= is_pass;
+                assert_eq!(saved.is_passed(), has_passed, "seed {seed}");
+            }
+        }
     }
 }

@@ -271,6 +271,7 @@ impl LessonProgress {
 
     /// Merges in other progress for the same lesson.
     pub fn merge(&mut self, other: LessonProgress) {
+        let is_passed = self.is_passed() || other.is_passed();
         for (name, answer) in other.answers {
             let first = self.answers.entry(name).or_insert_with(|| answer.clone());
             // Copy the learner's justification from `other` if `self` has the same choice but no
@@ -286,6 +287,9 @@ impl LessonProgress {
             }
         }
         self.finished = self.finished.max(other.finished);
+        if is_passed {
+            self.keep_pass();
+        }
         if other.reached > self.reached {
             (self.reached, self.place, self.lesson) = (other.reached, other.place, other.lesson);
         }

@@ -189,3 +189,13 @@ pub fn first_run() -> Scenario {
     let text = builtin::find(builtin::DEFAULT).expect("the default scenario is built in");
     read_scenario(builtin::DEFAULT, text).expect("built-in scenarios are valid")
 }
+
+impl Options {
+    /// Reads the progress of a lesson. Also returns a message if a progress file could not be read.
+    pub(crate) fn progress(&self, lesson: &str) -> (LessonProgress, Option<String>) {
+        // No lesson has an empty name, so this fails even if another file has the lesson's progress.
+        let damage = (self.kept)("").err();
+        let saved = (self.kept)(lesson);
+        (saved.clone().unwrap_or_default(), damage.or(saved.err()))
+    }
+}
