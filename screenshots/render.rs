@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use faultlab::lab::read_scenario;
 use faultlab::lab::scenario::builtin;
 use faultlab::sim::Span;
-use faultlab::tui::app::controllers::{design, on_call};
+use faultlab::tui::app::controllers::{design, on_call, open_home_selection};
 use faultlab::tui::app::draw;
 use faultlab::tui::export::svg::{ExportPalette, svg};
 use faultlab::tui::input::Code;
@@ -20,16 +20,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 /// Stills of built-in scenarios: file name, scenario, simulated milliseconds and terminal size.
-const STILLS: &[(&str, &str, u64, (u16, u16))] = &[
-    ("leader-cut-off", "leader-cut-off", 6_200, (120, 36)),
-    ("leader-crash", "leader-crash", 5_210, (120, 36)),
-    ("one-term-two-leaders", "amnesia-double-vote", 8_000, (120, 36)),
-    ("zone-down", "raft-v6-zone-packed", 8_000, (120, 36)),
-    ("thousand-nodes", "gossip-thousand", 3_100, (120, 36)),
-    ("two-phase-commit", "two-phase-commit-v1-blocked", 7_000, (120, 36)),
-    ("phi-accrual", "phi-accrual-s1-crash", 16_700, (120, 36)),
-    ("pbft", "pbft-s2-silent-primary", 7_000, (120, 36)),
-];
+const STILLS: &[(&str, &str, u64, (u16, u16))] =
+    &[("leader-crash", "leader-crash", 5_210, (120, 36))];
 
 /// The on-call case that is shown, and the keys that select a node and probe it.
 const ON_CALL: (&str, &str) = ("oncall-4817", "jjjjpr");
@@ -89,6 +81,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let write =
         |name: &str, picture: String| std::fs::write(folder.join(format!("{name}.svg")), picture);
     let mut home = open(Start::Home);
+    open_home_selection::list(&mut home);
     let paper = ExportPalette::of(&home.theme);
     write("home", svg(&screen(&mut home, (100, 30)), &paper))?;
     play(&mut home, "T5", 0);

@@ -87,14 +87,16 @@ pub fn open(start: Start, own: Vec<PathBuf>, look: DisplayOptions) -> Result<Exi
     tui::run(start, options(own, look)).map_err(CliError::Terminal)
 }
 
-/// Runs the terminal UI, starting at the screen that `prepare` opens.
+/// Runs the terminal UI, starting at the screen that `prepare` opens. `instead` is what works without a
+/// terminal.
 pub fn open_with(
     own: Vec<PathBuf>,
     look: DisplayOptions,
+    instead: &str,
     prepare: &dyn Fn(&mut tui::State),
 ) -> Result<ExitCode> {
     super::output::progress_line::stop();
-    tui::terminal::run_prepared(Start::Home, options(own, look), prepare)
+    tui::terminal::run_prepared(Start::Home, options(own, look), instead, prepare)
         .map_err(CliError::Terminal)
 }
 

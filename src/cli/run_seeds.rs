@@ -72,7 +72,7 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
         }
     }
     let verdicts = trial.oracles().verdicts(end);
-    let expect = scenario.expect.iter().map(|one| one.is_met(&verdicts));
+    let expect = scenario.expect.iter().map(|one| one.judge(trial.oracles(), end).is_met());
     let violated =
         verdicts.iter().filter(|it| it.grade != Severity::Deviation && it.first.is_some());
     Some(SeedResult {

@@ -3,9 +3,15 @@
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::format_thousands;
 use crate::cli::{CliError, Result};
+use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::build_simulation;
+use crate::lab::scenario::overrides;
 use crate::lab::{Driver, Scenario, Session};
+use crate::lab::{ScenarioFile, WhatIf};
+use crate::lessons::Lesson;
+use crate::lessons::format::LessonStep;
+use crate::lessons::story::Story;
 use crate::sim::{Instant, Span, TraceLevel, TraceSink};
 use crate::talks::Talk;
 
@@ -50,8 +56,55 @@ pub(super) fn require_fit(name: &str, scenario: &Scenario, seed: u64, until: Spa
     supervise(name, scenario, until, step)?.map_or(Ok(()), |message| Err(message.into()))
 }
 
-/// Applies [`require_fit`] to each run of a talk, as far as its steps play it.
+pub(super) fn require_what_ifs_fit(name: &str, file: &ScenarioFile, seed: u64) -> Result<()> {
+    let fit = |it: &WhatIf| {
+        require_fit(&format!("{name}: {}", it.change), &it.scenario, seed, it.scenario.until)
+    };
+    file.what_if.iter().try_for_each(fit)
+}
+
+pub(super) fn require_incident_fit(name: &str, incident: &Incident, seed: u64) -> Result<()> {
+    let what_ifs = (0..incident.what_ifs.len()).filter_map(|it| incident.scenario_with(&[it]).ok());
+    let mut all = [incident.scenario().clone()].into_iter().chain(what_ifs);
+    all.try_for_each(|it| require_fit(name, &it, seed, it.until))
+}
+
+pub(super) fn require_lesson_fit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
+    if let Some(story) = lesson.story() {
+        return require_story_fit(name, &story);
+    }
+    let base = lesson.scenario.scenario();
+    let changes = lesson.beats.iter().flat_map(|step| match step {
+        LessonStep::Compare(compare) => &compare.runs[..],
+        _ => &[],
+    });
+    let changed = changes.filter_map(|run| overrides::set(base, run.with.as_ref()?).ok());
+    [base.clone()]
+        .into_iter()
+        .chain(changed)
+        .try_for_each(|it| require_fit(name, &it, seed, it.until))
+}
+
+fn require_story_fit(name: &str, story: &Story) -> Result<()> {
+    story
+        .runs()
+        .iter()
+        .try_for_each(|(scenario, seed, until)| require_fit(name, scenario, *seed, *until))
+}
+
+/// Applies [`require_fit`] to each run and variant of a talk, as far as its steps play it.
 pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
+    if let Some(story) = talk.deck().as_ref().and_then(|deck| deck.story()) {
+        return require_story_fit(name, story);
+    }
+    for (index, step) in talk.beats.iter().enumerate() {
+        for varied in step.beside.iter().filter_map(|it| talk.with_variant(index, it).ok()) {
+            let until = step.until.unwrap_or(step.at);
+            varied
+                .run(&step.run)
+                .map_or(Ok(()), |run| require_fit(name, run.scenario(), run.seed, until))?;
+        }
+    }
     talk.runs.iter().try_for_each(|run| {
         let steps = talk.beats.iter().filter(|step| step.run == run.name);
         let until = steps.map(|step| step.until.unwrap_or(step.at)).max().unwrap_or_default();

@@ -4,7 +4,6 @@ use std::ops::ControlFlow;
 
 use super::brief::SAFETY;
 use super::{Brief, Design};
-use crate::lab::assessment::properties;
 use crate::lab::service_levels::{ObjectiveResult, Recorder};
 use crate::lab::{Scenario, Trial};
 use crate::oracles::{Finding, Severity, Signal};
@@ -151,7 +150,7 @@ impl Evaluation {
         run.trial.run(run.now, |record, signals| {
             run.recorder.iter_mut().for_each(|recorder| recorder.observe(record));
             let mut raised = signals.iter().filter_map(Signal::raised);
-            violation = raised.find(|it| must_be_safe && properties::is_safety(it)).cloned();
+            violation = raised.find(|it| must_be_safe && it.is_safety()).cloned();
             if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         let breach = match violation {
@@ -190,8 +189,9 @@ impl Run {
         is_tested: &dyn Fn(&str) -> bool,
     ) -> Option<(Instant, Breach)> {
         let verdicts = self.trial.oracles().verdicts(self.now);
-        let mut unmet =
-            scenario.expect.iter().filter(|it| is_tested(it.property()) && !it.is_met(&verdicts));
+        let mut unmet = scenario.expect.iter().filter(|it| {
+            is_tested(it.property()) && !it.judge(self.trial.oracles(), self.now).is_met()
+        });
         if let Some(it) = unmet.find_map(|it| verdicts.iter().find(|v| v.property == it.property()))
         {
             let is_lasting = it.grade == Severity::Stall;

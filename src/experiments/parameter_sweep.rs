@@ -18,9 +18,11 @@ pub use crate::compat::types::experiments_sweep::*;
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::OverrideError;
+use crate::lab::service_levels::percentile;
+use crate::lab::session::request_log::{Contract, Status};
 use crate::lab::{Scenario, Trial};
-use crate::oracles::{Severity, State};
-use crate::sim::{ClientReport, EventKind, Instant, Outcome, Record, Span, TraceLevel};
+use crate::oracles::{History, Operation, Severity, State};
+use crate::sim::{Instant, Outcome, Span, TraceLevel};
 
 /// Minimum change in success rate between two neighbouring values of the setting that is reported
 /// as a cliff, in percentage points.
@@ -56,7 +58,7 @@ pub struct Point {
     /// The value of the setting.
     pub value: String,
     /// Percentage of requests that succeeded with a complete, fresh response. Only requests sent
-    /// after the first fault began are counted.
+    /// after the first fault began are counted. It is NaN if there are none.
     pub good_percent: f64,
     /// The p99 latency, in milliseconds.
     pub slowest_ms: f64,
@@ -187,7 +189,9 @@ fn split_settings(text: &str) -> Vec<String> {
 /// first if the difference is at least `CLIFF_PERCENT`.
 fn cliff(points: &[Point]) -> Option<usize> {
     let step = |at: usize| (points[at].good_percent - points[at + 1].good_percent).abs();
-    let steepest = (0..points.len().saturating_sub(1)).max_by(|a, b| step(*a).total_cmp(&step(*b)));
+    let steepest = (0..points.len().saturating_sub(1))
+        .filter(|at| !step(*at).is_nan())
+        .max_by(|a, b| step(*a).total_cmp(&step(*b)));
     steepest.filter(|at| step(*at) >= CLIFF_PERCENT)
 }
 
@@ -195,13 +199,17 @@ impl Run {
     fn of(scenario: &Scenario, seed: u64) -> Run {
         let mut run = Run::default();
         let from = scenario.faults.iter().map(|planned| planned.at).min().unwrap_or_default();
-        let mut called = BTreeMap::new();
+        let (mut history, contract) = (History::default(), Contract::of(scenario));
         let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
         let end = Instant(scenario.until.0);
         trial.run(end, |record, _| {
-            run.observe(record, Instant(from.0), &mut called);
+            history.observe(record);
+            if let Some(request) = history.just_completed().filter(|it| it.called_at.0 >= from.0) {
+                run.add(request, contract.status_of(request, record.at));
+            }
             ControlFlow::Continue(())
         });
+        run.requests += history.overdue(end).filter(|it| it.called_at.0 >= from.0).count() as u64;
         let verdicts = trial.oracles().verdicts(end);
         let failed = verdicts
             .iter()
@@ -210,29 +218,12 @@ impl Run {
         run
     }
 
-    fn observe(
-        &mut self,
-        record: &Record,
-        from: Instant,
-        called: &mut BTreeMap<(crate::sim::Address, u32), Instant>,
-    ) {
-        let EventKind::Client(note) = &record.what else { return };
-        match note {
-            ClientReport::Called { call, .. } if record.at >= from => {
-                called.insert((call.client, call.serial), record.at);
-            }
-            ClientReport::Returned { call, outcome, .. } => {
-                let Some(at) = called.remove(&(call.client, call.serial)) else { return };
-                self.requests += 1;
-                let is_degraded = matches!(*outcome, Outcome::IN_PART | Outcome::OLD);
-                self.successes += u64::from(!is_degraded && outcome.failure().is_none());
-                self.latencies.push(record.at.since(at));
-            }
-            ClientReport::GaveUp { call, .. } => {
-                let known = called.remove(&(call.client, call.serial));
-                self.requests += u64::from(known.is_some());
-            }
-            _ => {}
+    fn add(&mut self, request: &Operation, status: Status) {
+        self.requests += 1;
+        if let Some((at, outcome)) = request.returned {
+            let is_degraded = matches!(outcome, Outcome::IN_PART | Outcome::OLD);
+            self.successes += u64::from(!is_degraded && !status.is_failed());
+            self.latencies.push(at.since(request.called_at));
         }
     }
 }
@@ -243,8 +234,7 @@ impl Point {
         let (good, all) = (sum(|run| run.successes), sum(|run| run.requests));
         let mut latencies: Vec<Span> =
             runs.iter().flat_map(|run| run.latencies.iter().copied()).collect();
-        latencies.sort_unstable();
-        let slowest = latencies.get(latencies.len() * 99 / 100).copied().unwrap_or_default();
+        let slowest = percentile(&mut latencies, 99).unwrap_or_default();
         let mut fails = BTreeMap::new();
         for property in runs.iter().flat_map(|run| &run.violated) {
             *fails.entry(*property).or_default() += 1;
@@ -252,7 +242,7 @@ impl Point {
         let tenths = |number: f64| libm::round(number * 10.0) / 10.0;
         Point {
             value: value.to_owned(),
-            good_percent: tenths(good as f64 * 100.0 / all.max(1) as f64),
+            good_percent: tenths(good as f64 * 100.0 / all as f64),
             slowest_ms: tenths(slowest.as_millis_f64()),
             fails,
         }

@@ -24,7 +24,6 @@ use crate::lab::{Names, Replay, Session};
 use crate::lessons::{self, LessonProgress};
 use crate::share::share;
 use crate::sim::Instant;
-use crate::tui::oncall::text::Report;
 
 fn number(number: u32) -> CaseNumber {
     CaseNumber::new(number).expect("in range")
@@ -419,50 +418,11 @@ fn flaws(debrief: &Debrief) -> Vec<&'static str> {
             "the suspect is healthy",
         ),
     ];
-    checks.into_iter().filter(|it| !it.0).map(|it| it.1).chain(contradictions(debrief)).collect()
+    checks.into_iter().filter(|it| !it.0).map(|it| it.1).collect()
 }
 
-/// Reads the debrief as a learner would, for statements that cannot both be true.
-fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
-    let report = Report::of(debrief);
-    let evidence: String = report
-        .evidence
-        .iter()
-        .flatten()
-        .map(|it| format!("{} {};", it.observation, it.conclusion))
-        .collect();
-    let (errors, failure) = (report.errors.concat(), report.failures.concat().to_lowercase());
-    let undetected = |node: Node| {
-        let name = debrief.telemetry.system.name(node);
-        errors.contains(&format!("Undetected errors: {name}"))
-            && debrief.telemetry.node(node).checks.missed() >= 3
-    };
-    let labels: BTreeSet<&String> = report.actions.iter().map(|it| &it.label).collect();
-    let rules_out_right = |it: &super::case::Answer| {
-        it.exclusions.iter().flat_map(|it| &it.classes).any(|class| it.accepted().contains(class))
-    };
-    let checks = [
-        (
-            debrief.telemetry.system.nodes().any(undetected),
-            "monitoring noticed an undetected error",
-        ),
-        (
-            errors.contains("Divergent") && evidence.contains("agree on every"),
-            "divergent logs agree",
-        ),
-        (
-            ["omission", "timing"].iter().any(|it| failure.contains(it)),
-            "the clients' failure has a node's class",
-        ),
-        (labels.len() < report.actions.len(), "an action is listed twice"),
-        (debrief.case.answers.iter().any(rules_out_right), "a right class is ruled out"),
-    ];
-    checks.into_iter().filter(|it| it.0).map(|it| it.1).collect()
-}
-
-#[test]
-#[ignore = "slow"]
-fn three_hundred_cases_are_fair_and_need_a_real_decision() {
+/// Plays 300 cases. `read` lists what is wrong with the words of a debrief.
+pub(crate) fn sweep(read: fn(&Debrief) -> Vec<&'static str>) {
     const CASES: usize = 300;
     let numbers: Vec<u32> = share(1..=CASES as u32).collect();
     let results = parallel_map(numbers.len(), 2, |index| {
@@ -472,6 +432,7 @@ fn three_hundred_cases_are_fair_and_need_a_real_decision() {
         let (case, all) = (&debrief.case, &debrief.comparison);
         let flaws = flaws(&debrief)
             .into_iter()
+            .chain(read(&debrief))
             .map(|it| format!("case {}: {it}: {:?}", case.number, case.story.faults));
         (case.story.faults[0].kind, all.outcomes[all.best].actions(), flaws.collect::<Vec<_>>())
     });

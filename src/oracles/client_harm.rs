@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::failures::windowed_slos::{BaselineLatency, SERVED, SLOWDOWN_KIND, WHOLE, WINDOW};
-use super::failures::{available, latency_slo};
+use super::failures::latency_slo;
+use super::failures::windowed_slos::{BaselineLatency, SLOWDOWN_KIND, WHOLE, WINDOW};
 use super::finding_facts::Request;
 use super::progress::consensus_progress;
 use super::{Finding, Severity, Signal, Subject, Verdict};
@@ -38,10 +38,10 @@ impl Harm {
         Some(match finding.grade {
             Severity::Deviation => return None,
             Severity::Stall => Harm::Stalled(finding.property),
-            _ if is(&[&available::KIND, &SERVED]) => Harm::Failed,
+            _ if finding.is_safety() => Harm::Unsafe(finding.property),
             _ if is(&[&latency_slo::KIND, &SLOWDOWN_KIND]) => Harm::Slow,
             _ if is(&[&WHOLE]) => Harm::Partial,
-            Severity::Breach | Severity::Failure => Harm::Unsafe(finding.property),
+            Severity::Breach | Severity::Failure => Harm::Failed,
         })
     }
 

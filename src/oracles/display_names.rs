@@ -58,6 +58,8 @@ pub(crate) struct Property {
     pub(crate) kind: &'static Kind,
     pub(crate) guarantee: &'static str,
     pub(crate) violation: &'static str,
+    /// Whether a violation is something bad that has happened, and not something good that is late.
+    pub(crate) is_safety: bool,
     pub(crate) class: Option<FailureClass>,
     /// The status headline that the UI shows for a violation. `None` if the UI derives the headline
     /// from the state of the run, or shows none.
@@ -130,14 +132,15 @@ pub(crate) struct PropertyNames {
     pub(crate) violation: &'static str,
     /// How clients see a violation; `None` if they do not see it directly.
     pub(crate) class: Option<FailureClass>,
+    is_safety: bool,
 }
 
 impl PropertyNames {
     pub(crate) fn category(&self) -> Category {
-        match (super::find(self.id).map(|kind| kind.grade), self.class) {
-            (Some(Severity::Breach), _) | (_, Some(FailureClass::Value)) => Category::Safety,
-            (Some(Severity::Failure | Severity::Stall), _) => Category::Liveness,
-            (Some(Severity::Deviation) | None, _) => Category::Internal,
+        match super::find(self.id).map(|kind| kind.grade) {
+            _ if self.is_safety => Category::Safety,
+            Some(Severity::Deviation) | None => Category::Internal,
+            Some(_) => Category::Liveness,
         }
     }
 }
@@ -145,17 +148,14 @@ impl PropertyNames {
 /// Returns the display names of the property `id`. For an unknown property, the id serves as every
 /// name.
 pub(crate) fn for_property(id: &'static str) -> PropertyNames {
-    let unknown = PropertyNames { id, guarantee: id, violation: id, class: None };
+    let unknown = PropertyNames { id, guarantee: id, violation: id, class: None, is_safety: false };
     all().find(|names| names.id == id).unwrap_or(unknown)
 }
 
 /// Lists the names of all properties.
 pub(crate) fn all() -> impl Iterator<Item = PropertyNames> {
-    CATALOGUE.iter().map(|&&Property { kind, guarantee, violation, class, .. }| PropertyNames {
-        id: kind.property,
-        guarantee,
-        violation,
-        class,
+    CATALOGUE.iter().map(|&&Property { kind, guarantee, violation, class, is_safety, .. }| {
+        PropertyNames { is_safety, id: kind.property, guarantee, violation, class }
     })
 }
 

@@ -1,9 +1,8 @@
 //! The output of oracles: findings, signals and verdicts.
 
+use super::failures::windowed_slos::{SERVED, WHOLE};
 use std::fmt;
 
-use super::failures::windowed_slos::SLOWDOWN_KIND;
-use super::failures::{available, latency_slo};
 #[doc(hidden)]
 pub use crate::compat::types::oracles_finding::*;
 use crate::sim::rng::short;
@@ -113,13 +112,14 @@ impl Finding {
     /// completeness objective. Slow responses, single failed requests, stalls and deviations do not
     /// count. A service outage does, so `true` does not imply a safety violation.
     pub fn violates_guarantee(&self) -> bool {
-        match self.grade {
-            Severity::Breach => true,
-            Severity::Failure => ![&available::KIND, &latency_slo::KIND, &SLOWDOWN_KIND]
-                .iter()
-                .any(|it| it.property == self.property),
-            Severity::Deviation | Severity::Stall => false,
-        }
+        self.is_safety() || [&SERVED, &WHOLE].iter().any(|it| it.property == self.property)
+    }
+
+    /// Returns whether the finding violates a safety property. A custom oracle's violation does.
+    pub(crate) fn is_safety(&self) -> bool {
+        let declared = || super::CATALOGUE.iter().find(|it| it.kind.property == self.property);
+        matches!(self.grade, Severity::Breach | Severity::Failure)
+            && declared().is_none_or(|it| it.is_safety)
     }
 }
 

@@ -14,6 +14,7 @@
 pub(crate) mod client_harm;
 pub(crate) mod display_names;
 pub mod errors;
+pub(crate) mod evidence;
 pub mod failures;
 pub mod finding;
 pub(crate) mod finding_facts;
@@ -256,6 +257,12 @@ pub trait Oracle: Send + Sync + Debug {
     /// violation.
     fn unended(&self, _now: Instant) -> Option<Finding> {
         None
+    }
+
+    /// Like [`Oracle::unended`], for an oracle that needs the ground truth to tell.
+    #[doc(hidden)]
+    fn unended_in(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
+        self.unended(now)
     }
 
     fn property(&self) -> &'static str {

@@ -56,10 +56,10 @@ impl OracleState {
 
     /// Returns the oracle's verdict at `now`. `is_due` is false while the cluster is still allowed
     /// time to recover from a recent fault, so that a stall may not count yet.
-    fn verdict(&self, now: Instant, is_due: bool) -> Verdict {
+    fn verdict(&self, truth: &GroundTruth, now: Instant, is_due: bool) -> Verdict {
         let (property, grade) = (self.oracle.property(), self.oracle.grade());
         let stalled = || self.oracle.stalled(now) && (is_due || self.oracle.unforgiven(now));
-        let first = self.first.as_deref().cloned().or_else(|| self.oracle.unended(now));
+        let first = self.first.as_deref().cloned().or_else(|| self.oracle.unended_in(truth, now));
         let state = match grade {
             Severity::Stall if stalled() => State::Stalled,
             Severity::Stall => State::Held,
@@ -204,7 +204,7 @@ impl OracleSet {
     /// Returns the verdict on each property, in the order of the catalogue.
     pub fn verdicts(&self, now: Instant) -> Vec<Verdict> {
         let is_due = self.truth.is_due(now);
-        self.states.iter().map(|state| state.verdict(now, is_due)).collect()
+        self.states.iter().map(|state| state.verdict(&self.truth, now, is_due)).collect()
     }
 
     /// Iterates over the active findings, in catalogue order and then by time. Yields at most

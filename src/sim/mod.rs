@@ -3,10 +3,6 @@
 //! This module contains the models of links, disks, clocks and processes, the fault primitives, the
 //! random number generator and the trace. It has no protocols, fault classes, oracles, file I/O or
 //! UI, and it depends on no other module of this crate.
-//!
-//! To add a fault primitive, add a variant to `FaultPrimitive` and handle it in
-//! `kernel/faults/mod.rs`. To add a protocol effect, add variants to `Effect` and `HostEffect` and
-//! handle them in `kernel/apply_effects.rs`.
 
 pub mod address;
 pub mod client;

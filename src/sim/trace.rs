@@ -78,6 +78,29 @@ pub enum DropReason {
     LinkDown,
 }
 
+/// One half of a call between services, with the other party and the number that pairs the halves.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum CallLeg {
+    Request(Address, u64),
+    Response(Address, u64),
+}
+
+impl EventKind {
+    /// Reads the sending of a request or the arrival of a response, in a service graph.
+    pub(crate) fn call_leg(&self) -> Option<CallLeg> {
+        use super::MessageClass::{Reply, Request};
+        match self {
+            EventKind::Sent { to, detail } if detail.kind.nature == Request => {
+                Some(CallLeg::Request(*to, detail.values[0]))
+            }
+            EventKind::Delivered { from, detail } if detail.kind.nature == Reply => {
+                Some(CallLeg::Response(*from, detail.values[0]))
+            }
+            _ => None,
+        }
+    }
+}
+
 /// The kind of a trace event, with its data.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EventKind {

@@ -129,6 +129,9 @@ fn unmet_requirements(session: &Session, homework: &Homework, actions: usize) ->
         reasons.push(format!("The exercise allows no {class} fault, but the run has one."));
     }
     let verdicts = session.verdicts();
+    let doubts =
+        homework.expect.iter().filter_map(|it| it.judge(session.panel(), session.clock()).doubt());
+    reasons.extend(doubts.take(1).map(|why| format!("The run cannot be judged, because {why}.")));
     for expected in homework.expect.iter().filter(|expected| !expected.is_met(&verdicts)) {
         let verdict = verdicts.iter().find(|verdict| verdict.property == expected.property());
         reasons.extend(match (expected, verdict) {

@@ -13,6 +13,7 @@ use crate::causes::trace::shorten_causal_path::informativeness;
 pub use crate::compat::types::causes_counterfactual_failure_probability::*;
 use crate::lab::Session;
 use crate::lab::text::trace_record::{Tense, sentence};
+use crate::lab::text::typography::LEVELS;
 use crate::sim::{Instant, Span};
 
 /// Number of times that the run is continued from each sample time, each with a different random
@@ -182,8 +183,8 @@ impl FailureProbability {
 
     /// Renders the probabilities as a sparkline with one bar per sample.
     pub fn bars(&self) -> String {
-        const BARS: [char; 9] = ['▁', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-        let bar = |odds: ProbabilitySample| BARS[(odds.failed * 8 / odds.of.max(1)) as usize];
+        let bar =
+            |odds: ProbabilitySample| LEVELS[(odds.failed * 8 / odds.of.max(1)).max(1) as usize];
         self.odds().into_iter().map(bar).collect()
     }
 

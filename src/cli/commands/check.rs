@@ -6,20 +6,23 @@ use std::process::ExitCode;
 use crate::cli::files;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::wrap_long_lines;
-use crate::cli::run_within_event_limit::{require_fit, require_talk_fit};
+use crate::cli::run_within_event_limit::{
+    require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
+};
 use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, resolve_run_argument};
+use crate::faults::FaultSpec;
 use crate::lab::parse::FILE_BYTES_MAX;
+use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
-use crate::lab::scenario::builtin;
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::ineffective_settings::warnings;
-use crate::lab::service_levels::Recorder;
+use crate::lab::scenario::{Expectation, builtin};
 use crate::lab::text::service_levels;
-use crate::lab::{ScenarioFile, Trial, decode, incidents, read_described};
+use crate::lab::{Origin, Problem, Scenario, decode, incidents, read_described};
 use crate::lab::{Session, scenario::script::moments::MOMENTS};
 use crate::lessons;
 use crate::lessons::LESSONS;
-use crate::sim::{Instant, TraceLevel};
+use crate::sim::Instant;
 use crate::talks::read_talk;
 use crate::tui::app::talk_rehearsal;
 
@@ -87,9 +90,8 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     if is_incident(&text) {
         let incident = incidents::read(name, &text)?;
         let (scenario, seed) = (incident.scenario().clone(), chosen_seed.unwrap_or(incident.seed));
-        require_fit(name, &scenario, seed, scenario.until)?;
-        let file = ScenarioFile { scenario, what_if: Vec::new() };
-        let mut unmet = unmet_expectations(&file, &Spellings::read(""), seed);
+        require_incident_fit(name, incident, seed)?;
+        let mut unmet = unmet_expectations(&finished(scenario, seed), &Spellings::read(""));
         let run =
             incidents::Rerun::new(incident, incident.scenario().clone(), incident.seed).finish();
         for miss in run.source_mismatches() {
@@ -107,25 +109,58 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
         return Ok(talk_rehearsal::rehearse(&talk, seed).1);
     }
     let file = read_described(name, &text)?;
-    for problem in warnings(&file.scenario, &text) {
-        print_error(&problem.warning(name, &text));
+    let known = warnings(&file.scenario, &text);
+    for problem in &known {
+        print_error(&problem.clone().warning(name, &text));
     }
     require_fit(name, &file.scenario, seed, file.scenario.until)?;
-    if file.scenario.script().next().is_some() {
-        let mut session = Session::new(file.scenario.clone(), seed);
-        session.advance_to(Instant(file.scenario.until.0), u64::MAX);
-        if let Some(problem) = session.idle_line() {
-            return Err(problem.report(name, &text).into());
-        }
+    require_what_ifs_fit(name, &file, seed)?;
+    let (session, spellings) = (finished(file.scenario, seed), Spellings::read(&text));
+    if let Some(problem) = session.idle_line() {
+        return Err(problem.report(name, &text).into());
     }
-    Ok(unmet_expectations(&file, &Spellings::read(&text), seed))
+    let is_new = |it: &Problem| !known.iter().any(|other| other.path.starts_with(&it.path[..2]));
+    idle_faults(&session).filter(is_new).for_each(|it| print_error(&it.warning(name, &text)));
+    let what_ifs =
+        file.what_if.iter().filter(|it| !it.is_met(seed)).map(|it| spellings.quote_what_if(it));
+    Ok(unmet_expectations(&session, &spellings).into_iter().chain(what_ifs).collect())
+}
+
+fn finished(scenario: Scenario, seed: u64) -> Session {
+    let (end, mut session) = (Instant(scenario.until.0), Session::new(scenario, seed));
+    session.advance_to(end, u64::MAX);
+    session
+}
+
+/// Describes the scenario's faults that changed nothing in the run.
+fn idle_faults(session: &Session) -> impl Iterator<Item = Problem> {
+    let acted =
+        session.faults().into_iter().filter(|(fault, _)| session.activation_of(fault.id).is_some());
+    let acted: Vec<Origin> = acted.map(|(fault, _)| fault.origin).collect();
+    let planned = session.scenario().faults.iter().enumerate();
+    // A wrong clock leaves no record of what it changes.
+    let planned = planned.filter(|(_, it)| {
+        !matches!(it.fault, FaultSpec::ClockStep { .. } | FaultSpec::ClockDrift { .. })
+    });
+    let idle = planned.filter(move |(_, it)| !acted.contains(&Origin::Scenario(it.id.clone())));
+    idle.map(|(index, it)| {
+        let message = format!(
+            "the fault `{}` never acted with seed {}, so the run does not test it",
+            it.id,
+            session.seed()
+        );
+        Problem::at(
+            &[Field("faults"), Item(index), Field("fault")],
+            message,
+            "a fault that affects a node or a message",
+        )
+    })
 }
 
 /// Prints a lesson's warnings and errors, except the last error, which it returns.
 fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
     if let Ok(lesson) = lessons::read_lesson(name, text) {
-        let scenario = lesson.scenario.scenario();
-        require_fit(name, scenario, seed, scenario.until)?;
+        require_lesson_fit(name, &lesson, seed)?;
     }
     let mut reports = lessons::lint(name, text);
     let (errors, warnings) = crate::tui::app::lint_lesson(name, text);
@@ -140,21 +175,15 @@ fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
     last.map_or(Ok(()), |report| Err(report.into()))
 }
 
-/// Runs a scenario and each of its `what_if` variants, and returns the expectations and SLOs that
-/// were not met.
-fn unmet_expectations(
-    ScenarioFile { scenario, what_if }: &ScenarioFile,
-    spellings: &Spellings,
-    seed: u64,
-) -> Vec<String> {
-    let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
-    let until = Instant(scenario.until.0);
-    let levels = Recorder::measure(scenario, &mut trial);
-    let slo = levels.map_or_else(Vec::new, |levels| levels.check_objectives(&scenario.slo));
-    let missed = slo.iter().filter(|one| !one.is_met()).map(service_levels::describe_objective);
-    let verdicts = trial.oracles().verdicts(until);
-    let unmet = scenario.expect.iter().enumerate().filter(|(_, one)| !one.is_met(&verdicts));
-    let unmet = unmet.map(|(index, one)| spellings.quote_expectation(index, one));
-    let unmet_what_ifs = what_if.iter().filter(|what_if| !what_if.is_met(seed));
-    unmet.chain(missed).chain(unmet_what_ifs.map(|one| spellings.quote_what_if(one))).collect()
+/// Lists the expectations and SLOs that a finished run did not meet.
+fn unmet_expectations(session: &Session, spellings: &Spellings) -> Vec<String> {
+    let describe = |(index, one): (usize, &Expectation)| {
+        let (judgement, quote) =
+            (one.judge(session.panel(), session.clock()), spellings.quote_expectation(index, one));
+        let doubt = judgement.doubt().map(|why| format!(" (NOT JUDGED: {why})"));
+        (!judgement.is_met()).then(|| quote + &doubt.unwrap_or_default())
+    };
+    let missed = session.objectives().into_iter().filter(|it| !it.is_met());
+    let missed = missed.map(|it| service_levels::describe_objective(&it));
+    session.scenario().expect.iter().enumerate().filter_map(describe).chain(missed).collect()
 }

@@ -47,7 +47,7 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitC
             });
         }
         brief => {
-            return launch_tui::open_with(own, look, &|state| {
+            return launch_tui::open_with(own, look, "--list and --set", &|state| {
                 controllers::design::open(state, brief);
             });
         }

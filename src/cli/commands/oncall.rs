@@ -39,9 +39,16 @@ pub struct Args {
 
 pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitCode> {
     let number: Option<CaseNumber> = args.case.as_deref().map(str::parse).transpose()?;
+    if number.is_none() && (args.answer || args.json) {
+        return Err("an answer needs a case number, such as `faultlab oncall 4817 --answer`"
+            .to_owned()
+            .into());
+    }
     let Some(number) = number.filter(|_| args.answer || args.json) else {
         let level = args.level.and_then(Level::from_number);
-        return launch_tui::open_with(own, look, &|state| on_call::open(state, number, level));
+        return launch_tui::open_with(own, look, "`faultlab oncall CASE --answer`", &|state| {
+            on_call::open(state, number, level);
+        });
     };
     let debrief = Debrief::of(&Investigation::by_reference(Dealer::deal(number)));
     let (report, token) = (Report::of(&debrief), Replay::of(&debrief.session).to_token());

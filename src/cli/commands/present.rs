@@ -8,7 +8,7 @@ use crate::cli::files;
 use crate::cli::files::ReadResult as Read;
 use crate::cli::output::text_layout::{count, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, require_kind};
-use crate::cli::run_within_event_limit::{require_fit, require_talk_fit};
+use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
 use crate::lab::parse::source_map::locate_field;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
@@ -77,7 +77,7 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
         from_replay_or_lesson::of_lesson(&read_lesson(wanted, &text)?)
     } else if is_incident(&text) {
         let incident = incidents::read(wanted, &text)?;
-        require_fit(wanted, incident.scenario(), incident.seed, incident.scenario().until)?;
+        require_incident_fit(wanted, incident, incident.seed)?;
         talks::from_incident::build_talk(incident)
     } else if let Some(talk) = of_saved_run(wanted, &text)? {
         talk

@@ -198,7 +198,7 @@ fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
         let mut screen = Buffer::empty(Rect::new(0, 0, args.size.0, args.size.1));
         match incident {
             Some(incident) => {
-                crate::tui::incident::draw_still(incident, session, theme, &mut screen)
+                crate::tui::incident::draw_still(incident, session, theme, &mut screen);
             }
             None => screen = draw_screen(&session, theme, args),
         }
@@ -243,7 +243,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         size.1 = size.1.max((used / usize::from(size.0)) as u16 + 1);
         match (&args.svg, &args.at) {
             (Some(_), Some(_)) => {
-                still = Some(if args.picture_only { trimmed(frame) } else { frame.clone() })
+                still = Some(if args.picture_only { trimmed(frame) } else { frame.clone() });
             }
             (Some(_), None) => animation.add(frame, &palette, micros),
             (None, _) => {}

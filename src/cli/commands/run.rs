@@ -134,6 +134,13 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
             until,
         );
     }
+    if let (RunSource::Scenario(name, file), None) = (&run_source, until) {
+        run_within_event_limit::require_what_ifs_fit(
+            name,
+            file,
+            seed.unwrap_or(resolve_run_argument::SEED),
+        )?;
+    }
     let is_replay = matches!(run_source, RunSource::Replay(_));
     let FinishedRun { name, session, divergence, what_if, limit_error } =
         run_to_end(run_source, seed, until)?;
@@ -174,8 +181,12 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     } else {
         print_report(args, &source)?;
     }
-    let verdicts = session.panel().verdicts(session.clock());
-    let as_expected = session.scenario().expect.iter().all(|one| one.is_met(&verdicts))
+
+    let as_expected = session
+        .scenario()
+        .expect
+        .iter()
+        .all(|one| one.judge(session.panel(), session.clock()).is_met())
         && what_if.iter().all(|(_, met)| *met)
         && unmet_slo(&session).is_empty();
     Ok(exit_code(as_expected))
@@ -213,6 +224,7 @@ fn run_with_seeds(
     }
     let end = until.unwrap_or(Instant(file.scenario.until.0));
     run_within_event_limit::require_fit(&name, &file.scenario, first, Span(end.0))?;
+    run_within_event_limit::require_what_ifs_fit(&name, &file, first)?;
     let results = run_seeds::run(&file, &(first..=last), end)?;
     let spellings =
         Spellings::read(&resolve_run_argument::scenario_text(&args.what).unwrap_or_default());
@@ -299,8 +311,12 @@ fn defaults(args: &Args, source: &Source) -> Vec<ProtectiveDefault> {
 
 fn print_incident(incident: &'static Incident, session: &Session, share: bool) -> Result<ExitCode> {
     let report = crate::cli::output::incident_report::report(incident, session);
-    let verdicts = session.panel().verdicts(session.clock());
-    let unmet = session.scenario().expect.iter().filter(|one| !one.is_met(&verdicts));
+
+    let unmet = session
+        .scenario()
+        .expect
+        .iter()
+        .filter(|one| !one.judge(session.panel(), session.clock()).is_met());
     let unmet = unmet.map(|one| format!("Expectation not met: {}\n", one.standard_form()));
     let missed = |one: ObjectiveResult| {
         format!("SLO not met: {}\n", service_levels::describe_objective(&one))

@@ -89,7 +89,12 @@ fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepRe
         });
         let fails = fails.collect::<Vec<_>>().join(", ");
         let cell = right(value);
-        let line = format!("{cell}  {good_percent:>6.1}%  {bar:<BAR_WIDTH$}  {slowest:>11}  ");
+        let (rate, bar) = if good_percent.is_nan() {
+            ("-".to_owned(), "no requests".to_owned())
+        } else {
+            (format!("{good_percent:.1}%"), bar)
+        };
+        let line = format!("{cell}  {rate:>7}  {bar:<BAR_WIDTH$}  {slowest:>11}  ");
         text += &wrap_hanging(&line, &fails);
         if cliff.as_ref().is_some_and(|[before, _]| before == value) {
             let _ = writeln!(text, "{:>wide$}  {}", "", "─ ".repeat(BAR_WIDTH / 2 + 4).trim_end());

@@ -38,6 +38,16 @@ pub(super) fn discard_other_tokens(
     list: &mut SubmissionList,
 ) -> Result<(), String> {
     let chosen = chosen.map(|wanted| find(rows, wanted)).transpose()?.map(|it| it.1);
+    if let Some(cell) =
+        chosen.filter(|cell| rows.iter().flat_map(|row| &row.tokens).all(|it| it.cell != *cell))
+    {
+        let first =
+            rows.iter().flat_map(|row| &row.tokens).map(|it| it.cell + 1).min().unwrap_or_default();
+        return Err(format!(
+            "column {} has no replay token; expected one that has, such as {first}",
+            cell + 1
+        ));
+    }
     let is_sentence = |row: &Row, cell: usize| row.cell(cell).split_whitespace().count() > 2;
     if let Some(first) = rows.iter_mut().find(|row| row.non_empty_cells().count() > 1) {
         let mut others = first.non_empty_cells().filter(|cell| !cell.contains(TOKEN_MARK));

@@ -92,6 +92,7 @@ struct Harmless {
 #[derive(Debug, Serialize)]
 struct ExpectationJson {
     expect: String,
+    judged: bool,
     met: bool,
 }
 
@@ -112,9 +113,13 @@ impl Outcome {
     ) -> Outcome {
         let verdicts = session.panel().verdicts(session.clock());
         let scenario = session.scenario();
-        let expectations = scenario.expect.iter().map(|expectation| ExpectationJson {
-            expect: expectation.to_string(),
-            met: expectation.is_met(&verdicts),
+        let expectations = scenario.expect.iter().map(|expectation| {
+            let judgement = expectation.judge(session.panel(), session.clock());
+            ExpectationJson {
+                expect: expectation.to_string(),
+                met: judgement.is_met(),
+                judged: judgement.doubt().is_none(),
+            }
         });
         let faults = session.faults().into_iter().map(|(fault, stage)| FaultJson {
             id: fault.id.to_string(),

@@ -4,6 +4,8 @@ use std::fmt::Write;
 
 use unicode_width::UnicodeWidthStr;
 
+pub(crate) use crate::lab::text::typography::capitalised;
+use crate::lab::text::typography::is_unit;
 pub(crate) use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::tui::widgets::split_long_words::fragments;
 pub(crate) use crate::tui::widgets::styled_row::padded;
@@ -46,9 +48,8 @@ fn wrap(prefix: &str, indent: usize, text: &str) -> String {
 fn unbreakable_chunks(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     for word in text.split(' ') {
-        let is_unit = ["ms", "s", "%"].contains(&word.trim_end_matches([',', '.', ':', ';', ')']));
         let continues = |last: &&mut String| {
-            last.len() < WIDTH / 3 && (is_unit || last.matches('`').count() % 2 == 1)
+            last.len() < WIDTH / 3 && (is_unit(word) || last.matches('`').count() % 2 == 1)
         };
         match words.last_mut().filter(continues) {
             Some(last) => *last = format!("{last} {word}"),
@@ -123,10 +124,4 @@ pub fn count(number: u64, noun: &str) -> String {
 pub fn percent(part: u64, whole: u64) -> u64 {
     let rounded = (part * 100 + whole / 2) / whole.max(1);
     if part < whole { rounded.min(99) } else { rounded }
-}
-
-/// Converts the first letter to upper case.
-pub fn capitalised(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }

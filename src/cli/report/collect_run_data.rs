@@ -125,7 +125,11 @@ impl Measured {
         // Add those from the final verdicts.
         for first in run.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {
             let is_known = run.violations.iter().any(|known| known.property == first.property);
-            if first.grade != Severity::Deviation && !is_known {
+            // A service graph's table already counts its overdue requests.
+            if first.grade != Severity::Deviation
+                && !is_known
+                && !crate::lab::assessment::properties::is_rate(first)
+            {
                 run.violations.push(first.clone());
             }
         }

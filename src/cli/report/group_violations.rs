@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::collect_run_data::Measured;
 use super::count_impact::{Impact, impacts};
 use crate::causes::{Chain, Confirmed, explain_pending_request};
-use crate::oracles::display_names::Category;
-use crate::oracles::{Finding, Severity, Subject, display_names};
+
+use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::collections::Sort;
 use crate::sim::{FaultId, Instant};
 
@@ -26,10 +26,6 @@ struct Group<'a> {
     chains: Vec<&'a Chain>,
     findings: Vec<&'a Finding>,
     is_safety: bool,
-}
-
-pub fn is_safety(finding: &Finding) -> bool {
-    display_names::for_property(finding.property).category() == Category::Safety
 }
 
 fn faults(chain: &Chain) -> BTreeSet<FaultId> {
@@ -53,7 +49,7 @@ fn period(chain: &Chain) -> (Instant, Instant) {
 fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
     let overlap = period(lesser).0 <= period(worst).1 && period(worst).0 <= period(lesser).1;
     let (own, all) = (faults(lesser), faults(worst));
-    own == all || !own.is_empty() && own.is_subset(&all) && (is_safety(&worst.finding) || overlap)
+    own == all || !own.is_empty() && own.is_subset(&all) && (worst.finding.is_safety() || overlap)
 }
 
 /// Groups the violations of a run into incidents, worst first.
@@ -66,7 +62,7 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<ViolationGr
         (impacts.first().map(|worst| worst.unit), chain.finding.grade == Severity::Breach)
     });
     for chain in chains {
-        let is_safety = is_safety(&chain.finding);
+        let is_safety = chain.finding.is_safety();
         let same = groups
             .iter_mut()
             .find(|group| group.is_safety == is_safety && is_same_incident(chain, group.chains[0]));
@@ -105,7 +101,7 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
     let listed = |group: &Group| group.chains.iter().flat_map(|c| findings(c)).map(key).collect();
     let listed: Vec<BTreeSet<_>> = groups.iter().map(listed).collect();
     for finding in &run.violations {
-        let is_safety = is_safety(finding);
+        let is_safety = finding.is_safety();
         let rank = |group: &Group| {
             let earlier = group.chains.iter().filter(|chain| chain.finding.at <= finding.at);
             let ranks = earlier.map(|c| (c.finding.property == finding.property, c.finding.at));

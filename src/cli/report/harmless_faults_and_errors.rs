@@ -97,6 +97,7 @@ impl ReportContext<'_> {
         }
         let label = match self.harmed_count() {
             _ if !self.run.violations.is_empty() => "not a cause",
+            0 if self.lacks_requests() => "active",
             0 => "masked",
             _ => "active",
         };

@@ -34,7 +34,7 @@ use crate::causes::{Brief, Chain, Remedies, Stage, explain_pending_request};
 use crate::lab::assessment::{Assessment, Grade};
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
-use crate::lab::scenario::expectations::Spellings;
+use crate::lab::scenario::expectations::{Judgement, Spellings};
 use crate::lab::session::request_log::Counts;
 use crate::lab::{Names, Session, WhatIf};
 use crate::oracles::{Severity, Verdict};
@@ -127,6 +127,7 @@ struct Fix {
 /// The number of expectations, and a description of each that was not met.
 #[derive(Debug)]
 struct Expectations {
+    unjudged: Vec<String>,
     total: usize,
     unmet: Vec<String>,
 }
@@ -168,13 +169,21 @@ impl Report {
             }
             block
         });
-        let expect = Expectations::of(&session.scenario().expect, source.spellings, &run.verdicts);
+        let expect = Expectations::of(session, source.spellings, &run.verdicts);
         let unmet = source.what_if.iter().filter(|(_, met)| !met);
         let unmet = unmet.map(|(what_if, _)| source.spellings.quote_what_if(what_if));
-        let what_if = Expectations { total: source.what_if.len(), unmet: unmet.collect() };
+        let what_if = Expectations {
+            total: source.what_if.len(),
+            unmet: unmet.collect(),
+            unjudged: Vec::new(),
+        };
         let assessment = Assessment::of(session);
         let grade = assessment.grade();
-        let summary = context.summary(grade, &incidents, expect.unmet.len() + what_if.unmet.len());
+        let summary = context.summary(
+            grade,
+            &incidents,
+            (expect.unmet.len() + what_if.unmet.len(), expect.unjudged.len()),
+        );
         let details = services.iter().flat_map(|it| {
             if is_graph { it.details() } else { Vec::from_iter(it.unmet_objectives()) }
         });
@@ -199,7 +208,7 @@ impl Report {
 /// `None` if the run already has a chain for a liveness violation.
 fn overdue_request_chain(source: &Source, run: &Measured) -> Option<(Chain, Brief)> {
     let is_liveness = |ExplainedChain { chain, .. }: &ExplainedChain| {
-        chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)
+        chain.finding.grade != Severity::Deviation && !chain.finding.is_safety()
     };
     run.overdue().next().filter(|_| !source.chains.iter().any(is_liveness))?;
     explain_pending_request::explain(source.session).filter(|(chain, _)| !chain.faults.is_empty())
@@ -236,7 +245,9 @@ impl Requests {
 }
 
 impl Expectations {
-    fn of(expected: &[Expectation], spellings: &Spellings, verdicts: &[Verdict]) -> Expectations {
+    fn of(session: &Session, spellings: &Spellings, verdicts: &[Verdict]) -> Expectations {
+        let expected = &session.scenario().expect;
+        let judge = |one: &Expectation| one.judge(session.panel(), session.clock());
         let describe = |(index, expectation): (usize, &Expectation)| {
             let verdict =
                 verdicts.iter().find(|verdict| verdict.property == expectation.property());
@@ -246,8 +257,14 @@ impl Expectations {
             };
             format!("{}: {actual}", spellings.quote_expectation(index, expectation))
         };
-        let unmet = expected.iter().enumerate().filter(|(_, one)| !one.is_met(verdicts));
-        Expectations { total: expected.len(), unmet: unmet.map(describe).collect() }
+        let unmet = expected.iter().enumerate().filter(|(_, one)| judge(one) == Judgement::NotMet);
+        let doubt = |(index, one): (usize, &Expectation)| {
+            judge(one)
+                .doubt()
+                .map(|why| format!("{}: {why}", spellings.quote_expectation(index, one)))
+        };
+        let unjudged = expected.iter().enumerate().filter_map(doubt).collect();
+        Expectations { total: expected.len(), unmet: unmet.map(describe).collect(), unjudged }
     }
 }
 

@@ -129,7 +129,11 @@ impl Report {
 
     pub(super) fn expectation_lines(&self, width: usize) -> String {
         let met = |these: &Expectations| {
-            format!("{} of {} met", these.total - these.unmet.len(), these.total)
+            format!(
+                "{} of {} met",
+                these.total - these.unmet.len() - these.unjudged.len(),
+                these.total
+            )
         };
         let counts = [("", &self.expect), ("what_if ", &self.what_if)];
         let counts = counts.iter().filter(|(_, these)| these.total > 0);
@@ -141,6 +145,7 @@ impl Report {
         total
             .into_iter()
             .chain(unmet.map(|text| wrap_hanging("  not met  ", &self.tell(text))))
+            .chain(self.expect.unjudged.iter().map(|text| wrap_hanging("  NOT JUDGED  ", text)))
             .collect()
     }
 }

@@ -11,8 +11,8 @@ use crate::cli::output::text_layout::{WIDTH, count, format_thousands, percent};
 use crate::lab::Names;
 use crate::lab::assessment::Grade;
 use crate::lab::session::request_log::Status;
-use crate::oracles::Finding;
 use crate::oracles::finding::format_exact;
+use crate::oracles::{Finding, Severity};
 use crate::sim::{Instant, Outcome};
 
 pub const fn grade_word(grade: Grade) -> &'static str {
@@ -27,7 +27,12 @@ pub const fn grade_word(grade: Grade) -> &'static str {
 
 impl ReportContext<'_> {
     /// Summarises the run in the most detailed sentence that fits on one line.
-    pub fn summary(&self, grade: Grade, incidents: &[ViolationGroup], unmet: usize) -> String {
+    pub fn summary(
+        &self,
+        grade: Grade,
+        incidents: &[ViolationGroup],
+        unmet: (usize, usize),
+    ) -> String {
         let violations: Vec<&Finding> = self.run.violations.iter().collect();
         let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
         let (mut effects, causes) = match impacts.first() {
@@ -51,8 +56,9 @@ impl ReportContext<'_> {
             }
         }
         let unmet = match unmet {
-            0 => String::new(),
-            unmet => format!(" {} not met.", count(unmet as u64, "expectation")),
+            (0, 0) => String::new(),
+            (0, unjudged) => format!(" {} not judged.", count(unjudged as u64, "expectation")),
+            (unmet, _) => format!(" {} not met.", count(unmet as u64, "expectation")),
         };
         self.longest_fitting_line(grade, &effects, &causes, &unmet)
     }
@@ -176,6 +182,12 @@ impl ReportContext<'_> {
         })
     }
 
+    /// Returns whether the system serves requests, but the run has none to show how well.
+    pub fn lacks_requests(&self) -> bool {
+        let has_clients = self.run.verdicts.iter().any(|it| it.grade == Severity::Failure);
+        has_clients && self.run.requests.is_empty()
+    }
+
     fn partial_count(&self) -> u64 {
         self.run.count(|request| {
             request.operation.returned.is_some_and(|(_, outcome)| outcome == Outcome::IN_PART)
@@ -198,6 +210,7 @@ impl ReportContext<'_> {
         let of_all =
             |some| format!("{} of {}", format_thousands(some), count(run.total(), "request"));
         let mut effects = match (failed, harmed) {
+            (0, 0) if self.lacks_requests() => vec!["No request was made".to_owned()],
             (0, 0) if run.requests.is_empty() => Vec::new(),
             (1.., _) if run.count(|request| request.status == Status::Rejected) == failed => {
                 let were = if failed == 1 { "was" } else { "were" };
@@ -216,7 +229,7 @@ impl ReportContext<'_> {
             }
             _ => vec![format!("{} failed, within the SLO", of_all(failed))],
         };
-        if harmed == 0 {
+        if harmed == 0 && !self.lacks_requests() {
             effects.push("No guarantee was violated".to_owned());
         }
         let active: Vec<_> = self.faults.iter().filter(|fault| fault.is_activated()).collect();
@@ -225,6 +238,8 @@ impl ReportContext<'_> {
             active.iter().all(|it| scenario.missing_effect(&it.fault.spec).is_some());
         let verb = if is_unmodelled {
             "No effect in this model"
+        } else if self.lacks_requests() {
+            "Not tested"
         } else if harmed > 0 || self.is_degraded_graph() {
             "Active"
         } else {

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use crate::lab::service_levels::percentile;
 use crate::protocols::mesh::ServiceGraph;
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, ClientReport, EventKind, Instant, MessageClass, Record, Span};
+use crate::sim::trace::CallLeg;
+use crate::sim::{Address, ClientReport, EventKind, Instant, Record, Span};
 
 /// The latency of the calls from one service to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,21 +29,21 @@ pub(super) struct CallTimer {
 impl CallTimer {
     pub fn observe(&mut self, layout: &ServiceGraph, record: &Record) {
         let Some(caller) = record.who else { return };
-        let (callee, latency) = match &record.what {
-            EventKind::Client(ClientReport::Saw(sample)) if sample.answered => {
-                (sample.node, sample.took)
-            }
-            _ if !caller.is_node() => return,
-            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
-                self.sent.insert((caller, *to, detail.values[0]), record.at);
-                return;
-            }
-            EventKind::Delivered { from, detail } if detail.kind.nature == MessageClass::Reply => {
-                let Some(at) = self.sent.remove(&(caller, *from, detail.values[0])) else { return };
-                (*from, record.at.since(at))
-            }
-            _ => return,
-        };
+        let (callee, latency) =
+            match (&record.what, record.what.call_leg().filter(|_| caller.is_node())) {
+                (EventKind::Client(ClientReport::Saw(sample)), _) if sample.answered => {
+                    (sample.node, sample.took)
+                }
+                (_, Some(CallLeg::Request(to, call))) => {
+                    self.sent.insert((caller, to, call), record.at);
+                    return;
+                }
+                (_, Some(CallLeg::Response(from, call))) => {
+                    let Some(at) = self.sent.remove(&(caller, from, call)) else { return };
+                    (from, record.at.since(at))
+                }
+                _ => return,
+            };
         if let Some(edge) = layout.index_of(caller).zip(layout.index_of(callee)) {
             self.samples.entry(edge).or_default().push(latency);
         }
@@ -49,8 +51,7 @@ impl CallTimer {
 
     pub fn finish(self) -> Latencies {
         let summary = |(edge, mut samples): (_, Vec<Span>)| {
-            samples.sort_unstable();
-            let at = |percent: usize| samples[(samples.len() * percent).div_ceil(100) - 1];
+            let mut at = |percent| percentile(&mut samples, percent).unwrap_or_default();
             (edge, Latency { p99: at(99), max: at(100) })
         };
         self.samples.into_iter().map(summary).collect()

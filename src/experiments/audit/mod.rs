@@ -139,7 +139,9 @@ impl FaultResult {
     pub fn verdict(&self) -> Verdict {
         Verdict::of(
             &self.missed_objectives,
-            self.unjudged_objectives.is_empty() && !self.is_cut_short,
+            self.unjudged_objectives.is_empty()
+                && !self.is_cut_short
+                && self.overall.during.requests >= REQUESTS_MIN,
         )
     }
 

@@ -120,7 +120,7 @@ impl Observations {
 fn is_claimed_safety(service: Service, finding: &Finding) -> bool {
     // Lamport, Shostak and Pease claim only IC1 and IC2: a Byzantine commander may invent an order.
     let is_unclaimed = service == Service::Orders && finding.property == validity::KIND.property;
-    properties::is_safety(finding) && !is_unclaimed && !is_unpromised(finding)
+    finding.is_safety() && !is_unclaimed && !is_unpromised(finding)
 }
 
 /// SWIM only makes false positives rare, and the generals promise nothing about the orders of a

@@ -77,8 +77,7 @@ pub(super) fn list<'a>(
     requests: &Requests,
     failures: &[Failure<'a>],
 ) -> Vec<Error<'a>> {
-    let violation =
-        failures.iter().filter_map(Failure::violation).find(|it| properties::is_safety(it));
+    let violation = failures.iter().filter_map(Failure::violation).find(|it| it.is_safety());
     let fault = scope.fault.filter(|fault| fault.activated.is_some());
     let longest_queue = run.cluster.backlogs.first();
     let backlog = longest_queue.map(|&(node, queued)| ErrorKind::Backlog { node, queued });

@@ -2,7 +2,7 @@
 
 use super::{Assessment, properties};
 use crate::lab::service_levels::{GroupServiceLevel, QueueLevel, Recovery, Status};
-use crate::oracles::display_names::{self, Category};
+
 use crate::oracles::errors::gray_failure;
 use crate::oracles::failures::{available, windowed_slos};
 use crate::oracles::{Finding, Severity};
@@ -25,11 +25,10 @@ pub(crate) enum Grade {
 impl Grade {
     /// Returns the grade that a finding gives to its run.
     fn of(finding: &Finding) -> Grade {
-        let category = display_names::for_property(finding.property).category();
         match finding.grade {
             Severity::Deviation => Grade::Ok,
             Severity::Stall => Grade::Stalled,
-            _ if category == Category::Safety || properties::is_safety(finding) => Grade::Unsafe,
+            _ if finding.is_safety() => Grade::Unsafe,
             _ if properties::is(finding, &[&available::KIND, &windowed_slos::SERVED]) => {
                 Grade::Unavailable
             }

@@ -170,7 +170,7 @@ impl<'a> Assessment<'a> {
     pub(crate) fn violation(&self) -> Option<&'a Finding> {
         let findings =
             [self.failure().and_then(Failure::violation), self.error().and_then(Error::finding)];
-        findings.into_iter().flatten().find(|finding| properties::is_safety(finding))
+        findings.into_iter().flatten().find(|finding| finding.is_safety())
     }
 
     /// Returns the finding that the state consists of, if any.

@@ -1,6 +1,6 @@
 //! How the violation of each checked property is weighed.
 
-use crate::oracles::display_names::{self, Category, Headline, HeadlineGroup};
+use crate::oracles::display_names::Headline;
 use crate::oracles::errors::atomic_commit::{in_doubt, outcomes};
 use crate::oracles::errors::{
     agreement, false_alarm, false_suspicion, generals_ic1, gray_failure, impaired_service,
@@ -25,16 +25,6 @@ pub(super) fn rank(finding: &Finding) -> (bool, u8) {
     (is_rate(finding), headline(finding).map_or(u8::MAX, |headline| headline.rank))
 }
 
-/// Returns whether a finding is a violation that has happened, and not a condition that may end.
-pub(crate) fn is_safety(finding: &Finding) -> bool {
-    let is_checked = matches!(finding.grade, Severity::Breach | Severity::Failure);
-    let is_unsafe = || display_names::for_property(finding.property).category() == Category::Safety;
-    match headline(finding) {
-        Some(headline) => headline.group == HeadlineGroup::Safety,
-        None => is_checked && (is_unsafe() || crate::oracles::find(finding.property).is_none()),
-    }
-}
-
 /// Returns whether the property is a rate over a service's recent responses. Its oracle reports
 /// when a violation ends.
 pub(crate) fn is_rate(finding: &Finding) -> bool {
@@ -51,7 +41,7 @@ pub(crate) fn is_bad_read(finding: &Finding) -> bool {
 pub(super) fn is_permanent(finding: &Finding) -> bool {
     let decisions = [&agreement::KIND, &state_machine_safety::KIND, outcomes::AC1_PROPERTY.kind];
     match finding.grade {
-        Severity::Failure => is_safety(finding) && !is_bad_read(finding),
+        Severity::Failure => finding.is_safety() && !is_bad_read(finding) && !is_rate(finding),
         _ => is(finding, &decisions),
     }
 }

@@ -111,7 +111,7 @@ fn standing<'a>(run: &Assessment<'a>) -> impl Iterator<Item = &'a Finding> {
 }
 
 fn safety<'a>(run: &Assessment<'a>) -> Option<State<'a>> {
-    let violations = standing(run).filter(|finding| properties::is_safety(finding));
+    let violations = standing(run).filter(|it| it.is_safety() && !properties::is_rate(it));
     violations.min_by_key(|finding| properties::rank(finding)).map(State::Unsafe)
 }
 

@@ -81,6 +81,19 @@ impl LenientParser<'_> {
             };
             let site = self.locate_error(&draft, &error);
             let code = self.error_with_valid_names::<T>(&site, &error.code).unwrap_or(error.code);
+            let bare = self
+                .pieces
+                .get(site.piece)
+                .filter(|it| it.kind == Some(Kind::Word) && it.corrected.ends_with("()"));
+            if let Some(piece) = bare.filter(|_| code == Error::ExpectedString) {
+                let name = &self.text[piece.range.clone()];
+                let expected =
+                    format!("its value in brackets, such as a duration: `{name}(\"2s\")`");
+                return Err((
+                    piece.range.clone(),
+                    Wording::new(format!("`{name}` needs a value"), expected),
+                ));
+            }
             let Some(correction) = self.correction(&site, &code) else {
                 return Err(self.diagnose(&site, &code));
             };

@@ -7,6 +7,7 @@ mod autocorrect_ron;
 pub mod encoding;
 pub(crate) mod former_names;
 pub mod name_lookup;
+mod other_formats;
 pub mod source_map;
 pub mod translate_ron_errors;
 
@@ -111,7 +112,12 @@ pub fn read_text<'a>(name: &str, bytes: &'a [u8]) -> Result<&'a str, Report> {
         let good = bytes.get(..error.valid_up_to()).unwrap_or_default();
         let good = String::from_utf8_lossy(good);
         let bad = bytes.get(error.valid_up_to()).copied().unwrap_or_default();
-        let mut wording = Wording::new("the file isn't UTF-8 text", "UTF-8");
+        let message = match bytes {
+            [b'P', b'K', 3, 4, ..] => "this file is an office document or a zip archive",
+            [b'%', b'P', b'D', b'F', ..] => "this file is a PDF",
+            _ => "the file isn't UTF-8 text",
+        };
+        let mut wording = Wording::new(message, "UTF-8");
         wording.help = Some(encoding::SAVE_AS_UTF8.to_owned());
         let mut report = report(name, &good, good.len()..good.len(), &wording);
         report.found = format!("byte 0x{bad:02x}").into();
@@ -158,7 +164,8 @@ pub(super) fn read_part<T: DeserializeOwned>(
         return Err(report(name, text, 0..0, &wording));
     }
     check_header(name, text)?;
-    LenientParser::new(part).read().map_err(|(range, mut wording)| {
+    LenientParser::new(part).read().map_err(|failure| {
+        let (range, mut wording) = other_formats::diagnose(text).unwrap_or(failure);
         wording.help = value_hint(text, range.start).map(str::to_owned).or(wording.help);
         report(name, text, range, &wording)
     })

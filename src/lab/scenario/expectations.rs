@@ -11,8 +11,19 @@ use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::{WhatIf, read_ron};
 use crate::oracles;
 use crate::oracles::display_names::{self, PropertyNames};
-use crate::oracles::{Severity, State, Verdict};
+use crate::oracles::evidence::{self, Lack};
+use crate::oracles::{OracleSet, Severity, State, Verdict};
 use crate::protocols::mesh::config_value_types::Named;
+use crate::sim::Instant;
+
+/// Returns the name by which a file should refer to a property: the one that reports use, unless
+/// another property shares it.
+pub(crate) fn file_name(id: &'static str, is_guarantee: bool) -> &'static str {
+    let standard: fn(&PropertyNames) -> &'static str =
+        if is_guarantee { |it| it.guarantee } else { |it| it.violation };
+    let name = standard(&display_names::for_property(id));
+    if property_id(name.to_owned(), standard) == id { name } else { id }
+}
 
 /// An expectation in any spelling that a scenario file accepts. It is normalised to an
 /// [`Expectation`] with a property id when read, so that the spelling does not affect the
@@ -62,6 +73,32 @@ fn property_id(name: String, standard: fn(&PropertyNames) -> &'static str) -> St
     let mut by_name = display_names::all().filter(|names| same_name(standard(names), &name));
     let unique = by_name.next().filter(|_| by_name.next().is_none());
     by_id.or(unique).map_or(name, |names| names.id.to_owned())
+}
+
+/// What a run says about an expectation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Judgement {
+    Met,
+    NotMet,
+    /// The property was not violated, but the run could not have shown it.
+    NotJudged(Lack),
+}
+
+impl Judgement {
+    pub(crate) fn is_met(self) -> bool {
+        self == Judgement::Met
+    }
+
+    /// Says why there is no verdict, if there is none.
+    pub(crate) fn doubt(self) -> Option<String> {
+        let Judgement::NotJudged(lack) = self else { return None };
+        Some(match lack {
+            Lack::Requests => "no request was made".to_owned(),
+            Lack::EnoughRequests(count) => format!("too few requests ended ({count})"),
+            Lack::Responses => "no request was answered".to_owned(),
+            Lack::Outcomes(count) => format!("requests are overdue at the end ({count})"),
+        })
+    }
 }
 
 /// An expectation exactly as written in a scenario file, kept so that messages can quote it.
@@ -163,6 +200,16 @@ impl Expectation {
             (Expectation::Held(name), Some(Severity::Deviation)) => format!("NotSeen({name:?})"),
             (Expectation::Deviation(name), Some(Severity::Deviation)) => format!("Seen({name:?})"),
             _ => self.to_string(),
+        }
+    }
+
+    /// Judges a run that has reached `now`. Unlike [`Expectation::is_met`], this asks for evidence.
+    pub(crate) fn judge(&self, oracles: &OracleSet, now: Instant) -> Judgement {
+        match self {
+            _ if !self.is_met(&oracles.verdicts(now)) => Judgement::NotMet,
+            Expectation::Held(name) => evidence::lack(name, oracles.truth(), now)
+                .map_or(Judgement::Met, Judgement::NotJudged),
+            _ => Judgement::Met,
         }
     }
 

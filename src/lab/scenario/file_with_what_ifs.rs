@@ -48,7 +48,7 @@ impl WhatIf {
         let end = Instant(self.scenario.until.0);
         let mut trial = Trial::new(&self.scenario, seed, TraceLevel::Milestones);
         trial.run(end, |_, _| ControlFlow::Continue(()));
-        self.expect().is_met(&trial.oracles().verdicts(end))
+        self.expect().judge(trial.oracles(), end).is_met()
     }
 }
 

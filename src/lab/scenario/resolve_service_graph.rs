@@ -212,7 +212,8 @@ pub(super) fn unknown_target(
         });
         named.into_inner()
     })?;
-    let mut known: Vec<&str> = names.iter().map(|(_, name)| name).collect();
+    let mut known: Vec<&str> =
+        names.iter().filter(|it| it.0.is_node()).map(|(_, name)| name).collect();
     let expected = one_of(&known);
     known.extend(names.replicated_services());
     let message = format!("there is no service called `{name}`");

@@ -328,7 +328,9 @@ fn check_fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
 pub(crate) fn check_fault_spec(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let aimed = scenario.protocol.has_leader() || !planned.fault.wants_leader();
     let message = format!("{} has no leader", scenario.protocol.entry().name);
-    let expected = "a specific node, such as `Node(\"n1\")`";
+    let names = crate::lab::Names::of(scenario);
+    let example = names.iter().find(|(who, _)| who.is_node()).map_or("n1", |(_, name)| name);
+    let expected = format!("a specific node, such as `Node({example:?})`");
     require(aimed, &[Field("fault")], message, expected)?;
     let fails_fast =
         matches!(planned.fault.inner(), FaultSpec::Kill { .. } | FaultSpec::Errors { .. });
@@ -410,10 +412,11 @@ fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Ch
     };
     let kinds = ORACLES.iter().filter(|kind| judged.contains(&kind.property));
     let suited = kinds.filter(|kind| suits(kind.grade));
-    let known: Vec<&str> = suited.map(|kind| kind.property).collect();
-    if known.contains(&found) {
+    if suited.clone().any(|kind| kind.property == found) {
         return Ok(());
     }
+    let name = |id| super::expectations::file_name(id, what != "Deviation");
+    let known: Vec<&str> = suited.clone().map(|kind| name(kind.property)).collect();
     let message = format!("`{found}` isn't a property that can be expected as `{what}`");
     let mut problem = Problem::at(&[], message, one_of(&known));
     problem.help = match oracles::find(found) {
@@ -421,7 +424,8 @@ fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Ch
             Some(format!("write `{}(\"{found}\")`", Expectation::broken(kind.grade)))
         }
         Some(_) => oracles::needs(found).map(|field| format!("it needs `{field}` in the scenario")),
-        None => did_you_mean(found, &known),
+        None => did_you_mean(found, &known)
+            .or_else(|| did_you_mean(found, &suited.map(|kind| kind.property).collect::<Vec<_>>())),
     };
     Err(problem)
 }

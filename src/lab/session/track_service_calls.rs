@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::protocols::mesh::ServiceGraph;
 use crate::protocols::mesh::message::RESPONSE;
 use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::trace::CallLeg;
 use crate::sim::{
-    Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, Instant, MessageClass,
-    ProcessState, ProtocolEvent, Record, Span,
+    Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, Instant, ProcessState,
+    ProtocolEvent, Record, Span,
 };
 
 const BUCKET: Span = Span::millis(100);
@@ -180,39 +181,44 @@ impl CallMeter {
         let (who, now) = (record.who?, record.at);
         let service = layout.index_of(who)?;
         let edge = |callee: Address| Some((service, layout.index_of(callee)?));
-        match &record.what {
-            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
-                self.edges.entry(edge(*to)?).or_default().sent((who, *to, detail.values[0]), now);
+        match (&record.what, record.what.call_leg()) {
+            (_, Some(CallLeg::Request(to, call))) => {
+                self.edges.entry(edge(to)?).or_default().sent((who, to, call), now);
             }
-            EventKind::Delivered { from, detail } if detail.kind.nature == MessageClass::Reply => {
-                let history = self.edges.get_mut(&edge(*from)?)?;
-                let was_open = history.open.remove(&(who, *from, detail.values[0])).is_some();
+            (EventKind::Delivered { detail, .. }, Some(CallLeg::Response(from, call))) => {
+                let history = self.edges.get_mut(&edge(from)?)?;
+                let was_open = history.open.remove(&(who, from, call)).is_some();
                 match (*detail.kind == RESPONSE, was_open) {
                     (true, true) => history.succeeded(now),
                     (true, false) => history.bucket(now).late += 1,
                     (false, _) => {}
                 }
             }
-            EventKind::Call(CallEvent::Failed { service, instance, why }) => {
+            (EventKind::Call(CallEvent::Failed { service, instance, why }), _) => {
                 let history = self.edges.entry(edge(*service)?).or_default();
                 history.failed(*why, now);
                 if matches!(why, CallFailure::Timeout | CallFailure::Deadline) {
                     history.expire(who, (*instance)?);
                 }
             }
-            EventKind::Call(
-                CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. },
+            (
+                EventKind::Call(
+                    CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. },
+                ),
+                _,
             ) => self.instances.entry(who).or_default().backlog = *backlog,
-            EventKind::Call(CallEvent::DeadLettered) => {
+            (EventKind::Call(CallEvent::DeadLettered), _) => {
                 let backlog = &mut self.instances.entry(who).or_default().backlog;
                 *backlog = backlog.saturating_sub(1);
             }
-            EventKind::Client(ClientReport::Saw(sample)) if sample.answered => {
+            (EventKind::Client(ClientReport::Saw(sample)), _) if sample.answered => {
                 self.edges.get_mut(&edge(sample.node)?)?.succeeded(now);
             }
-            EventKind::Client(report) => self.count_request(service, report, now),
-            EventKind::Noted(ProtocolEvent::Instance(event)) => self.update_instance(who, *event),
-            EventKind::Life(ProcessState::Down) => {
+            (EventKind::Client(report), _) => self.count_request(service, report, now),
+            (EventKind::Noted(ProtocolEvent::Instance(event)), _) => {
+                self.update_instance(who, *event);
+            }
+            (EventKind::Life(ProcessState::Down), _) => {
                 self.forget_attempts(who);
                 self.instances.entry(who).or_default().phase = Phase::Running;
             }

@@ -17,4 +17,5 @@ pub(crate) mod service_explanations;
 pub(crate) mod service_levels;
 pub(crate) mod statements;
 pub(crate) mod trace_record;
+pub(crate) mod typography;
 pub(crate) mod values;

@@ -162,7 +162,7 @@ impl Crew {
             };
             self.takes.push(take);
         } else {
-            take.caption = format!("{} {caption}", take.caption).trim().to_owned();
+            format!("{} {caption}", take.caption).trim().clone_into(&mut take.caption);
         }
     }
 
@@ -202,7 +202,7 @@ impl Crew {
             if let Some(earlier) =
                 self.takes.pop_if(|it| is_start(&it.subject) && is_start(&subject))
             {
-                caption = format!("{} {caption}", earlier.caption).trim().to_owned();
+                format!("{} {caption}", earlier.caption).trim().clone_into(&mut caption);
             }
             self.cut(subject, caption);
             let index = self.takes.len() - 1;

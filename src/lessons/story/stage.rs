@@ -2,7 +2,7 @@
 
 use super::Story;
 use super::camera::Camera;
-use super::format::{Member, Step, Variant};
+use super::format::{Beat, Member, Step, Variant};
 use super::moves::Move;
 use super::picture::{Claim, Picture, Scene};
 use crate::lab::incidents::scenario_reference::unknown_name_error;
@@ -44,6 +44,47 @@ pub(super) fn scenario(story: &Story, step: &Step, run: &Variant) -> Result<Scen
             Problem::at(&[Field("with")], wrong.wording.message, wrong.wording.expected)
         })
     })
+}
+
+impl Story {
+    /// Lists the scenario and seed of every run that a learner can start, with how long it can get.
+    pub(crate) fn runs(&self) -> Vec<(Scenario, u64, Span)> {
+        let length = |line: &String| match Move::read(line, self) {
+            Ok((_, Move::Run(span))) => span.0,
+            _ => 0,
+        };
+        let mut all = Vec::new();
+        for steps in self.steps.chunk_by(|_, next| next.setup.is_none()) {
+            let (mut until, mut variants) =
+                (steps[0].setup.iter().flatten().map(length).sum(), steps[0].runs.clone());
+            variants.extend(variants.is_empty().then(Variant::default));
+            for beat in steps.iter().flat_map(|step| &step.beats) {
+                until += match beat {
+                    Beat::Say { play, .. } | Beat::Ask { play, .. } => {
+                        play.iter().map(length).sum()
+                    }
+                    Beat::Try { actions, .. } => {
+                        let changed = actions
+                            .iter()
+                            .filter(|it| !it.with.is_empty() || it.scenario.is_some());
+                        variants.extend(changed.map(|it| Variant {
+                            with: it.with.clone(),
+                            scenario: it.scenario.clone(),
+                            ..Variant::default()
+                        }));
+                        actions
+                            .iter()
+                            .map(|it| it.play.iter().map(length).sum::<u64>())
+                            .max()
+                            .unwrap_or(0)
+                    }
+                };
+            }
+            let scenarios = variants.iter().filter_map(|it| scenario(self, &steps[0], it).ok());
+            all.extend(scenarios.map(|it| (it, steps[0].seed.unwrap_or(self.seed), Span(until))));
+        }
+        all
+    }
 }
 
 impl Run {

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use super::telemetry::Source;
 use crate::oncall::Node;
-use crate::sim::{
-    CallEvent, CallFailure, ClientReport, EventKind, Instant, MessageClass, Record, Span,
-};
+use crate::sim::trace::CallLeg;
+use crate::sim::{CallEvent, CallFailure, ClientReport, EventKind, Instant, Record, Span};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
@@ -38,15 +37,15 @@ impl Calls {
 
     /// Takes note of a record of the service instance `me`.
     pub fn observe_instance(&mut self, me: Node, record: &Record) {
+        match record.what.call_leg() {
+            Some(CallLeg::Request(to, call)) => {
+                self.open.extend(Node::at(to).map(|callee| ((me, call), (callee, record.at))));
+            }
+            Some(CallLeg::Response(_, call)) => self.close((me, call), record.at, true),
+            None => {}
+        }
         match record.what {
             EventKind::Booted => self.open.retain(|(caller, _), _| *caller != me),
-            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
-                let call = Node::at(to).map(|callee| ((me, detail.values[0]), (callee, record.at)));
-                self.open.extend(call);
-            }
-            EventKind::Delivered { detail, .. } if detail.kind.nature == MessageClass::Reply => {
-                self.close((me, detail.values[0]), record.at, true);
-            }
             EventKind::Call(CallEvent::Failed { instance: Some(to), why, .. }) => {
                 if why == CallFailure::Timeout {
                     // Calls to one instance time out in the order in which they were sent.

@@ -3,10 +3,10 @@
 //! A probe sends real messages through a fork of the run, so it meets the same faults as other
 //! traffic but never changes the run.
 
-use super::recorder::percentile;
 use super::requests::Verdict;
 use super::run::Run;
 use super::telemetry::Tally;
+use crate::lab::service_levels::percentile;
 
 use crate::oncall::{Node, System};
 use crate::sim::client::PONG;
@@ -106,8 +106,8 @@ impl Run {
 
     pub fn ping(&self, node: Node) -> Pings {
         let replies = self.exchange(&[(OPERATOR, node)], false).remove(0);
-        let times = replies.iter().map(|reply| reply.took).collect();
-        Pings { answered: tally(&replies), median: percentile(times, 50) }
+        let mut times: Vec<Span> = replies.iter().map(|reply| reply.took).collect();
+        Pings { answered: tally(&replies), median: percentile(&mut times, 50) }
     }
 
     pub fn ping_from_peers(&self, node: Node) -> Links {
@@ -138,7 +138,7 @@ impl Run {
                 }
             } += 1;
         }
-        Responses { median: percentile(times, 50), ..all }
+        Responses { median: percentile(&mut times, 50), ..all }
     }
 
     pub fn compare(&self) -> Comparison {

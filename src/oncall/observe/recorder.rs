@@ -12,9 +12,10 @@ use super::telemetry::{
     WINDOW, before, tick_of,
 };
 use super::{alerts, probe};
+use crate::lab::service_levels::percentile;
 use crate::oncall::{Node, System};
 use crate::sim::client::{PING, PONG};
-use crate::sim::collections::Sort;
+
 use crate::sim::{
     Address, EventKind, Instant, MessageClass, ProtocolEvent, Record, Role, Sim, Span,
 };
@@ -188,7 +189,7 @@ impl Recorder {
             role: sample.role,
             queue: sample.queue,
             behind: (newest - sample.decided) as u32,
-            fsync: percentile(writes.map(|(_, took)| *took).collect(), 50),
+            fsync: percentile(&mut writes.map(|(_, took)| *took).collect::<Vec<_>>(), 50),
         })
     }
 
@@ -221,7 +222,7 @@ impl Recorder {
         NodeMetrics {
             checks: self.checks(node, since),
             calls: Tally::count(recent.clone().map(|call| call.is_served)),
-            p99: percentile(recent.map(|call| call.took).collect(), 99),
+            p99: percentile(&mut recent.map(|call| call.took).collect::<Vec<_>>(), 99),
             vitals: self.vitals(node, now),
             last_seen: records.last_seen,
             restarts: records.restarts.clone(),
@@ -261,10 +262,4 @@ impl Recorder {
             unreachable: self.system.nodes_except(reachable),
         }
     }
-}
-
-/// Returns a percentile by the nearest-rank method.
-pub(super) fn percentile(mut values: Vec<Span>, percent: usize) -> Option<Span> {
-    values.order_by_key(|value| *value);
-    values.get((values.len() * percent).div_ceil(100).checked_sub(1)?).copied()
 }

@@ -38,6 +38,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "accountability",
     violation: "wrong or missing evidence",
+    is_safety: true,
     class: None,
     headline: Headline::safety(250, "BAD EVIDENCE", "The evidence does not identify the culprits."),
 };

@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "agreement",
     violation: "conflicting decisions",
+    is_safety: true,
     class: None,
     headline: Headline::safety(50, "DIVERGED", "Agreement is violated."),
 };

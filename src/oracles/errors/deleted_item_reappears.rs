@@ -27,6 +27,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no resurrection",
     violation: "resurrected data",
+    is_safety: true,
     class: None,
     headline: Headline::safety(190, "RESURRECTED", "Deleted data has reappeared."),
 };

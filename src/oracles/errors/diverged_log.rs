@@ -29,6 +29,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no divergent log",
     violation: "divergent log",
+    is_safety: false,
     class: None,
     headline: None,
 };

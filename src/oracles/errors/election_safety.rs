@@ -20,6 +20,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "election safety",
     violation: "split-brain",
+    is_safety: true,
     class: None,
     headline: Headline::safety(90, "SPLIT BRAIN", "Both leaders can accept writes."),
 };

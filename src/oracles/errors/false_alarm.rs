@@ -28,6 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no false alarm",
     violation: "false alarm",
+    is_safety: false,
     class: None,
     headline: Headline::detector(20, "FALSE ALARM", "Its clients are being served."),
 };

@@ -24,6 +24,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no false suspicion",
     violation: "false suspicion",
+    is_safety: false,
     class: None,
     headline: Headline::detector(10, "SUSPECTED", "It is running, but silence looks like a crash."),
 };

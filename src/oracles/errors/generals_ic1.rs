@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "agreement (IC1)",
     violation: "conflicting decisions",
+    is_safety: true,
     class: None,
     headline: Headline::safety(80, "DIVERGED", "Loyal lieutenants obey different orders."),
 };

@@ -33,6 +33,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "validity (IC2)",
     violation: "invalid decision",
+    is_safety: true,
     class: None,
     headline: Headline::safety(200, "INVALID", "A loyal commander's order was not obeyed."),
 };

@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no gray failure",
     violation: "gray failure",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(140, "GRAY", "Health checks still pass."),
 };

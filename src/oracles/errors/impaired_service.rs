@@ -25,6 +25,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no impaired service",
     violation: "impaired service",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(120, "IMPAIRED", "It is running but not doing its job."),
 };

@@ -33,6 +33,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "integrity",
     violation: "corrupt value",
+    is_safety: true,
     class: None,
     headline: Headline::safety(180, "CORRUPT", "No client wrote that value."),
 };

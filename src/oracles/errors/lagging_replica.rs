@@ -28,6 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "replicas up to date",
     violation: "lagging replica",
+    is_safety: false,
     class: None,
     headline: None,
 };

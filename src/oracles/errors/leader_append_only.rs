@@ -22,6 +22,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "leader append-only",
     violation: "overwritten leader log",
+    is_safety: true,
     class: None,
     headline: Headline::safety(150, "OVERWRITTEN", "A leader may only append to its log."),
 };

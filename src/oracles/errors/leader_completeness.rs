@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "leader completeness",
     violation: "lost committed entry",
+    is_safety: true,
     class: None,
     headline: Headline::safety(120, "LOST ENTRY", "The new leader lacks a committed entry."),
 };

@@ -31,6 +31,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "log matching",
     violation: "log mismatch",
+    is_safety: true,
     class: None,
     headline: Headline::safety(140, "DIVERGED", "Log matching is violated."),
 };

@@ -27,6 +27,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "accuracy",
     violation: "live node declared dead",
+    is_safety: true,
     class: None,
     headline: Headline::safety(240, "FALSE DEATH", "A running node was declared dead."),
 };

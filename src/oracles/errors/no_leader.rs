@@ -22,6 +22,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "leader present",
     violation: "no leader",
+    is_safety: false,
     class: None,
     headline: None,
 };

@@ -25,6 +25,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "one vote per term",
     violation: "double vote",
+    is_safety: true,
     class: None,
     headline: Headline::safety(160, "DOUBLE VOTE", "Two leaders can win the same term."),
 };

@@ -19,6 +19,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "operator access",
     violation: "operators locked out",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(110, "LOCKED OUT", "The repair tools depend on the failed system."),
 };

@@ -21,6 +21,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no overload",
     violation: "overload",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(100, "OVERLOAD", "Requests arrive faster than they can be served."),
 };

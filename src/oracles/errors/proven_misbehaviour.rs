@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no proven misbehaviour",
     violation: "proven misbehaviour",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(210, "EXPOSED", "Its own signatures are the evidence."),
 };

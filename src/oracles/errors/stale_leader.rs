@@ -21,6 +21,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no stale leader",
     violation: "stale leader",
+    is_safety: false,
     class: None,
     headline: None,
 };

@@ -23,6 +23,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no stale write",
     violation: "stale write",
+    is_safety: true,
     class: None,
     headline: Headline::safety(130, "STALE WRITE", "A stale leader's write was accepted."),
 };

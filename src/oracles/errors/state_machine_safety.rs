@@ -23,6 +23,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "state machine safety",
     violation: "conflicting commits",
+    is_safety: true,
     class: None,
     headline: Headline::safety(60, "DIVERGED", "Agreement is violated."),
 };

@@ -23,6 +23,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "at most one leader",
     violation: "two leaders",
+    is_safety: false,
     class: None,
     headline: None,
 };

@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "unique certificates",
     violation: "conflicting certificates",
+    is_safety: true,
     class: None,
     headline: Headline::safety(70, "DIVERGED", "Two quorums certified different requests."),
 };

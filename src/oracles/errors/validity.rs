@@ -22,6 +22,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "validity",
     violation: "invalid decision",
+    is_safety: true,
     class: None,
     headline: Headline::safety(170, "INVALID", "No client requested that value."),
 };

@@ -28,6 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "availability",
     violation: "failed request",
+    is_safety: false,
     class: Some(FailureClass::Omission),
     headline: None,
 };

@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "durability",
     violation: "lost write",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::safety(10, "LOST WRITE", "Durability is violated."),
 };

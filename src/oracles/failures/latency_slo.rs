@@ -26,6 +26,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "latency SLO",
     violation: "slow request",
+    is_safety: false,
     class: Some(FailureClass::Timing),
     headline: None,
 };

@@ -37,6 +37,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "linearizability",
     violation: "stale read",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::safety(100, "STALE READ", "Linearizability is violated."),
 };

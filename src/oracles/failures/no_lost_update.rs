@@ -30,6 +30,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no lost update",
     violation: "lost update",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::safety(20, "LOST WRITE", "Durability is violated."),
 };

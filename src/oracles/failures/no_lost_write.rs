@@ -29,6 +29,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no lost write",
     violation: "lost write",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::safety(30, "LOST WRITE", "Durability is violated."),
 };

@@ -32,6 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "order delivery",
     violation: "lost order",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::safety(31, "LOST ORDER", "Its client was told that it succeeded."),
 };

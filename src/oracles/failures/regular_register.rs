@@ -27,6 +27,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "regularity",
     violation: "stale read",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::safety(110, "STALE READ", "A read missed a completed write."),
 };

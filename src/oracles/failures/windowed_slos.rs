@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 use imbl::Vector;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
-use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::oracles::{
+    Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
+};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, Outcome, Record, Span};
 
@@ -26,6 +28,7 @@ pub(crate) static SERVED_PROPERTY: Property = Property {
     kind: &SERVED,
     guarantee: "success rate",
     violation: "high error rate",
+    is_safety: false,
     class: Some(FailureClass::Omission),
     headline: Headline::ongoing(40, "OUTAGE", "More than 1 in 10 recent requests failed."),
 };
@@ -43,6 +46,7 @@ pub(crate) static WHOLE_PROPERTY: Property = Property {
     kind: &WHOLE,
     guarantee: "complete responses",
     violation: "partial response",
+    is_safety: false,
     class: Some(FailureClass::Omission),
     headline: Headline::ongoing(50, "DEGRADED", "Responses lack data from a failed dependency."),
 };
@@ -60,6 +64,7 @@ pub(crate) static FRESH_PROPERTY: Property = Property {
     kind: &FRESH,
     guarantee: "freshness",
     violation: "stale response",
+    is_safety: true,
     class: Some(FailureClass::Value),
     headline: Headline::ongoing(70, "STALE DATA", "Clients receive expired data."),
 };
@@ -78,6 +83,7 @@ pub(crate) static FAST_PROPERTY: Property = Property {
     kind: &SLOWDOWN_KIND,
     guarantee: "usual latency",
     violation: "slowdown",
+    is_safety: false,
     class: Some(FailureClass::Timing),
     headline: Headline::ongoing(
         60,
@@ -114,7 +120,7 @@ impl BaselineLatency {
 pub const WINDOW: Span = Span::secs(10);
 /// Minimum number of requests in the sliding window over which the SLO is checked. If requests are
 /// rare, the window reaches further back to include this many.
-const WINDOW_REQUESTS_MIN: usize = 10;
+pub(crate) const WINDOW_REQUESTS_MIN: usize = 10;
 /// The SLO is also checked separately for each request type and each traffic source. Such a group
 /// violates it only if at least this many of its requests failed.
 const KIND_FAILURES_MIN: usize = 5;
@@ -176,11 +182,11 @@ struct Window {
 }
 
 impl Window {
-    fn push(&mut self, record: &Record, wrong: bool) {
-        self.requests.push_back((record.at, record.id, wrong));
+    fn push(&mut self, (now, id): (Instant, EventId), wrong: bool) {
+        self.requests.push_back((now, id, wrong));
         self.bad += usize::from(wrong);
         while self.requests.len() > WINDOW_REQUESTS_MIN
-            && self.requests.front().is_some_and(|(at, ..)| record.at.since(*at) > WINDOW)
+            && self.requests.front().is_some_and(|(at, ..)| now.since(*at) > WINDOW)
         {
             let passed = self.requests.pop_front();
             self.bad -= usize::from(passed.is_some_and(|(.., wrong)| wrong));
@@ -222,6 +228,28 @@ impl ServiceLevel {
         }
     }
 
+    fn push(&mut self, stamp: (Instant, EventId), request: Option<&Operation>, wrong: bool) {
+        self.overall_window.push(stamp, wrong);
+        if let (Criterion::Success, Some(request)) = (self.criterion, request) {
+            self.windows_by_type.entry(request.op.key()).or_default().push(stamp, wrong);
+            self.windows_by_source.entry(request.call.0).or_default().push(stamp, wrong);
+        }
+    }
+
+    /// Returns a window that misses the SLO, and the words for its scope.
+    fn missed(&self) -> Option<(&Window, &'static str)> {
+        // Besides the overall window, check each request type and traffic source that has at least
+        // `KIND_FAILURES_MIN` failures. In a small group, fewer failures could exceed the allowed
+        // percentage by chance.
+        let kinds =
+            self.windows_by_type.values().map(|it| (it, ", counting only one kind of request"));
+        let sources =
+            self.windows_by_source.values().map(|it| (it, ", counting only one traffic source"));
+        let groups = kinds.chain(sources).filter(|(window, _)| window.bad >= KIND_FAILURES_MIN);
+        let mut windows = [(&self.overall_window, "")].into_iter().chain(groups);
+        windows.find(|(window, _)| window.exceeds(self.criterion.tolerated_percent()))
+    }
+
     fn is_bad(&mut self, note: &ClientReport, truth: &GroundTruth) -> Option<bool> {
         let Criterion::Fast(bound) = self.criterion else {
             return self.criterion.is_violated_by(note);
@@ -243,27 +271,12 @@ impl Oracle for ServiceLevel {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let EventKind::Client(note) = &record.what else { return };
         let Some(wrong) = self.is_bad(note, truth) else { return };
-        self.overall_window.push(record, wrong);
-        if let (Criterion::Success, Some(request)) =
-            (self.criterion, truth.history().just_completed())
-        {
-            self.windows_by_type.entry(request.op.key()).or_default().push(record, wrong);
-            self.windows_by_source.entry(request.call.0).or_default().push(record, wrong);
-        }
-        // Besides the overall window, check each request type and traffic source that has at least
-        // `KIND_FAILURES_MIN` failures. In a small group, fewer failures could exceed the allowed
-        // percentage by chance.
-        let kinds =
-            self.windows_by_type.values().map(|it| (it, ", counting only one kind of request"));
-        let sources =
-            self.windows_by_source.values().map(|it| (it, ", counting only one traffic source"));
-        let groups = kinds.chain(sources).filter(|(window, _)| window.bad >= KIND_FAILURES_MIN);
-        let mut windows = [(&self.overall_window, "")].into_iter().chain(groups);
-        let bad = windows.find(|(window, _)| window.exceeds(self.criterion.tolerated_percent()));
-        if bad.is_some() == std::mem::replace(&mut self.is_violated, bad.is_some()) {
+        self.push((record.at, record.id), truth.history().just_completed(), wrong);
+        let is_missed = self.missed().is_some();
+        if is_missed == std::mem::replace(&mut self.is_violated, is_missed) {
             return;
         }
-        let Some((window, scope)) = bad else {
+        let Some((window, scope)) = self.missed() else {
             return out.push(self.kind.cleared(record, Subject::World));
         };
         let (wrong, all) = (window.bad, window.requests.len());
@@ -272,6 +285,20 @@ impl Oracle for ServiceLevel {
         let last = window.requests.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
         let evidence: Vec<EventId> = last.into_iter().collect();
         out.push(self.kind.raised(record, Subject::World, &evidence, text));
+    }
+
+    fn unended_in(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
+        let overdue =
+            || truth.history().overdue(now).filter(|_| self.criterion == Criterion::Success);
+        let (first, mut level) = (overdue().min_by_key(|it| it.called)?.called, self.clone());
+        overdue().for_each(|request| level.push((now, request.called), Some(request), true));
+        let (window, scope) = level.missed()?;
+        let text = format!(
+            "{} of the last {} requests failed or are overdue{scope}",
+            window.bad,
+            window.requests.len()
+        );
+        Some(self.kind.finding(now, first, Subject::World, &[first], text))
     }
 
     fn fork(&self) -> Box<dyn Oracle> {

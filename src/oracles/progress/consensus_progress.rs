@@ -34,6 +34,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "progress",
     violation: "no progress",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(130, "STALLED", "Writes are making no progress."),
 };

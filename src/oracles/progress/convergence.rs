@@ -39,6 +39,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "convergence",
     violation: "divergent replicas",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(160, "DIVERGED", "The replicas are not converging."),
 };

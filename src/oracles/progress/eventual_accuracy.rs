@@ -32,6 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "eventual accuracy",
     violation: "lasting false suspicion",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(200, "SUSPECTED", "A running node is still suspected."),
 };

@@ -43,6 +43,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "eventual delivery",
     violation: "undelivered update",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(150, "UNDELIVERED", "Some nodes have not received the update."),
 };

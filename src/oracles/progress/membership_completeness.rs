@@ -36,6 +36,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "completeness",
     violation: "undetected crash",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(170, "UNDETECTED", "A crash has not been detected."),
 };

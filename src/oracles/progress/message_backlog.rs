@@ -20,6 +20,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "message processing",
     violation: "unprocessed messages",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(90, "BACKLOG", "Queued messages are processed late or not at all."),
 };

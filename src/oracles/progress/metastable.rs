@@ -38,6 +38,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "recovery from overload",
     violation: "metastable failure",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(
         80,

@@ -36,6 +36,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "strong completeness",
     violation: "undetected crash",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(180, "UNDETECTED", "A crash has not been detected."),
 };

@@ -28,6 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "service completeness",
     violation: "undetected outage",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(190, "UNDETECTED", "The failure detector has missed an outage."),
 };

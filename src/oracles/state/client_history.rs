@@ -11,6 +11,8 @@ use crate::sim::{
 
 /// Number of completed operations kept for display. Exceeds the row count of any screen.
 pub const RECENT_MAX: usize = 256;
+/// No request is overdue before it has waited this long.
+const OVERDUE_MIN: Span = Span::secs(1);
 
 /// One client request from invocation to completion, including all its attempts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -122,6 +124,12 @@ impl History {
     /// Iterates over the pending operations, ordered by client and serial number.
     pub fn open(&self) -> impl Iterator<Item = &Operation> {
         self.open.values()
+    }
+
+    /// Iterates over the pending operations that have waited longer than any response has taken.
+    pub(crate) fn overdue(&self, now: Instant) -> impl Iterator<Item = &Operation> {
+        let limit = self.totals.slowest.max(OVERDUE_MIN);
+        self.open().filter(move |it| now.since(it.called_at) > limit)
     }
 
     /// Returns the number of pending operations.

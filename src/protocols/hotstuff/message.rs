@@ -224,34 +224,27 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-/// Display metadata for `NewView`.
 pub static NEW_VIEW: MessageKind = kind("NewView", '△', MessageClass::Control, &["view", "high"]);
-/// Display metadata for `Prepare`. The `block` field is the short form of the hash.
+/// The `block` field is the short form of the hash.
 pub static PREPARE: MessageKind =
     kind("Prepare", '■', MessageClass::Request, &["view", "block", "requests", "high"]);
-/// Display metadata for a prepare vote.
+/// A prepare vote.
 pub static PREPARE_VOTE: MessageKind =
     kind("PrepareVote", '□', MessageClass::Reply, &["view", "block"]);
-/// Display metadata for `PreCommit`.
 pub static PRE_COMMIT: MessageKind =
     kind("PreCommit", '◇', MessageClass::Control, &["view", "block"]);
-/// Display metadata for a pre-commit vote.
+/// A pre-commit vote.
 pub static PRE_COMMIT_VOTE: MessageKind =
     kind("PreCommitVote", '□', MessageClass::Reply, &["view", "block"]);
-/// Display metadata for `Commit`.
 pub static COMMIT: MessageKind = kind("Commit", '◆', MessageClass::Control, &["view", "block"]);
-/// Display metadata for a commit vote.
+/// A commit vote.
 pub static COMMIT_VOTE: MessageKind =
     kind("CommitVote", '□', MessageClass::Reply, &["view", "block"]);
-/// Display metadata for `Decide`.
 pub static DECIDE: MessageKind = kind("Decide", '▣', MessageClass::Control, &["view", "block"]);
-/// Display metadata for `Timeout`.
 pub static TIMEOUT: MessageKind = kind("Timeout", '▲', MessageClass::Control, &["view", "height"]);
-/// Display metadata for `Fetch`.
 pub static FETCH: MessageKind = kind("Fetch", '•', MessageClass::Request, &["height"]);
-/// Display metadata for `Decided`.
 pub static DECIDED: MessageKind = kind("Decided", '▣', MessageClass::Reply, &["height", "count"]);
-/// Display metadata for a corrupted message.
+/// A corrupted message.
 pub static GARBLED: MessageKind = kind("Garbled", '×', MessageClass::Control, &[]);
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's

@@ -117,59 +117,59 @@ impl Answer {
     }
 }
 
-/// Display metadata for a request.
+/// A request.
 pub static REQUEST: MessageKind =
     MessageKind { name: "Call", glyph: '→', nature: MessageClass::Request, fields: &["number"] };
-/// Display metadata for a request that has a named type, such as `checkout`.
+/// A request that has a named type, such as `checkout`.
 pub static TYPED_REQUEST: MessageKind = MessageKind {
     name: "Call",
     glyph: '→',
     nature: MessageClass::Request,
     fields: &["number", "kind"],
 };
-/// Display metadata for a successful response.
+/// A successful response.
 pub static RESPONSE: MessageKind = MessageKind {
     name: "Response",
     glyph: '←',
     nature: MessageClass::Reply,
     fields: &["number", "lacking", "old"],
 };
-/// Display metadata for an error response.
+/// An error response.
 pub static ERROR: MessageKind = MessageKind {
     name: "Error",
     glyph: '✗',
     nature: MessageClass::Reply,
     fields: &["number", "busy"],
 };
-/// Display metadata for a health report.
+/// A health report.
 pub static HEALTH_REPORT: MessageKind =
     MessageKind { name: "Well", glyph: '∙', nature: MessageClass::Probe, fields: &[] };
 
-/// Display metadata for a refused connection.
+/// A refused connection.
 pub(super) static REFUSED: MessageKind = MessageKind {
     name: "Refused",
     glyph: '✗',
     nature: MessageClass::Reply,
     fields: &["number", "limit"],
 };
-/// Display metadata for `Message::Leaving`, which an instance sends when it shuts down.
+/// `Message::Leaving`, which an instance sends when it shuts down.
 pub(super) static LEAVING: MessageKind =
     MessageKind { name: "Leaving", glyph: '∙', nature: MessageClass::Probe, fields: &[] };
-/// Display metadata for an instance's metrics.
+/// An instance's metrics.
 pub(super) static LOAD: MessageKind =
     MessageKind { name: "Load", glyph: '∙', nature: MessageClass::Probe, fields: &["busy"] };
 
-/// Display metadata for `Message::May`, which requests approval for an admin command.
+/// `Message::May`, which requests approval for an admin command.
 pub static APPROVAL_REQUEST: MessageKind = MessageKind {
     name: "Command?",
     glyph: '!',
     nature: MessageClass::Control,
     fields: &["copies"],
 };
-/// Display metadata for a stop command.
+/// A stop command.
 pub static STOP: MessageKind =
     MessageKind { name: "Stop", glyph: '■', nature: MessageClass::Control, fields: &[] };
-/// Display metadata for a start command.
+/// A start command.
 pub static START: MessageKind =
     MessageKind { name: "Start", glyph: '▶', nature: MessageClass::Control, fields: &[] };
 

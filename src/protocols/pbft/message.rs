@@ -183,77 +183,71 @@ pub const fn short_digest(digest: u64) -> u64 {
 
 const STATEMENT_FIELDS: &[&str] = &["view", "seq", "digest"];
 
-/// Display metadata for a forwarded client request.
+/// A forwarded client request.
 pub static REQUEST: MessageKind = MessageKind {
     name: "Request",
     glyph: '▷',
     nature: MessageClass::Request,
     fields: &["client", "serial", "key"],
 };
-/// Display metadata for `PRE-PREPARE`.
+/// `PRE-PREPARE`.
 pub static PRE_PREPARE: MessageKind = MessageKind {
     name: "PrePrepare",
     glyph: '■',
     nature: MessageClass::Request,
     fields: STATEMENT_FIELDS,
 };
-/// Display metadata for `PREPARE`.
 pub static PREPARE: MessageKind = MessageKind {
     name: "Prepare",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: STATEMENT_FIELDS,
 };
-/// Display metadata for `COMMIT`.
 pub static COMMIT: MessageKind = MessageKind {
     name: "Commit",
     glyph: '▣',
     nature: MessageClass::Reply,
     fields: STATEMENT_FIELDS,
 };
-/// Display metadata for `CHECKPOINT`.
 pub static CHECKPOINT: MessageKind = MessageKind {
     name: "Checkpoint",
     glyph: '▪',
     nature: MessageClass::Control,
     fields: &["seq", "digest"],
 };
-/// Display metadata for `VIEW-CHANGE`.
+/// `VIEW-CHANGE`.
 pub static VIEW_CHANGE: MessageKind = MessageKind {
     name: "ViewChange",
     glyph: '◇',
     nature: MessageClass::Control,
     fields: &["view", "stable", "prepared"],
 };
-/// Display metadata for `NEW-VIEW`.
+/// `NEW-VIEW`.
 pub static NEW_VIEW: MessageKind = MessageKind {
     name: "NewView",
     glyph: '◆',
     nature: MessageClass::Control,
     fields: &["view", "changes", "orders"],
 };
-/// Display metadata for `Status`.
 pub static STATUS: MessageKind = MessageKind {
     name: "Status",
     glyph: '•',
     nature: MessageClass::Probe,
     fields: &["view", "active", "stable", "executed"],
 };
-/// Display metadata for `Decision`.
 pub static DECISION: MessageKind = MessageKind {
     name: "Decision",
     glyph: '▤',
     nature: MessageClass::Reply,
     fields: STATEMENT_FIELDS,
 };
-/// Display metadata for `State`.
 pub static STATE: MessageKind = MessageKind {
     name: "State",
     glyph: '▦',
     nature: MessageClass::Reply,
     fields: &["seq", "digest", "store"],
 };
-/// Display metadata for a message with an invalid signature.
+/// A message with an invalid signature.
 pub static GARBLED: MessageKind =
     MessageKind { name: "Garbled", glyph: '×', nature: MessageClass::Control, fields: &[] };
 

@@ -82,7 +82,6 @@ use crate::sim::{Awaited, DecisionKind};
 /// Maximum number of intervals in a window.
 pub const WINDOW_MAX: u16 = 10_000;
 
-/// Display metadata for a heartbeat.
 pub static HEARTBEAT: MessageKind = MessageKind {
     name: "Heartbeat",
     glyph: '♥',

@@ -137,28 +137,17 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-/// Display metadata for `Acquire`.
 pub static ACQUIRE: MessageKind = kind("Acquire", '◇', MessageClass::Probe, &[]);
-/// Display metadata for `Renew`.
 pub static RENEW: MessageKind = kind("Renew", '•', MessageClass::Probe, EPOCH_FIELDS);
-/// Display metadata for `Granted`.
 pub static GRANTED: MessageKind = kind("Granted", '◆', MessageClass::Control, EPOCH_FIELDS);
-/// Display metadata for `Denied`.
 pub static DENIED: MessageKind = kind("Denied", '×', MessageClass::Control, &["epoch", "holder"]);
-/// Display metadata for `Fence`.
 pub static FENCE: MessageKind = kind("Fence", '△', MessageClass::Control, EPOCH_FIELDS);
-/// Display metadata for `Copy`.
 pub static COPY: MessageKind =
     kind("Copy", '▲', MessageClass::Reply, &["epoch", "copy_epoch", "copy_number"]);
-/// Display metadata for `Update`.
 pub static UPDATE: MessageKind = kind("Update", '■', MessageClass::Request, VERSION_FIELDS);
-/// Display metadata for `Ack`.
 pub static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, VERSION_FIELDS);
-/// Display metadata for `Confirm`.
 pub static CONFIRM: MessageKind = kind("Confirm", '?', MessageClass::Request, ROUND_FIELDS);
-/// Display metadata for `Confirmed`.
 pub static CONFIRMED: MessageKind = kind("Confirmed", '!', MessageClass::Reply, ROUND_FIELDS);
-/// Display metadata for `Closed`.
 pub static CLOSED: MessageKind = kind("Closed", '⊘', MessageClass::Reply, EPOCH_FIELDS);
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of

@@ -4,43 +4,43 @@ use super::replica_store::{Version, VersionedValue};
 use crate::protocols::message_facts::Label;
 use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary};
 
-/// Display metadata for `Ask`, a read request to a replica.
+/// `Ask`, a read request to a replica.
 pub static ASK: MessageKind =
     MessageKind { name: "Ask", glyph: '?', nature: MessageClass::Request, fields: &["key"] };
-/// Display metadata for `Tell`, the response to `Ask`.
+/// `Tell`, the response to `Ask`.
 pub static TELL: MessageKind = MessageKind {
     name: "Tell",
     glyph: '=',
     nature: MessageClass::Reply,
     fields: &["key", "value", "stamp", "by"],
 };
-/// Display metadata for `Put`, a write request to a replica.
+/// `Put`, a write request to a replica.
 pub static PUT: MessageKind = MessageKind {
     name: "Put",
     glyph: '+',
     nature: MessageClass::Request,
     fields: &["key", "value", "stamp", "by"],
 };
-/// Display metadata for a `Put` that repairs a stale replica.
+/// A `Put` that repairs a stale replica.
 pub static REPAIR: MessageKind = MessageKind {
     name: "Repair",
     glyph: '+',
     nature: MessageClass::Request,
     fields: &["key", "value", "stamp", "by"],
 };
-/// Display metadata for `Kept`, the ack of a `Put`.
+/// `Kept`, the ack of a `Put`.
 pub static KEPT: MessageKind =
     MessageKind {
         name: "Kept", glyph: '✓', nature: MessageClass::Reply, fields: &["stamp", "by"]
     };
-/// Display metadata for `Digest`, which starts an anti-entropy exchange.
+/// `Digest`, which starts an anti-entropy exchange.
 pub static DIGEST: MessageKind = MessageKind {
     name: "Digest",
     glyph: '#',
     nature: MessageClass::Control,
     fields: &["keys", "from"],
 };
-/// Display metadata for `Differences`, the response to `Digest`.
+/// `Differences`, the response to `Digest`.
 pub static DIFFERENCES: MessageKind = MessageKind {
     name: "Differences",
     glyph: '≠',

@@ -146,56 +146,52 @@ impl Message {
     }
 }
 
-/// Display metadata for `PreVote`.
 pub static PRE_VOTE: MessageKind = MessageKind {
     name: "PreVote",
     glyph: '△',
     nature: MessageClass::Control,
     fields: &["term", "last_term", "last_index"],
 };
-/// Display metadata for `PreVoteReply`.
 pub static PRE_VOTE_REPLY: MessageKind = MessageKind {
     name: "PreVoteReply",
     glyph: '▲',
     nature: MessageClass::Control,
     fields: &["term", "asked", "granted"],
 };
-/// Display metadata for `RequestVote`.
 pub static REQUEST_VOTE: MessageKind = MessageKind {
     name: "RequestVote",
     glyph: '◇',
     nature: MessageClass::Control,
     fields: &["term", "last_term", "last_index"],
 };
-/// Display metadata for `Vote`.
 pub static VOTE: MessageKind = MessageKind {
     name: "Vote",
     glyph: '◆',
     nature: MessageClass::Control,
     fields: &["term", "granted"],
 };
-/// Display metadata for an `AppendEntries` with entries.
+/// An `AppendEntries` with entries.
 pub static APPEND_ENTRIES: MessageKind = MessageKind {
     name: "AppendEntries",
     glyph: '■',
     nature: MessageClass::Request,
     fields: &["term", "previous", "entries", "commit"],
 };
-/// Display metadata for an empty `AppendEntries`.
+/// An empty `AppendEntries`.
 pub static HEARTBEAT: MessageKind = MessageKind {
     name: "Heartbeat",
     glyph: '•',
     nature: MessageClass::Probe,
     fields: &["term", "previous", "commit", "round"],
 };
-/// Display metadata for a successful `AppendReply`.
+/// A successful `AppendReply`.
 pub static APPEND_REPLY: MessageKind = MessageKind {
     name: "AppendReply",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: &["term", "matched", "round"],
 };
-/// Display metadata for an `AppendReply` that reports a conflict.
+/// An `AppendReply` that reports a conflict.
 pub static APPEND_REFUSAL: MessageKind = MessageKind {
     name: "AppendRefusal",
     glyph: '×',

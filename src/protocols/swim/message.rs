@@ -76,19 +76,16 @@ pub struct Message {
     pub news: SmallVec<[MembershipUpdate; 1]>,
 }
 
-/// Display metadata for `Body::Ping`.
 pub static PING: MessageKind =
     MessageKind {
         name: "Ping", glyph: '◆', nature: MessageClass::Probe, fields: &["for", "news"]
     };
-/// Display metadata for `Body::PingRequest`.
 pub static PING_REQUEST: MessageKind = MessageKind {
     name: "PingRequest",
     glyph: '◇',
     nature: MessageClass::Request,
     fields: &["target", "news"],
 };
-/// Display metadata for `Body::Ack`.
 pub static ACK: MessageKind = MessageKind {
     name: "Ack",
     glyph: '▪',

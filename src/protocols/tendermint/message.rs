@@ -168,56 +168,52 @@ pub fn signer<T>(signed: &Signed<T>, nodes: u16) -> Option<u16> {
     }
 }
 
-/// Display metadata for `Proposal`. `block` is a shortened hash.
+/// `block` is a shortened hash.
 pub static PROPOSAL: MessageKind = MessageKind {
     name: "Proposal",
     glyph: '■',
     nature: MessageClass::Request,
     fields: &["height", "round", "block", "requests"],
 };
-/// Display metadata for `Prevote`. A `block` field of 0 means a nil vote.
+/// A `block` field of 0 means a nil vote.
 pub static PREVOTE: MessageKind = MessageKind {
     name: "Prevote",
     glyph: '◇',
     nature: MessageClass::Control,
     fields: &["height", "round", "block"],
 };
-/// Display metadata for `Precommit`. A `block` field of 0 means a nil vote.
+/// A `block` field of 0 means a nil vote.
 pub static PRECOMMIT: MessageKind = MessageKind {
     name: "Precommit",
     glyph: '◆',
     nature: MessageClass::Control,
     fields: &["height", "round", "block"],
 };
-/// Display metadata for `Status`.
 pub static STATUS: MessageKind = MessageKind {
     name: "Status",
     glyph: '•',
     nature: MessageClass::Probe,
     fields: &["height", "round"],
 };
-/// Display metadata for `Known`.
 pub static KNOWN: MessageKind = MessageKind {
     name: "Known",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: &["proposals", "votes"],
 };
-/// Display metadata for `Decisions`.
 pub static DECISIONS: MessageKind = MessageKind {
     name: "Decisions",
     glyph: '▣',
     nature: MessageClass::Reply,
     fields: &["height", "count"],
 };
-/// Display metadata for `Testimony`.
 pub static TESTIMONY: MessageKind = MessageKind {
     name: "Testimony",
     glyph: '!',
     nature: MessageClass::Control,
     fields: &["height", "block", "votes"],
 };
-/// Display metadata for a message corrupted in transit.
+/// A message corrupted in transit.
 pub static GARBLED: MessageKind =
     MessageKind { name: "Garbled", glyph: '×', nature: MessageClass::Control, fields: &[] };
 

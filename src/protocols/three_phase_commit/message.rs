@@ -101,35 +101,28 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-/// Display metadata for `Prepare`.
 pub static PREPARE: MessageKind =
     kind("Prepare", '◇', MessageClass::Request, &["client", "call", "key", "value"]);
-/// Display metadata for a YES vote.
+/// A YES vote.
 pub static VOTE_YES: MessageKind = kind("VoteYes", '◆', MessageClass::Reply, TRANSACTION_FIELDS);
-/// Display metadata for a NO vote.
+/// A NO vote.
 pub static VOTE_NO: MessageKind = kind("VoteNo", '×', MessageClass::Reply, TRANSACTION_FIELDS);
-/// Display metadata for `PreCommit`.
 pub static PRE_COMMIT: MessageKind = kind("PreCommit", '△', MessageClass::Control, ROUND_FIELDS);
-/// Display metadata for `PreAck`.
 pub static PRE_ACK: MessageKind = kind("PreAck", '▲', MessageClass::Reply, ROUND_FIELDS);
-/// Display metadata for a commit outcome.
+/// A commit outcome.
 pub static COMMIT: MessageKind = kind("Commit", '■', MessageClass::Control, TRANSACTION_FIELDS);
-/// Display metadata for an abort outcome.
+/// An abort outcome.
 pub static ABORT: MessageKind = kind("Abort", '▢', MessageClass::Control, TRANSACTION_FIELDS);
-/// Display metadata for `Ack`.
 pub static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, TRANSACTION_FIELDS);
-/// Display metadata for `StateRequest`.
 pub static STATE_REQUEST: MessageKind =
     kind("StateRequest", '?', MessageClass::Request, ROUND_FIELDS);
-/// Display metadata for a `StateReply` from an operational participant.
+/// A `StateReply` from an operational participant.
 pub static STATE_REPLY: MessageKind = kind("StateReply", '~', MessageClass::Reply, STATE_FIELDS);
-/// Display metadata for a `StateReply` from a recovering participant.
+/// A `StateReply` from a recovering participant.
 pub static STATE_RECOVERING: MessageKind =
     kind("StateRecovering", '~', MessageClass::Reply, STATE_FIELDS);
-/// Display metadata for `DecisionRequest`.
 pub static DECISION_REQUEST: MessageKind =
     kind("DecisionRequest", '?', MessageClass::Request, TRANSACTION_FIELDS);
-/// Display metadata for `StillInDoubt`.
 pub static STILL_IN_DOUBT: MessageKind =
     kind("StillInDoubt", '~', MessageClass::Reply, STATE_FIELDS);
 

@@ -51,56 +51,52 @@ const fn transaction_fields(transaction: CallId) -> [u64; 4] {
 /// Names of the fields that identify a transaction.
 const TRANSACTION_FIELDS: &[&str] = &["client", "call", "attempt"];
 
-/// Display metadata for `Prepare`.
 pub static PREPARE: MessageKind = MessageKind {
     name: "Prepare",
     glyph: '◇',
     nature: MessageClass::Request,
     fields: &["client", "call", "key", "value"],
 };
-/// Display metadata for a YES vote.
+/// A YES vote.
 pub static VOTE_YES: MessageKind = MessageKind {
     name: "VoteYes",
     glyph: '◆',
     nature: MessageClass::Reply,
     fields: TRANSACTION_FIELDS,
 };
-/// Display metadata for a NO vote.
+/// A NO vote.
 pub static VOTE_NO: MessageKind = MessageKind {
     name: "VoteNo",
     glyph: '×',
     nature: MessageClass::Reply,
     fields: TRANSACTION_FIELDS,
 };
-/// Display metadata for a commit outcome.
+/// A commit outcome.
 pub static COMMIT: MessageKind = MessageKind {
     name: "Commit",
     glyph: '■',
     nature: MessageClass::Control,
     fields: TRANSACTION_FIELDS,
 };
-/// Display metadata for an abort outcome.
+/// An abort outcome.
 pub static ABORT: MessageKind = MessageKind {
     name: "Abort",
     glyph: '▢',
     nature: MessageClass::Control,
     fields: TRANSACTION_FIELDS,
 };
-/// Display metadata for `Ack`.
 pub static ACK: MessageKind = MessageKind {
     name: "Ack",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: TRANSACTION_FIELDS,
 };
-/// Display metadata for `DecisionRequest`.
 pub static DECISION_REQUEST: MessageKind = MessageKind {
     name: "DecisionRequest",
     glyph: '?',
     nature: MessageClass::Request,
     fields: TRANSACTION_FIELDS,
 };
-/// Display metadata for `Uncertain`.
 pub static UNCERTAIN: MessageKind = MessageKind {
     name: "Uncertain",
     glyph: '~',

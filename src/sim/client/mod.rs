@@ -216,14 +216,12 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// Display metadata for a client request.
 pub static CALL: MessageKind = MessageKind {
     name: "call",
     glyph: '?',
     nature: MessageClass::Request,
     fields: &["call", "key"],
 };
-/// Display metadata for a response to a client request.
 pub static ANSWER: MessageKind =
     MessageKind { name: "answer", glyph: '!', nature: MessageClass::Reply, fields: &["call"] };
 
@@ -256,20 +254,20 @@ pub enum HealthMessage {
     Well(Address),
 }
 
-/// Display metadata for a ping.
+/// A ping.
 pub static PING: MessageKind =
     MessageKind { name: "ping", glyph: '∙', nature: MessageClass::Probe, fields: &["number"] };
-/// Display metadata for a ping response.
+/// A ping response.
 pub static PONG: MessageKind =
     MessageKind { name: "pong", glyph: '∘', nature: MessageClass::Probe, fields: &["number"] };
-/// Display metadata for a client's report to a monitor.
+/// A client's report to a monitor.
 pub static REPORT: MessageKind = MessageKind {
     name: "report",
     glyph: '↥',
     nature: MessageClass::Control,
     fields: &["node", "us"],
 };
-/// Display metadata for a monitor's health update to a client.
+/// A monitor's health update to a client.
 pub static JUDGEMENT: MessageKind = MessageKind {
     name: "judgement",
     glyph: '⚑',

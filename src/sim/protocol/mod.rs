@@ -283,7 +283,7 @@ pub enum MessageClass {
     Control,
 }
 
-/// Display metadata for a kind of message. Each kind has one `static`.
+/// A kind of message. Each kind has one `static`.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageKind {
     /// The name of the message type in the protocol's paper, such as `RequestVote`.

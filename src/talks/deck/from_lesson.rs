@@ -34,11 +34,13 @@ fn slides(story: &Story) -> Vec<(Slide, TalkStep)> {
         };
         if let Some(right) = outcomes.iter().position(is_right) {
             let reply = |it: &Player| it.reply().map(|it| it.0.plain()).unwrap_or_default();
-            let answer =
-                |(place, (it, (text, _))): (usize, (&Player, (&str, &str)))| match place == right {
-                    true => Answer::Right(text.to_owned(), String::new()),
-                    false => Answer::Wrong(markup::plain(text), reply(it)),
-                };
+            let answer = |(place, (it, (text, _))): (usize, (&Player, (&str, &str)))| {
+                if place == right {
+                    Answer::Right(text.to_owned(), String::new())
+                } else {
+                    Answer::Wrong(markup::plain(text), reply(it))
+                }
+            };
             let offered = || {
                 outcomes
                     .iter()

@@ -88,6 +88,11 @@ impl Deck {
         }
     }
 
+    pub fn story(&self) -> Option<&Story> {
+        let Source::Story(player) = &self.source else { return None };
+        Some(&player.story)
+    }
+
     /// Plays the deck up to a stop, unless it has already got there.
     pub fn show(&mut self, stop: TalkPosition) -> Shown {
         let slide = &self.slides[stop.beat];
@@ -123,9 +128,9 @@ impl Deck {
             // A question that points at something needs no sentence before it.
             let points = shown.question.as_ref().is_some_and(|it| !it.pointers.is_empty());
             let before = self.slides[..stop.beat].last().filter(|_| slide.continues && !points);
-            shown.headline = before
-                .map_or(if slide.headline.is_empty() { "" } else { PREDICT }, |it| &it.headline)
-                .to_owned();
+            let headline = before
+                .map_or(if slide.headline.is_empty() { "" } else { PREDICT }, |it| &it.headline);
+            headline.clone_into(&mut shown.headline);
             shown.sentence =
                 before.map(|it| Phrase::of(&it.caption, &turn.subject)).unwrap_or_default();
             shown.frames = vec![turn.subject.clone()];

@@ -73,19 +73,12 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
                 _ = lesson::screen::draw(&state.context(), lab, lesson, area, buf, &mut drawn.hits);
             }
             None if slide::shown(&state.context()).is_some() => {
-                _ = slide::draw(&state.context(), area, buf)
+                _ = slide::draw(&state.context(), area, buf);
             }
             None if lab.shows_manual() => {
                 manual::draw(&state.context(), lab, area, buf, &mut drawn);
             }
-            None if incident::is_shown(lab)
-                && incident::draw(
-                    lab,
-                    &key_hints::run_controls(&state.context(), lab),
-                    &state.theme,
-                    area,
-                    buf,
-                ) => {}
+            None if draw_incident(state, lab, area, buf) => {}
             None if shows_overview(lab, area) => draw_lab(state, lab, area, buf, &mut drawn),
             None => {
                 let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
@@ -114,6 +107,12 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     draw_overlay(state, screen, buf, &mut drawn);
     state.theme.finish(screen, buf);
     drawn
+}
+
+/// Draws the run as an incident, and returns whether it is shown as one.
+fn draw_incident(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer) -> bool {
+    let controls = || key_hints::run_controls(&state.context(), lab);
+    incident::is_shown(lab) && incident::draw(lab, &controls(), &state.theme, area, buf)
 }
 
 /// Draws the task of an exercise above its run, and whether that solves it. Returns the rest.

@@ -46,10 +46,10 @@ fn draw_picture(state: &State, buf: &mut Buffer) {
                 shown,
                 true,
                 &mut Canvas { buf, theme: &state.theme, area },
-            )
+            );
         }
         (_, Some(lab)) if incident::is_shown(lab) => {
-            incident::draw_system_diagram(lab, &state.theme, buf)
+            incident::draw_system_diagram(lab, &state.theme, buf);
         }
         (_, Some(lab)) => with_run_view(&context, lab, |moment, options| {
             let options = ViewOptions { asks: true, ..options.clone() };

@@ -101,6 +101,13 @@ pub struct State {
 }
 
 impl State {
+    /// Reads the progress of a lesson, and tells the user if a progress file could not be read.
+    pub(crate) fn progress(&mut self, lesson: &str) -> crate::lessons::LessonProgress {
+        let (progress, damage) = self.options.progress(lesson);
+        damage.into_iter().for_each(|it| self.say(it));
+        progress
+    }
+
     /// Returns the scenario of the open run, if there is one.
     pub(crate) fn scenario(&self) -> Option<&crate::lab::Scenario> {
         self.lab.as_ref().map(|lab| lab.session().scenario())

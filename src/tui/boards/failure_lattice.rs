@@ -7,8 +7,9 @@ use ratatui::layout::Rect;
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 use crate::lab::Replay;
+use crate::lab::text::typography::capitalised;
 use crate::tui::input::action::Arrow;
-use crate::tui::screen_context::builtin_content::capitalized;
+
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
@@ -119,7 +120,7 @@ impl Lattice {
         prose.add_paragraph(0, StyleRole::Text, arrow.says);
         match (self.claim_results.get(self.selected), &self.error) {
             (Some(proved), _) if proved.holds => {
-                prose.add_paragraph(0, StyleRole::Accent, &capitalized(&proved.evidence));
+                prose.add_paragraph(0, StyleRole::Accent, &capitalised(&proved.evidence));
             }
             (Some(proved), _) => {
                 prose.add_paragraph(

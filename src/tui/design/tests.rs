@@ -9,7 +9,6 @@ use crate::design::evaluation::{Breach, Evaluation};
 use crate::design::tests::designs;
 use crate::design::{self, records};
 use crate::experiments::harness::trials::parallel_map;
-use crate::lab::assessment::properties;
 use crate::lab::text::service_levels;
 use crate::share::share;
 use crate::tui::app::controllers::design as controller;
@@ -141,10 +140,10 @@ fn every_defeat_explains_the_requirement_that_it_broke() {
                 );
             }
             Breach::Unexpected(property) => {
-                assert!(explained.is_some_and(|it| it.property == *property), "{name}")
+                assert!(explained.is_some_and(|it| it.property == *property), "{name}");
             }
             Breach::Slo(missed) => {
-                assert!(explained.is_none_or(|it| !properties::is_safety(it)), "{name}");
+                assert!(explained.is_none_or(|it| !it.is_safety()), "{name}");
                 assert!(failure.contains(&service_levels::limit(missed)), "{name}: {failure}");
             }
         }

@@ -139,7 +139,7 @@ fn choice_entry(choice: Choice<'_>) -> Entry<'_> {
         Choice::FirstRun => {
             let note = "a live cluster to break";
             let about = "Press Enter to start the cluster, 1 to crash its leader, and w to see the \
-                fault, the error and the failure. New to the subject? Start with lesson 1.";
+                fault, the error and the failure. Then take lesson 1.";
             entry(START, target, ["Lab", note, about])
         }
         Choice::Listed(listed) => file_entry(listed, target),

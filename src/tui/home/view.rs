@@ -155,7 +155,7 @@ fn draw_header(theme: &Theme, entries: &[Entry<'_>], page: Page, area: Rect, buf
     let done = course().filter(|entry| entry.status == Some(LessonStatus::Done)).count();
     let progress = match (done, course().count()) {
         (_, 0) => return,
-        (0, _) => Row::new(theme).say(StyleRole::Accent, "New here? Start with lesson 1"),
+        (0, _) => Row::new(theme).say(StyleRole::Accent, "New here? Start in the lab"),
         (done, all) => {
             Row::new(theme).say(StyleRole::Muted, format!("{done} of {all} lessons done"))
         }

@@ -7,11 +7,10 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{IncidentRun, Indicator, Test};
+use crate::lab::text::typography::LEVELS;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
-
-const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// The columns between a curve's name and its first bar.
 const SCALE_WIDTH: u16 = 8;
@@ -157,7 +156,7 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
         // the top, so that it does not touch the chart row above.
         let eighths = ((mean * f64::from(area.height * 8 - 1)).round() as usize).max(1);
         for (y, rest) in (area.y..=bottom).rev().zip((1..=eighths).rev().step_by(8)) {
-            glyph((x, y), BARS[rest.min(8) - 1], style, theme, buf);
+            glyph((x, y), LEVELS[rest.min(8)], style, theme, buf);
         }
     }
 }

@@ -23,6 +23,14 @@ pub(in crate::tui) enum Handled {
     Yes(Option<String>),
 }
 
+const BEHIND: &str = "The simulation has yet to reach this minute. Try again in a few seconds.";
+
+/// Returns whether an action needs the run itself, and not only its stored measurements.
+const fn needs_session(action: Action) -> bool {
+    use Action::{Class, Heal, HealAll, Inject, Share, Switches};
+    matches!(action, Class(_) | Inject(..) | Heal | HealAll | Share | Switches)
+}
+
 /// Applies an action to the incident view, if that view is shown.
 pub(in crate::tui) fn handle_action(
     lab: &mut Lab,
@@ -69,7 +77,7 @@ pub(in crate::tui) fn handle_action(
         Action::Details => toggle_page(lab, Page::Sources),
         Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
         Action::Back if !matches!(player.page, Page::Cascade | Page::Summary) => {
-            player.open(Page::Cascade)
+            player.open(Page::Cascade);
         }
         Action::Back if !player.compared_what_ifs.is_empty() => {
             player.compare(Vec::new());
@@ -93,18 +101,8 @@ pub(in crate::tui) fn handle_action(
             return Handled::No;
         }
         _ if seek(lab, action) => {}
-        Action::Class(_)
-        | Action::Inject(..)
-        | Action::Heal
-        | Action::HealAll
-        | Action::Share
-        | Action::Switches
-            if !lab.catch_up_with_story() =>
-        {
-            message = Some(
-                "The simulation has yet to reach this minute. Try again in a few seconds."
-                    .to_owned(),
-            );
+        _ if needs_session(action) && !lab.catch_up_with_story() => {
+            message = Some(BEHIND.to_owned());
         }
 
         _ => return Handled::No,

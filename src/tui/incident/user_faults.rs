@@ -23,7 +23,7 @@ pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
         let (names, targets) =
             (Names::of(session.scenario()), session.targets_of(fault).unwrap_or_default());
         let service = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
-        targets.iter().filter_map(|it| names.name(*it).map(|name| service(&name))).collect()
+        targets.iter().filter_map(|it| names.name(*it).map(&service)).collect()
     };
     let own = lab.faults.iter().filter(|(fault, _)| fault.origin == Origin::Hand);
     let described = own.map(|(fault, status)| UserFault {

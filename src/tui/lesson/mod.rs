@@ -242,8 +242,7 @@ impl<'a> PageBuilder<'a> {
 
     /// Wraps words into rows, indenting the first row by `first` and the rest by `others`.
     fn wrap_words(&mut self, words: &[Word], first: usize, others: usize) {
-        let is_unit =
-            |word: &Word| matches!(word.text.trim_end_matches(['.', ',', ':', ')']), "ms" | "s");
+        let is_unit = |word: &Word| crate::lab::text::typography::is_unit(&word.text);
         let room = self.width.saturating_sub(first.max(others));
         // Pair each piece of text with a flag that says whether a line may break before it. No
         // break is allowed before punctuation, or between a number and its unit.

@@ -58,8 +58,8 @@ pub(crate) struct OnCall {
 
 /// Reads the saved results. Also returns a message for the user if they are damaged.
 pub(crate) fn saved_history(options: &Options) -> (History, Option<String>) {
-    let saved = (options.kept)(PROGRESS_NAME);
-    (History::read(&saved.clone().unwrap_or_default()), saved.err())
+    let (saved, damage) = options.progress(PROGRESS_NAME);
+    (History::read(&saved), damage)
 }
 
 impl OnCall {

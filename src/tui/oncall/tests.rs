@@ -1,16 +1,20 @@
 //! Plays cases through the keyboard, and reads the screen.
 
+use std::collections::BTreeSet;
+
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
+use super::text::Report;
 use super::{OnCall, Phase};
-use crate::oncall::case::Case;
 use crate::oncall::case::dealer::Dealer;
 use crate::oncall::case::fault::Kind;
 use crate::oncall::case::number::CaseNumber;
+use crate::oncall::case::{Answer, Case};
+use crate::oncall::debrief::Debrief;
 use crate::oncall::investigation::Investigation;
-use crate::oncall::tests::case_of;
-use crate::oncall::{Class, System};
+use crate::oncall::tests::{case_of, sweep};
+use crate::oncall::{Class, Node, System};
 use crate::share::share;
 use crate::tui::app::controllers::on_call;
 use crate::tui::app::{draw, touch_buttons};
@@ -211,4 +215,44 @@ fn a_link_opens_a_case_and_dealing_shows_progress() {
     assert!(before.contains("case 4817") && state.is_busy());
     app::tick(&mut state, 33_000, &mut || true);
     assert!(state.is_busy() && screen(&mut state, (80, 24)) != before);
+}
+
+/// Reads the debrief as a learner would, for statements that cannot both be true.
+fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
+    let report = Report::of(debrief);
+    let evidence: String =
+        report.evidence.iter().flatten().map(|it| it.observation.as_str()).collect();
+    let (errors, failure) = (report.errors.concat(), report.failures.concat().to_lowercase());
+    let undetected = |node: Node| {
+        let name = debrief.telemetry.system.name(node);
+        errors.contains(&format!("Undetected errors: {name}"))
+            && debrief.telemetry.node(node).checks.missed() >= 3
+    };
+    let labels: BTreeSet<&String> = report.actions.iter().map(|it| &it.label).collect();
+    let rules_out_right = |it: &Answer| {
+        it.exclusions.iter().flat_map(|it| &it.classes).any(|class| it.accepted().contains(class))
+    };
+    let checks = [
+        (
+            debrief.telemetry.system.nodes().any(undetected),
+            "monitoring noticed an undetected error",
+        ),
+        (
+            errors.contains("Divergent") && evidence.contains("agree on every"),
+            "divergent logs agree",
+        ),
+        (
+            ["omission", "timing"].iter().any(|it| failure.contains(it)),
+            "the clients' failure has a node's class",
+        ),
+        (labels.len() < report.actions.len(), "an action is listed twice"),
+        (debrief.case.answers.iter().any(rules_out_right), "a right class is ruled out"),
+    ];
+    checks.into_iter().filter(|it| it.0).map(|it| it.1).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn three_hundred_cases_are_fair_and_need_a_real_decision() {
+    sweep(contradictions);
 }

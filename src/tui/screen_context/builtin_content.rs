@@ -8,6 +8,7 @@ use crate::lab::parse::name_lookup;
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::run_source::SEED;
 use crate::lab::scenario::builtin;
+use crate::lab::text::typography::capitalised;
 use crate::lab::{Reopened, Replay, RunSource, incidents, read_scenario, write_ron};
 use crate::lessons::glossary::See;
 use crate::lessons::{LESSONS, LessonProgress};
@@ -122,14 +123,8 @@ pub(crate) fn incident_title(name: &str) -> String {
     let title = file.and_then(|(_, text)| builtin::field(text, "title")?.split_once(','));
     match title.zip(name.rsplit_once('-')) {
         Some(((subject, _), (_, year))) => format!("{subject} {year}"),
-        None => capitalized(&name.replace('-', " ")),
+        None => capitalised(&name.replace('-', " ")),
     }
-}
-
-/// Returns a text with its first letter in upper case.
-pub(crate) fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
 /// The start of a link to a talk, as in `talk/silence/4`, and of one to its homework.

@@ -3,6 +3,7 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
+use crate::lab::text::typography::is_unit;
 use crate::lessons::story::format::Member;
 use crate::lessons::story::markup::Phrase;
 use crate::lessons::story::picture::Picture;
@@ -40,7 +41,7 @@ pub(crate) fn rows(phrase: &Phrase, lead: Spans, points: bool, width: u16) -> Ve
             .map_or(plain, |it| cast::ink(it, &phrase.pointers[it]));
         for (index, word) in piece.text.split([' ', '\n']).enumerate() {
             // A unit stays with its number.
-            let is_unit = ["ms", "s"].contains(&word.trim_end_matches(['.', ',', '?', ':']));
+            let is_unit = is_unit(word);
             words.extend((index > 0 && !is_unit).then(Vec::new));
             let word = if index > 0 && is_unit { format!(" {word}") } else { word.to_owned() };
             words.last_mut().expect("it starts with one").push((style, word));

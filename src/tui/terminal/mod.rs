@@ -61,19 +61,18 @@ type Screen = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
 /// Fails on a terminal I/O error. If there is no terminal, prints one line to standard error and
 /// returns exit code 2 instead.
 pub fn run(start: Start, options: Options) -> Result<ExitCode> {
-    run_prepared(start, options, &|_| {})
+    run_prepared(start, options, "`faultlab run SCENARIO.ron`", &|_| {})
 }
 
 /// Like [`run`], but lets `prepare` open a screen that `Start` has no variant for.
 pub(crate) fn run_prepared(
     start: Start,
     options: Options,
+    instead: &str,
     prepare: &dyn Fn(&mut State),
 ) -> Result<ExitCode> {
     if !io::stdin().is_terminal() || !io::stdout().is_terminal() {
-        eprintln!(
-            "faultlab: the lab needs a terminal; without one, use `faultlab run SCENARIO.ron`"
-        );
+        eprintln!("faultlab: the lab needs a terminal; without one, use {instead}");
         return Ok(ExitCode::from(EXIT_BAD_INPUT));
     }
     install_logger();
@@ -160,11 +159,8 @@ async fn event_loop(state: &mut State) -> Result<u8> {
     set_up_terminal(mouse)?;
     let mut screen = Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?);
     let mut input = Input::open(&state.keymap)?;
+    load_home_entries(state);
     draw(&mut screen, state)?;
-    // Load the home screen's entries only now, so that file reads do not delay the first frame.
-    if load_home_entries(state) {
-        draw(&mut screen, state)?;
-    }
     let [mut frames, mut lesson_polls, mut notes_polls] =
         [FRAME_DURATION, LESSON_POLL, NOTES_POLL].map(skipping_interval);
     let mut batch = Vec::new();

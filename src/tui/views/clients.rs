@@ -1,17 +1,21 @@
 //! The clients pane: one row per client, with its latest request and its recent success rate.
 
+use std::cmp::Reverse;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{RECORDS_READ_MAX, client_vs_monitor_health, draw_pane_border, is_selected};
-use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
+use super::{client_vs_monitor_health, draw_pane_border, is_selected};
+use crate::oracles::Operation;
+use crate::sim::collections::Sort;
+use crate::sim::{Address, EventId, Instant, Outcome, Span};
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// Number of recent requests that count towards a client's success rate.
-pub(super) const RECENT_REQUESTS: usize = 8;
+const RECENT_REQUESTS: usize = 8;
 
 /// Minimum row width for writing a client's success count as "7 of 8 completed" instead of "7 of
 /// 8".
@@ -24,39 +28,9 @@ const LONG_PENDING: Span = Span::millis(250);
 #[derive(Debug)]
 pub struct Clients;
 
-/// The state of a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
-    /// Waiting for a response.
-    Pending,
-    /// A response was received.
-    Completed(Outcome),
-    /// Timed out.
-    TimedOut,
+fn has_failed(call: &Operation, run: &RunView<'_>) -> bool {
+    run.session.requests().contract.status_of(call, call.called_at).is_failed()
 }
-
-/// A request as seen by its client.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Call {
-    pub id: CallId,
-    pub state: State,
-    /// The requested operation, if the request's start or end is among the trace records scanned.
-    pub op: Option<Op>,
-    /// When the request was sent, if its start is among the trace records scanned.
-    pub sent_at: Option<Instant>,
-    /// The time of the newest trace record about this request.
-    pub updated_at: Instant,
-}
-
-impl Call {
-    fn has_failed(&self, run: &RunView<'_>) -> bool {
-        let outcome = if let State::Completed(outcome) = self.state { Some(outcome) } else { None };
-        run.session.requests().contract.status(outcome, Span::ZERO).is_failed()
-    }
-}
-
-/// The recent requests of one client, newest first.
-pub(super) type Calls = Vec<Call>;
 
 impl View for Clients {
     fn pane(&self) -> Pane {
@@ -88,12 +62,12 @@ impl View for Clients {
                 .draw(inner, buf);
             return;
         }
-        let calls = recent_requests(run);
+
         let height = usize::from(inner.height);
         let skipped = if options.focus == Pane::Clients { options.scroll } else { 0 };
         let skipped = skipped.min(number.saturating_sub(height));
-        let shown = (1..=number as u16).zip(&calls).skip(skipped);
-        for ((client, calls), place) in shown.zip(rows(inner)) {
+        for (client, place) in (1..=number as u16).skip(skipped).zip(rows(inner)) {
+            let calls = &recent_requests(run, Address::Client(client));
             let target = Selection::Member(Address::Client(client));
             let share = success_strip(calls, run, options, usize::from(place.width));
             let left = place.width.saturating_sub(share.width() as u16 + 1);
@@ -133,61 +107,30 @@ fn draw_monitors(
     Rect { y: area.y + used, height: area.height - used, ..area }
 }
 
-/// Collects each client's recent requests from the newest records, in client order.
-pub(super) fn recent_requests(run: &RunView<'_>) -> Vec<Calls> {
-    let mut clients: Vec<Calls> = vec![Vec::new(); usize::from(run.scene.clients)];
-    for record in run.session.newest_records().take(RECORDS_READ_MAX) {
-        if let EventKind::Client(note) = &record.what {
-            merge_report(&mut clients, record, note);
-        }
-    }
-    clients
-}
-
-/// Merges one client report into `clients`. Records must be passed newest first.
-fn merge_report(clients: &mut [Calls], record: &Record, note: &ClientReport) {
-    let (call, state, op) = match *note {
-        ClientReport::Called { call, op } => (call, State::Pending, Some(op)),
-        ClientReport::Retried { call, .. } | ClientReport::Spared { call, .. } => {
-            (call, State::Pending, None)
-        }
-        ClientReport::Returned { call, op, outcome } => (call, State::Completed(outcome), Some(op)),
-        ClientReport::Circuit { .. } => return,
-        ClientReport::GaveUp { call, op } => (call, State::TimedOut, Some(op)),
-        ClientReport::Saw(_)
-        | ClientReport::Avoided { .. }
-        | ClientReport::Watches { .. }
-        | ClientReport::Judged { .. } => return,
-    };
-    let Address::Client(_) = call.client else { return };
-    let Some(calls) = clients.get_mut(call.client.index()) else { return };
-    let sent_at = matches!(note, ClientReport::Called { .. }).then_some(record.at);
-    let room = calls.len() <= RECENT_REQUESTS * 2;
-    match calls.iter_mut().find(|existing| existing.id.serial == call.serial) {
-        Some(existing) => {
-            existing.sent_at = existing.sent_at.or(sent_at);
-            existing.op = existing.op.or(op);
-        }
-        None if room => {
-            calls.push(Call { id: call, state, op, sent_at, updated_at: record.at });
-        }
-        None => {}
-    }
+/// Returns a client's open and latest finished requests, newest first.
+pub(super) fn recent_requests(run: &RunView<'_>, client: Address) -> Vec<Operation> {
+    let (history, own) =
+        (run.session.panel().truth().history(), |it: &&Operation| it.call.0 == client);
+    let finished = history.recent().rev().filter(own).take(RECENT_REQUESTS);
+    let mut calls: Vec<Operation> =
+        history.open().filter(own).take(RECENT_REQUESTS).chain(finished).copied().collect();
+    calls.order_by_key(|call| Reverse(call.witness()));
+    calls
 }
 
 fn row<'a>(
     client: Address,
-    calls: &Calls,
+    calls: &[Operation],
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
 ) -> Row<'a> {
     let now = run.scene.now;
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {client} "));
     row.tab(5);
-    let waits = calls.iter().filter(|call| call.state == State::Pending && call.sent_at.is_some());
-    let oldest = waits.min_by_key(|call| call.sent_at);
-    let ended = calls.iter().find(|call| call.state != State::Pending);
-    let long = |call: &&Call| call.sent_at.is_some_and(|began| now.since(began) >= LONG_PENDING);
+    let waits = calls.iter().filter(|call| call.ended.is_none());
+    let oldest = waits.min_by_key(|call| call.called_at);
+    let ended = calls.iter().find(|call| call.ended.is_some());
+    let long = |call: &&Operation| now.since(call.called_at) >= LONG_PENDING;
     match (ended, oldest) {
         (None, None) => row.add(StyleRole::Muted, "no recent requests"),
         (Some(call), None) => append_outcome(&mut row, call, run),
@@ -208,58 +151,45 @@ fn row<'a>(
 }
 
 /// Appends the outcome and latency of a finished request to `row`.
-pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
-    let op = call.op.map_or_else(|| call.id.to_string(), |op| op.to_string());
-    let latency = call.sent_at.map(|began| event_glyphs::span(call.updated_at.since(began)));
-    match call.state {
-        State::Pending => {}
-        State::Completed(outcome) => {
-            if call.has_failed(run) {
-                row.add(StyleRole::Failure, "✖ ");
-            } else {
-                row.add(StyleRole::Healthy, "✓ ");
-            }
-            let result =
-                if outcome == Outcome::Written { String::new() } else { format!(" {outcome}") };
-            row.add(StyleRole::Text, format!("{op}{result}"));
-            row.add(
-                StyleRole::Muted,
-                latency.map_or_else(String::new, |latency| format!(" in {latency}")),
-            );
-        }
-        State::TimedOut => {
-            row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up_label(run.words())));
-            row.add(
-                StyleRole::Text,
-                latency.map_or_else(String::new, |latency| format!(" after {latency}")),
-            );
-            row.add(StyleRole::Muted, format!(": {op}"));
-        }
-    }
+pub(super) fn append_outcome(row: &mut Row<'_>, call: &Operation, run: &RunView<'_>) {
+    let ended = call.ended.and_then(|id| run.session.requests().newest(EventId(id.0 + 1)).next());
+    let latency = |word| {
+        ended.map(|it| format!(" {word} {}", event_glyphs::span(it.latency))).unwrap_or_default()
+    };
+    let Some((_, outcome)) = call.returned else {
+        row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up_label(run.words())));
+        row.add(StyleRole::Text, latency("after"));
+        return row.add(StyleRole::Muted, format!(": {}", call.op));
+    };
+    let (style, sign) = if has_failed(call, run) {
+        (StyleRole::Failure, "✖ ")
+    } else {
+        (StyleRole::Healthy, "✓ ")
+    };
+    let result = if outcome == Outcome::Written { String::new() } else { format!(" {outcome}") };
+    row.add(style, sign);
+    row.add(StyleRole::Text, format!("{}{result}", call.op));
+    row.add(StyleRole::Muted, latency("in"));
 }
 
 /// Appends how long an open request has been pending.
-pub(super) fn append_pending(row: &mut Row<'_>, call: &Call, now: Instant) {
-    let began = call.sent_at.unwrap_or(call.updated_at);
+pub(super) fn append_pending(row: &mut Row<'_>, call: &Operation, now: Instant) {
     row.add(
         StyleRole::Candidate,
-        format!("… pending for {}", event_glyphs::span(now.since(began))),
+        format!("… pending for {}", event_glyphs::span(now.since(call.called_at))),
     );
-    if call.id.attempt > 1 {
-        row.add(StyleRole::Candidate, format!(", attempt {}", call.id.attempt));
-    }
 }
 
 /// Builds a row with a `✓` or `✖` for each recent request, oldest first, and the number that
 /// succeeded.
 fn success_strip<'a>(
-    calls: &Calls,
+    calls: &[Operation],
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
-    let ended = calls.iter().filter(|call| call.state != State::Pending).take(RECENT_REQUESTS);
-    let ended: Vec<bool> = ended.map(|call| !call.has_failed(run)).collect();
+    let ended = calls.iter().filter(|call| call.ended.is_some()).take(RECENT_REQUESTS);
+    let ended: Vec<bool> = ended.map(|call| !has_failed(call, run)).collect();
     let mut row = Row::new(options.theme);
     for answered in ended.iter().rev() {
         let (glyph, style) =

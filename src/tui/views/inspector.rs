@@ -287,16 +287,14 @@ fn log_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &Inspection)
 }
 
 fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, who: Address) -> Vec<Row<'a>> {
-    let recent = clients::recent_requests(run);
-    let calls = recent.get(who.index()).map(Vec::as_slice).unwrap_or_default();
+    let calls = &clients::recent_requests(run, who);
     let mut lines = vec![heading(options, "requests, newest first")];
     for call in calls {
         let mut row =
-            Row::new(options.theme).say(StyleRole::Muted, format!(" #{:<6}", call.id.serial));
-        if call.state == clients::State::Pending {
+            Row::new(options.theme).say(StyleRole::Muted, format!(" #{:<6}", call.call.1));
+        if call.ended.is_none() {
             clients::append_pending(&mut row, call, run.scene.now);
-            let op = call.op.map_or_else(String::new, |op| format!(": {op}"));
-            row.add(StyleRole::Text, op);
+            row.add(StyleRole::Text, format!(": {}", call.op));
         } else {
             clients::append_outcome(&mut row, call, run);
         }

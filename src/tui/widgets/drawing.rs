@@ -5,10 +5,8 @@ use ratatui::layout::{Constraint, Rect};
 use ratatui::style::Style;
 use ratatui::widgets::{Block, Clear, Widget};
 
+pub(crate) use crate::lab::text::typography::LEVELS;
 use crate::tui::widgets::theme::{StyleRole, Theme};
-
-/// The cells of a bar chart, by the eighths that are filled.
-pub(crate) const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// Clears an area and fills it with the theme's background.
 pub(crate) fn clear_area(theme: &Theme, area: Rect, buf: &mut Buffer) {

@@ -8,6 +8,7 @@ use super::split_long_words::fragments;
 use super::styled_row;
 use super::styled_row::Row;
 use super::theme::{StyleRole, Theme};
+use crate::lab::text::typography::is_unit;
 
 /// Paragraphs wrapped to the same width. Each has a rank, and if they do not all fit, those with
 /// the highest rank are left out first.
@@ -98,7 +99,7 @@ pub(crate) fn scroll_hint(above: usize, below: usize) -> String {
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let words: Vec<&str> = text.split([' ', '\t', '\n']).collect();
     // Keep a number on the same row as its unit.
-    let is_unit = |word: &str| matches!(word.trim_end_matches(['.', ',', ')']), "us" | "ms" | "s");
+
     let words: Vec<String> = words.chunk_by(|_, next| is_unit(next)).map(|w| w.join(" ")).collect();
     let pieces = words.iter().flat_map(|word| fragments(word, width).into_iter().enumerate());
     let measure = |(index, piece): &(usize, &str)| (usize::from(*index == 0), piece.width());

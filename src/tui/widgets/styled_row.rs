@@ -10,6 +10,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::split_long_words::wide_breaks;
 use super::theme::{StyleRole, Theme};
+pub(crate) use crate::lab::text::typography::capitalised;
 use crate::sim::Instant;
 
 /// Builder for one row of styled text, filled from left to right.
@@ -196,16 +197,6 @@ pub fn virtual_time(at: Instant) -> String {
 /// Formats a count with a singular or plural noun: `1 request`, `3 requests`.
 pub fn count(number: usize, one: &str) -> String {
     if number == 1 { format!("1 {one}") } else { format!("{number} {one}s") }
-}
-
-/// Capitalises a text, unless it begins with a name such as `n1`.
-pub(crate) fn capitalised(text: &str) -> String {
-    let is_name = text.split(' ').next().is_some_and(|word| word.contains(char::is_numeric));
-    let mut letters = text.chars();
-    match letters.next() {
-        Some(first) if !is_name => first.to_uppercase().chain(letters).collect(),
-        _ => text.to_owned(),
-    }
 }
 
 #[cfg(test)]

@@ -108,7 +108,7 @@ fn a_run_that_fails_is_explained_by_its_fault() {
     assert_eq!(
         run["expectations"][1],
         serde_json::json!({
-            "expect": "Held(\"available\")", "met": false
+            "expect": "Held(\"available\")", "met": false, "judged": true
         })
     );
     assert_eq!(run["faults"][0]["planned"], "all");
@@ -329,7 +329,7 @@ fn trace_and_history_are_written_as_json_lines() {
 fn trace_to_stdout_does_not_truncate_the_file() {
     let log = file("log.txt", "earlier\n");
     let out = std::fs::OpenOptions::new().append(true).open(&log).expect("it is there");
-    let arguments = ["run", "steady", "--until", "100ms", "--trace", "/dev/stdout"];
+    let arguments = ["run", "steady", "--until", "1500ms", "--trace", "/dev/stdout"];
     let ended = Command::new(PROGRAM).args(arguments).stdout(out).status().expect("it starts");
     assert_eq!(ended.code(), Some(0));
     let text = std::fs::read_to_string(&log).expect("it was written");

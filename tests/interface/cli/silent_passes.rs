@@ -224,3 +224,111 @@ fn standard_and_former_names_give_the_same_replay() {
     let run = |settings| ends(&["run", "steady", "--until", "1s", "--set", settings], 0);
     assert_eq!(run("disk.durability=Wiped, routing=RoundRobin"), run("mood=Wiped, pick=InTurn"));
 }
+
+/// A cluster or a service graph, in which requests may be missing, stuck or served.
+fn uncertain_run(seed: u64) -> (String, &'static str) {
+    let pick = |purpose: u64, all: &[&'static str]| {
+        all[(mix(seed * 16 + purpose) % all.len() as u64) as usize]
+    };
+    let at = pick(0, &["1s", "4s", "30s"]);
+    let (system, fault, property) = if seed.is_multiple_of(2) {
+        let (rate, call) =
+            (pick(1, &["1/h", "20/min", "10/s", "10/s"]), pick(2, &["()", r#"(timeout: "1s")"#]));
+        let system = format!(
+            r#"Mesh({{"users": (rate: "{rate}", depends_on: {{"api": {call}}}), "api": (replicas: 2)}})"#
+        );
+        let faults = [
+            r#"Pause(node: Node("api"))"#,
+            r#"Kill(node: Node("api"))"#,
+            r#"Kill(node: Node("api.1"))"#,
+        ];
+        (system, pick(3, &faults), "served")
+    } else {
+        let (protocol, start) =
+            (pick(1, &["Raft()", "Paxos()", "QuorumStore()"]), pick(2, &["1s", "1s", "20s"]));
+        let deadline = pick(4, &["2s", "60s"]);
+        let system = format!(
+            r#"{protocol}, nodes: 3, workload: Register(start: "{start}", deadline: "{deadline}", rate_per_second: 10)"#
+        );
+        (system, pick(3, &["CrashStop(node: All)", r#"CrashStop(node: Node("n3"))"#]), "available")
+    };
+    let text = format!(
+        r#"Scenario(title: "A run", protocol: {system}, faults: [(id: "f", at: "{at}", fault: {fault})],
+            expect: [Held("{property}")], until: "9s")"#
+    );
+    (write(&format!("uncertain-{seed}"), &text), property)
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_two_commands_disagree_about_one_run() {
+    let mut kinds = std::collections::BTreeSet::new();
+    for seed in 0..60 {
+        let (path, property) = uncertain_run(seed);
+        let run = |arguments: &[&str]| {
+            let output = faultlab(&[&[arguments[0], &path], &arguments[1..]].concat());
+            let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+            (output.status.code(), text(&output.stdout), text(&output.stderr))
+        };
+        let parse = |text: &str| serde_json::from_str::<Value>(text).expect(&path);
+        let (code, report, _) = run(&["run", "--full"]);
+        let json = parse(&run(&["run", "--json", "--no-explain"]).1);
+        let [is_met, is_judged] = ["met", "judged"].map(|it| json["expectations"][0][it] == true);
+        let (has_requests, is_down) =
+            (!report.contains("requests  none"), report.starts_with("UNAVAILABLE"));
+        kinds.insert((property, is_met, is_judged));
+        assert_eq!(code, Some(i32::from(!is_met)), "{report}");
+        assert_eq!(report.contains("NOT JUDGED"), !is_judged, "{report}");
+        assert!(!is_met || has_requests && !is_down, "{report}");
+        assert!(is_met || !is_judged || is_down, "{report}");
+        assert!(has_requests || !report.to_lowercase().contains("masked"), "{report}");
+        assert_eq!(run(&["run", "--seeds", "1"]).0, code, "{report}");
+        let (checked, _, warnings) = run(&["check"]);
+        assert_eq!(checked, code, "{report}");
+        assert!(
+            !report.contains("not activated") || warnings.contains("`f`"),
+            "{report}{warnings}"
+        );
+
+        let sweep = parse(&run(&["sweep", "--set", "until=9s,9s", "--seeds", "1", "--json"]).1);
+        let point = &sweep["points"][0];
+        assert_eq!(point["fails"][property] == 1, is_judged && !is_met, "{report}{sweep}");
+        assert!(has_requests || point["good_percent"].is_null(), "{report}{sweep}");
+        let good = point["good_percent"].as_f64();
+        assert!(!report.starts_with("OK") || good.is_none_or(|it| it > 99.9), "{report}{sweep}");
+        assert!(!is_down || good.is_none_or(|it| it < 99.9), "{report}{sweep}");
+        if property == "served" {
+            let audit = parse(&run(&["audit", "--duration", "4s", "--no-fixes", "--json"]).1);
+            let rows = audit["rows"].as_array().expect("a list");
+            assert!(has_requests || rows.iter().all(|row| row["met"] == false), "{audit}");
+        }
+    }
+    assert_eq!(kinds.len(), 6, "{kinds:?}");
+}
+
+#[test]
+fn a_file_in_another_format_is_named() {
+    let ron = "Scenario(title: \"A\", protocol: Raft())";
+    for (format, text) in [
+        ("YAML", "# A store\ntitle: A store\nnodes: 3\n".to_owned()),
+        ("TOML", "title = \"A store\"\nnodes = 3\n".to_owned()),
+        ("JSON", r#"{"title": "A", "protocol": {"Raft": {}}}"#.to_owned()),
+        ("Markdown", format!("Here it is:\n\n```ron\n{ron}\n```\n")),
+        ("rich text", format!("{{\\rtf1\\ansi {ron}}}")),
+    ] {
+        let error = refused(&["check", &write(&format!("format-{}", &format[..4]), &text)]);
+        assert!(error.contains(&format!("this file is {format}")), "{error}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_heavy_what_if_is_refused_like_a_heavy_run() {
+    let text = format!(
+        r#"Scenario(title: "A", protocol: Mesh({{{SHOP}}}), what_if: {{"users.rate = 10000/s, until = 1h": Held("served")}})"#
+    );
+    let path = write("heavy-what-if", &text);
+    for command in ["check", "run"] {
+        assert!(refused(&[command, &path]).contains("would reach the limit"));
+    }
+}

@@ -158,7 +158,7 @@ const FAULTS_AND_EXPECTATIONS: &[Bad] = &[
     Bad("to: Nodes([\"n2\"])", "to: Node(\"n1\")", (15, 70), "Node", "other than the sender"),
     Bad("by: \"9s\"", "by: \"0s\"", (15, 89), "\"0s\"", "more than 0s"),
     Bad("by: \"9s\"", "rate: 0.5", (15, 85), "rate", "`by` or `jitter`"),
-    Bad("Held(\"linear", "Held(\"lineer", (17, 19), "\"lineerizable\"", "`linearizable`"),
+    Bad("Held(\"linear", "Held(\"lineer", (17, 19), "\"lineerizable\"", "`linearizability`"),
     Bad("Held(\"linear", "Kept(\"linear", (17, 14), "Kept", "`Stalled`, `Deviation`"),
     Bad("Held(\"linear", "Deviation(\"linear", (17, 24), "\"linearizable\"", "`two leaders`"),
     Bad(
@@ -214,7 +214,7 @@ fn typo_suggests_the_nearest_name() {
         ("nodes: 5", "nodse: 5", "nodes"),
         ("isolate: Leader", "isolate: leeder", "Leader"),
         ("Partition(", "Partitoin(", "Partition"),
-        ("\"linearizable\"", "\"linearisable\"", "linearizable"),
+        ("\"linearizable\"", "\"linearisable\"", "linearizability"),
         ("Idempotency", "Idempotence", "Idempotency"),
         ("Uniform(\"1ms..10ms\")", "\"uniforn\"", "Uniform"),
     ] {

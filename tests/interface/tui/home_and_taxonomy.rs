@@ -88,7 +88,7 @@ fn the_home_screen_shows_everything_without_scrolling() {
     let lessons = LESSONS[..COURSE].iter().map(|(name, text)| read_lesson(name, text));
     let titles: Vec<String> = lessons.map(|lesson| lesson.expect("it is valid").title).collect();
     let others = "Lab, Taxonomy, Glossary, Facebook 2021, Exercises, Talks, Protocols, Service \
-                  graphs, Your files, Start with lesson 1, GitHub 2018, DynamoDB 2015";
+                  graphs, Your files, Start in the lab, GitHub 2018, DynamoDB 2015";
     for size in [(80, 24), (100, 30), (200, 60), (44, 51)] {
         let mut state = at_home(size);
         // Check both before and after opening a run, since an open run adds an entry to the home

@@ -14,9 +14,10 @@ use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::trace_queries::in_flight_calls::{Call, OpenCalls, Response};
 use crate::sim::collections::SmallMap;
+use crate::sim::trace::CallLeg;
 use crate::sim::{
-    Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, MessageClass,
-    ProbeFailure, ProbeKind, ProcessState, ProtocolEvent, Rate, Record,
+    Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, ProbeFailure,
+    ProbeKind, ProcessState, ProtocolEvent, Rate, Record,
 };
 
 #[derive(Debug)]
@@ -217,19 +218,22 @@ impl Rule for Services {
     fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
         let (record, mut has_changed) = (seen.record, seen.cluster.has_changed);
         let who = record.who.unwrap_or(Address::Monitor(1));
-        match record.what {
-            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
-                self.calls.send((who, detail.values[0]), to, record.at);
+        match record.what.call_leg() {
+            Some(CallLeg::Request(to, call)) => {
+                self.calls.send((who, call), to, record.at);
                 let path = (self.service_address(who), self.service_address(to));
                 if let Some(rise) = self.meters.entry(path).or_default().count_request(seen) {
                     rise.log(Some(path), record, log);
                 }
             }
-            EventKind::Delivered { from, detail } if detail.kind.nature == MessageClass::Reply => {
-                if let Some(response) = self.calls.respond((who, detail.values[0]), from) {
+            Some(CallLeg::Response(from, call)) => {
+                if let Some(response) = self.calls.respond((who, call), from) {
                     self.on_response(seen, response, log);
                 }
             }
+            None => {}
+        }
+        match record.what {
             EventKind::Call(CallEvent::Failed { service, instance, why }) => {
                 self.on_call_failed(seen, (who, instance.unwrap_or(service)), why, log);
             }

@@ -5,9 +5,10 @@ mod json;
 mod text;
 
 use std::process::ExitCode;
+use std::time::{Duration, Instant};
 
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::{count, format_thousands, join_with_and};
+use crate::cli::output::text_layout::{count, format_thousands, join_with_and, paragraph};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, resolve_run_argument,
@@ -19,6 +20,11 @@ use crate::lab::parse::name_lookup;
 use crate::lab::replay::MOVES_MAX;
 use crate::sim::{Rate, Span};
 use crate::tui::screen_context::startup_options::Start;
+
+/// An audit that is expected to take longer than this says so.
+const QUIET_SECONDS_MAX: f64 = 20.0;
+/// How many times as long as its ranking an audit typically takes with its fixes.
+const RUNS_PER_FAULT: f64 = 20.0;
 
 /// The arguments of `audit`.
 #[derive(Debug, clap::Args)]
@@ -84,7 +90,9 @@ fn parse_error_rate(text: &str) -> std::result::Result<Rate, String> {
 
 /// Injects each single fault into the service graph, searches for fixes and prints the report.
 pub fn run(args: &Args) -> Result<ExitCode> {
+    let began = Instant::now();
     let (name, audit, faults) = prepare(args)?;
+    announce(began.elapsed(), faults.len(), !args.no_fixes);
     let mut rows = rank(args, &audit, &faults)?;
     if !args.json {
         print(text::ranking(&audit, &rows))?;
@@ -100,6 +108,31 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         print(text::conclusions(&audit, &rows))?;
     }
     Ok(if is_met { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+}
+
+/// Says how long a long audit will take. `run` is the time that the run without a fault took.
+fn announce(run: Duration, faults: usize, has_fixes: bool) {
+    let ranking = run.as_secs_f64() * faults.div_ceil(threads()) as f64;
+    let all = ranking * if has_fixes { RUNS_PER_FAULT } else { 1.0 };
+    if all > QUIET_SECONDS_MAX {
+        let time = |seconds: f64| {
+            if seconds < 120.0 {
+                format!("{seconds:.0} s")
+            } else {
+                format!("{:.0} min", seconds / 60.0)
+            }
+        };
+        let fixes = format!(
+            ", and the search for fixes roughly {}; --no-fixes skips that",
+            time(all - ranking)
+        );
+        let note = format!(
+            "note: the faults will take about {}{}",
+            time(ranking.max(1.0)),
+            if has_fixes { &fixes } else { "" }
+        );
+        crate::cli::print_error(&paragraph(&note));
+    }
 }
 
 /// Builds the run that `--open` selects: the graph with the fault of one report row. If `row` is a

@@ -8,6 +8,7 @@ use super::service_level_tables::{label, rows};
 use crate::cli::output::text_layout::{padded, wrap_hanging};
 use crate::lab::service_levels::{GroupServiceLevel, Recovery, RequestGroup, ServiceLevels, Stats};
 use crate::lab::text::service_levels::recovery;
+use crate::lab::text::typography::LEVELS;
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::{Instant, Rate, Span};
 
@@ -15,8 +16,6 @@ const COLUMNS_MAX: u64 = 45;
 const COLUMNS_PER_TICK: usize = 10;
 /// Maximum width of a chart's label. A longer label is printed on its own line.
 const LABEL_WIDTH_MAX: usize = 20;
-/// Bar characters in increasing height, from zero to the maximum.
-const BARS: [char; 9] = ['_', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 const NO_DATA: char = '·';
 
 /// Charts the success rate over time of each request type and traffic source, and the p99 latency
@@ -98,9 +97,10 @@ fn column_duration(end: Instant) -> Span {
 /// Draws one bar for each value. Only zero gets the lowest bar and only `max` gets the highest, so
 /// that 99% does not look like 100%.
 fn bars(values: impl Iterator<Item = Option<u64>>, max: u64) -> String {
-    let between = BARS.len() as u64 - 2;
-    let bar = |value: u64| if value == 0 { 0 } else { 1 + value * between / max };
-    values.map(|value| value.map_or(NO_DATA, |value| BARS[bar(value) as usize])).collect()
+    let between = LEVELS.len() as u64 - 2;
+    let bar =
+        |value: u64| if value == 0 { '_' } else { LEVELS[(1 + value * between / max) as usize] };
+    values.map(|value| value.map_or(NO_DATA, bar)).collect()
 }
 
 fn axis(columns: usize, step: Span) -> String {

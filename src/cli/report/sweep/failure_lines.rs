@@ -187,7 +187,7 @@ pub(super) fn check(
     }
     let faults = Injected::all(session, &run);
     let context = ReportContext { session, run: &run, faults: &faults, services: None, explained };
-    let summary = context.summary(Grade::Ok, &incidents, 0);
+    let summary = context.summary(Grade::Ok, &incidents, (0, 0));
     if impacts.iter().any(|impact| impact.unit == ImpactUnit::LostWrite) {
         let is_first =
             incidents[0].worst().unit == ImpactUnit::LostWrite && summary.contains("lost");

@@ -34,6 +34,7 @@ pub(crate) static IN_DOUBT_PROPERTY: Property = Property {
     kind: &IN_DOUBT,
     guarantee: "no transaction in doubt",
     violation: "transaction in doubt",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(30, "IN DOUBT", "It voted YES and may not decide alone."),
 };
@@ -53,6 +54,7 @@ pub(crate) static AC5_PROPERTY: Property = Property {
     kind: &AC5,
     guarantee: "termination (AC5)",
     violation: "undecided transaction",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(10, "IN DOUBT", "It can neither commit nor abort."),
 };
@@ -72,6 +74,7 @@ pub(crate) static NON_BLOCKING_PROPERTY: Property = Property {
     kind: &NON_BLOCKING,
     guarantee: "non-blocking",
     violation: "blocked transaction",
+    is_safety: false,
     class: None,
     headline: Headline::ongoing(20, "BLOCKED", "It keeps its locks until it learns the outcome."),
 };

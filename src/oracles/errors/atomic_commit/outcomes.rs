@@ -24,6 +24,7 @@ pub(crate) static AC1_PROPERTY: Property = Property {
     kind: &AC1,
     guarantee: "atomicity (AC1)",
     violation: "atomicity violation",
+    is_safety: true,
     class: None,
     headline: Headline::safety(40, "NOT ATOMIC", "Only part of the transaction took effect."),
 };
@@ -42,6 +43,7 @@ pub(crate) static AC2_PROPERTY: Property = Property {
     kind: &AC2,
     guarantee: "irreversibility (AC2)",
     violation: "reversed decision",
+    is_safety: true,
     class: None,
     headline: Headline::safety(210, "REVERSED", "A decision must never change."),
 };

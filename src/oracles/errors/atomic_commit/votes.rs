@@ -28,6 +28,7 @@ pub(crate) static AC3_PROPERTY: Property = Property {
     kind: &AC3,
     guarantee: "unanimity (AC3)",
     violation: "commit without all votes",
+    is_safety: true,
     class: None,
     headline: Headline::safety(220, "BAD COMMIT", "A commit needs every participant's YES."),
 };
@@ -48,6 +49,7 @@ pub(crate) static AC4_PROPERTY: Property = Property {
     kind: &AC4,
     guarantee: "non-triviality (AC4)",
     violation: "needless abort",
+    is_safety: true,
     class: None,
     headline: Headline::safety(230, "BAD ABORT", "All voted YES and nothing had failed."),
 };

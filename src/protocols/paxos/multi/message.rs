@@ -159,27 +159,20 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-/// Display metadata for `Prepare`.
 pub static PREPARE: MessageKind = kind("Prepare", '◇', MessageClass::Control, &["ballot", "first"]);
-/// Display metadata for `Promise`.
 pub static PROMISE: MessageKind =
     kind("Promise", '◆', MessageClass::Control, &["ballot", "decided", "accepted"]);
-/// Display metadata for `Accept`.
 pub static ACCEPT: MessageKind =
     kind("Accept", '■', MessageClass::Request, &["ballot", "slot", "call"]);
-/// Display metadata for `Accepted`.
 pub static ACCEPTED: MessageKind = kind("Accepted", '□', MessageClass::Reply, &["ballot", "slot"]);
-/// Display metadata for `Refusal`.
 pub static REFUSAL: MessageKind =
     kind("Refusal", '×', MessageClass::Reply, &["ballot", "promised", "slot"]);
-/// Display metadata for `Learn`.
 pub static LEARN: MessageKind = kind("Learn", '▣', MessageClass::Control, &["ballot", "slot"]);
-/// Display metadata for `Heartbeat`.
 pub static HEARTBEAT: MessageKind =
     kind("Heartbeat", '•', MessageClass::Probe, &["ballot", "decided"]);
-/// Display metadata for `Ask`, the catch-up request.
+/// `Ask`, the catch-up request.
 pub static ASK: MessageKind = kind("Ask", '?', MessageClass::Request, &["first"]);
-/// Display metadata for `Teach`, the catch-up response.
+/// `Teach`, the catch-up response.
 pub static TEACH: MessageKind = kind("Teach", '▤', MessageClass::Reply, &["first", "entries"]);
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's

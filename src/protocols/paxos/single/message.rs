@@ -85,17 +85,16 @@ impl Message {
     }
 }
 
-/// Display metadata for `Prepare`.
 pub static PREPARE: MessageKind =
     MessageKind {
         name: "Prepare", glyph: '◇', nature: MessageClass::Control, fields: &["ballot"]
     };
-/// Display metadata for a `Promise` from an acceptor that has accepted nothing.
+/// A `Promise` from an acceptor that has accepted nothing.
 pub static PROMISE: MessageKind =
     MessageKind {
         name: "Promise", glyph: '◆', nature: MessageClass::Control, fields: &["ballot"]
     };
-/// Display metadata for a `Promise` that reports an accepted proposal, which constrains the
+/// A `Promise` that reports an accepted proposal, which constrains the
 /// proposer's value.
 pub static PROMISE_BOUND: MessageKind = MessageKind {
     name: "Promise",
@@ -103,28 +102,24 @@ pub static PROMISE_BOUND: MessageKind = MessageKind {
     nature: MessageClass::Control,
     fields: &["ballot", "accepted", "value"],
 };
-/// Display metadata for `Accept`.
 pub static ACCEPT: MessageKind = MessageKind {
     name: "Accept",
     glyph: '■',
     nature: MessageClass::Request,
     fields: &["ballot", "value"],
 };
-/// Display metadata for `Accepted`.
 pub static ACCEPTED: MessageKind = MessageKind {
     name: "Accepted",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: &["ballot", "value"],
 };
-/// Display metadata for `Refusal`.
 pub static REFUSAL: MessageKind = MessageKind {
     name: "Refusal",
     glyph: '×',
     nature: MessageClass::Reply,
     fields: &["ballot", "promised"],
 };
-/// Display metadata for `Learn`.
 pub static LEARN: MessageKind = MessageKind {
     name: "Learn",
     glyph: '▣',

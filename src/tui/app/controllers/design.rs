@@ -24,7 +24,7 @@ pub(crate) fn open(state: &mut State, brief: Option<&Brief>) {
         // Keep the designs that the learner has begun.
         return state.reveal_screen();
     }
-    let saved = (state.options.kept)(PROGRESS_NAME);
-    state.open_screen(Designer::new(brief, saved.clone().unwrap_or_default()));
-    _ = saved.inspect_err(|damage| state.say(damage));
+    let (saved, damage) = state.options.progress(PROGRESS_NAME);
+    state.open_screen(Designer::new(brief, saved));
+    damage.into_iter().for_each(|it| state.say(it));
 }

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lessons::story::player::Player;
-use crate::lessons::{Exercise, Input, LessonProgress, Tutor};
+use crate::lessons::{Exercise, Input, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
@@ -32,10 +32,7 @@ pub fn open(state: &mut State, name: &str) {
             return state.say(wrong.unwrap_or_else(|| format!("there is no lesson `{name}`")));
         }
     };
-    let mut kept = (state.options.kept)(name).unwrap_or_else(|damaged| {
-        state.say(damaged);
-        LessonProgress::default()
-    });
+    let mut kept = state.progress(name);
     if let Some(story) = lesson.story() {
         let mut screen = LessonScreen::new(name.to_owned(), Player::resume(story, kept));
         screen.file_error = wrong;

@@ -11,6 +11,8 @@ use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
 pub fn list(state: &mut State) {
+    // The listing has no way to report a damaged file.
+    state.progress("");
     let listed =
         controllers::load_user_lessons::listed(state).chain((state.options.listing)()).collect();
     state.home.listed = Some(listed);

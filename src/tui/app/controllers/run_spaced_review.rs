@@ -10,8 +10,8 @@ use crate::tui::screen_context::OpenScreen;
 
 /// Starts a review, or reports that nothing is due.
 pub(crate) fn open(state: &mut State) {
-    let stored = |name: &str| (name.to_owned(), (state.options.kept)(name).unwrap_or_default());
-    let saved = LESSONS.iter().map(|(name, _)| stored(name)).collect();
+    let saved =
+        LESSONS.iter().map(|(name, _)| ((*name).to_owned(), state.progress(name))).collect();
     let remaining = VecDeque::from(review_plan::due(&saved, (state.options.today)()));
     if remaining.is_empty() {
         return state
@@ -46,7 +46,7 @@ pub(crate) fn finish_question(state: &mut State) {
     let is_right = lesson.answered_correctly(topic.question);
     review.correct_count += usize::from(is_right);
     for (lesson, key) in topic.schedules() {
-        let mut kept = (state.options.kept)(lesson).unwrap_or_default();
+        let mut kept = state.progress(lesson);
         kept.reviewed(key, is_right, (state.options.today)());
         if let Err(why) = (state.options.keep)(lesson, &kept) {
             state.say(why);

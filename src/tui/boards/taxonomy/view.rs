@@ -10,6 +10,7 @@ use super::class_descriptions::{ClassDescription, NESTED_CLASS_COUNT, PROFILES};
 use super::{Taxonomy, protocols};
 use crate::experiments::tolerance::Strength;
 use crate::faults::Variant;
+use crate::lab::text::typography::capitalised;
 use crate::lessons::glossary::See;
 use crate::tui::boards;
 use crate::tui::boards::scrolling_table::Grid;
@@ -114,7 +115,7 @@ impl Taxonomy {
             format!(" {}: {} ", tolerance_cells::title(cell), cell.verdict.word())
         } else {
             describe(context, profile, &mut prose, inner);
-            format!(" {} ", builtin_content::capitalized(&profile.term().name))
+            format!(" {} ", capitalised(&profile.term().name))
         };
         let block = Block::bordered().border_type(BorderType::Rounded).title(title);
         block.border_style(theme.ink(StyleRole::Active)).render(area, buf);

@@ -40,7 +40,7 @@ const fn kind(name: &'static str, class: MessageClass) -> MessageKind {
     MessageKind { name, glyph: '∙', nature: class, fields: &[] }
 }
 
-/// Display metadata for each [`Control`] message, in the order of its variants.
+/// Each [`Control`] message, in the order of its variants.
 pub(crate) static KINDS: [MessageKind; 8] = [
     kind("Action", MessageClass::Control),
     kind("Fetch", MessageClass::Probe),

@@ -3,11 +3,11 @@
 use ratatui::layout::Rect;
 
 use crate::lab::session::diagram::{Curve, POINTS};
+use crate::lab::text::typography::LEVELS;
 use crate::sim::event_and_timer_text::format_duration;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-const EIGHTHS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 /// The width of the labels of the vertical axis.
 const GUTTER: u16 = 5;
 
@@ -41,7 +41,7 @@ pub(crate) fn draw(curve: &Curve, area: Rect, canvas: &mut Canvas<'_>) {
         let style = if is_over { StyleRole::Error } else { StyleRole::Leader };
         for y in row_of(value)..plot.bottom() {
             let filled = (eighths(value) - (plot.bottom() - 1 - y) * 8).min(8);
-            canvas.glyph(x, y, EIGHTHS[usize::from(filled) - 1], style);
+            canvas.glyph(x, y, LEVELS[usize::from(filled)], style);
         }
     }
     let end = format_duration(curve.end);
