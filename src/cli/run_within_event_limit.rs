@@ -134,7 +134,9 @@ fn supervise(
         if (1..=AGREEING_PREDICTIONS).contains(&(step as usize)) {
             predictions.extend(predicted_end(scenario, batch, until));
         }
-        if let Some(at) = agreed_prediction(&predictions) {
+        let certain =
+            predictions.first().copied().filter(|_| arrivals(scenario, until) > MOVES_MAX);
+        if let Some(at) = certain.or(agreed_prediction(&predictions)) {
             let seconds = format_thousands(at.0 / Span::secs(1).0);
             let message = format!("`{name}` would reach {limit} after about {seconds} s; {ADVICE}");
             return Err(CliError::from(message));
@@ -161,10 +163,13 @@ fn predicted_end(scenario: &Scenario, batch: Span, until: Instant) -> Option<Ins
     let end = per_event * MOVES_MAX as f64;
     let switches = scenario.switches.iter().map(|it| it.at).filter(|at| *at > Span::ZERO);
     let changes = scenario.faults.iter().map(|it| it.at).chain(switches);
-    // A service graph's users keep arriving whatever fails, and each arrival is an event.
-    let sources = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
-    let arrivals: u64 = sources.filter_map(|it| Some(until.0 / it.spec.calls?.gap().0)).sum();
-    let changes = changes.filter(|_| arrivals <= MOVES_MAX);
+    let changes = changes.filter(|_| arrivals(scenario, until) <= MOVES_MAX);
     let steady_until = changes.map(|at| at.0).fold(until.0, u64::min);
     (end * SAFETY_FACTOR < steady_until as f64).then_some(Instant(end as u64))
+}
+
+/// Counts a service graph's requests. Its users keep arriving whatever fails, and each is an event.
+fn arrivals(scenario: &Scenario, until: Instant) -> u64 {
+    let sources = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
+    sources.filter_map(|it| Some(until.0 / it.spec.calls?.gap().0)).sum()
 }

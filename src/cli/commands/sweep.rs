@@ -104,6 +104,7 @@ fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepRe
         Some([before, after]) => {
             writeln!(text, "\nThe success rate changes most between {before} and {after}.")
         }
+        None if points.iter().all(|it| it.good_percent.is_nan()) => writeln!(text),
         None => writeln!(text, "\nThe success rate hardly depends on this setting."),
     };
     text + &paragraph(&safe_values(points))

@@ -216,7 +216,8 @@ pub fn read_kept<T, E: fmt::Display>(
         Err(why) => why,
     };
     ReadResult::Damaged(match set_aside(path) {
-        Ok(to) => format!("{shown} is damaged ({why}); it was moved to {}", to.display()),
+        // A small screen may not show the end, so the new place comes before the reason.
+        Ok(to) => format!("A damaged file was moved to {}: {why}", to.display()),
         Err(error) => format!("{shown} is damaged ({why}); {error}"),
     })
 }

@@ -230,7 +230,10 @@ impl Progress {
         let broken = |error: serde_json::Error| Damage::Broken {
             line: error.line(),
             column: error.column(),
-            message: error.to_string(),
+            // The position has its own fields.
+            message: error
+                .to_string()
+                .replace(&format!(" at line {} column {}", error.line(), error.column()), ""),
         };
         let Version { version } = serde_json::from_str(text).map_err(broken)?;
         if version > VERSION {

@@ -230,7 +230,7 @@ fn uncertain_run(seed: u64) -> (String, &'static str) {
     let pick = |purpose: u64, all: &[&'static str]| {
         all[(mix(seed * 16 + purpose) % all.len() as u64) as usize]
     };
-    let at = pick(0, &["1s", "4s", "30s"]);
+    let at = pick(0, &["1s", "4s"]);
     let (system, fault, property) = if seed.is_multiple_of(2) {
         let (rate, call) =
             (pick(1, &["1/h", "20/min", "10/s", "10/s"]), pick(2, &["()", r#"(timeout: "1s")"#]));
@@ -241,6 +241,7 @@ fn uncertain_run(seed: u64) -> (String, &'static str) {
             r#"Pause(node: Node("api"))"#,
             r#"Kill(node: Node("api"))"#,
             r#"Kill(node: Node("api.1"))"#,
+            r#"Slow(node: Node("api"), by: "1ms")"#,
         ];
         (system, pick(3, &faults), "served")
     } else {
@@ -250,7 +251,18 @@ fn uncertain_run(seed: u64) -> (String, &'static str) {
         let system = format!(
             r#"{protocol}, nodes: 3, workload: Register(start: "{start}", deadline: "{deadline}", rate_per_second: 10)"#
         );
-        (system, pick(3, &["CrashStop(node: All)", r#"CrashStop(node: Node("n3"))"#]), "available")
+        (
+            system,
+            pick(
+                3,
+                &[
+                    "CrashStop(node: All)",
+                    r#"CrashStop(node: Node("n3"))"#,
+                    r#"SendOmission(node: Node("n3"), rate: 0.000001)"#,
+                ],
+            ),
+            "available",
+        )
     };
     let text = format!(
         r#"Scenario(title: "A run", protocol: {system}, faults: [(id: "f", at: "{at}", fault: {fault})],
