@@ -27,7 +27,9 @@ use std::sync::OnceLock;
 
 pub use format::{Case, Class, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone};
 pub use measure_gauges::IncidentRun;
-pub use playhead::{Line, Playhead, TRIP_US, reading_us};
+#[cfg(feature = "terminal")]
+pub use playhead::reading_us;
+pub use playhead::{Line, Playhead, TRIP_US};
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};
