@@ -202,18 +202,18 @@ async function aFile(page) {
 async function anIncident(page, address) {
   await page.goto(`${address}?incident#facebook-2021`);
   await sees(page, "screen", /DNS RESOLVERS[^]*BACKBONE/);
-  await page.keyboard.press("]");
-  await sees(page, "screen", /15:39 +partition +error/);
+  for (const key of "]]]") await page.keyboard.press(key);
+  await sees(page, "screen", /15:39 UTC[^]*ERROR: partition/);
   await page.keyboard.press("=");
-  await sees(page, "screen", /\d+% in the baseline[^]*DNS stays up/);
+  await sees(page, "screen", /WHAT IF[^]*DNS stays up/);
   for (const [name, step] of [
-    ["github-2018", /22:52 +partition +fault/],
-    ["dynamodb-2015", /09:19 +omission +fault/],
-    ["crowdstrike-2024", /04:09 +configuration +fault/],
+    ["github-2018", /22:52:09 UTC[^]*ERROR: configuration/],
+    ["dynamodb-2015", /09:19 UTC[^]*FAULT: omission/],
+    ["crowdstrike-2024", /04:09 UTC[^]*FAULT: configuration/],
   ]) {
     await page.goto(`${address}?${name}#${name}`);
-    await sees(page, "screen", /THE CASCADE/);
-    await page.keyboard.press("]");
+    await sees(page, "screen", /all values are simulated/);
+    for (const key of "]]") await page.keyboard.press(key);
     await sees(page, "screen", step);
   }
   await page.goto(`${address}?after`);
