@@ -22,7 +22,7 @@ const FILES: [&str; 9] = [
     include_str!("../../assets/briefs/8-two-sites.ron"),
 ];
 
-/// The check that stands for every safety property.
+/// The name under which a brief lists all safety properties.
 pub(crate) const SAFETY: &str = "safety";
 
 /// Text for the placeholders of a template, such as `$nodes`. It may contain further placeholders.
