@@ -368,7 +368,7 @@ fn is_whole(case: &Case, plan: &mitigation::Plan) -> bool {
     let (story, mut run) = (&case.story, case.arrival.clone());
     run.schedule(mitigation::inputs(story, plan));
     run.advance_to(run.telemetry().paged_at + INCIDENT_LENGTH);
-    let is_well = |node| {
+    let is_healthy = |node| {
         let (pings, links) = (run.ping(node), run.ping_from_peers(node));
         let is_reached = links.iter().all(|(_, pings)| pings.is_some_and(|it| it.missed() < 4));
         is_reached
@@ -377,7 +377,7 @@ fn is_whole(case: &Case, plan: &mitigation::Plan) -> bool {
     };
     let is_harmed = run.telemetry().recent_traffic().is_harmed();
     let agree = story.system == System::Services || run.compare().differing.is_empty();
-    !is_harmed && agree && story.system.nodes().all(is_well)
+    !is_harmed && agree && story.system.nodes().all(is_healthy)
 }
 
 /// Lists the ways in which a case would teach something false.
@@ -401,7 +401,10 @@ fn flaws(debrief: &Debrief) -> Vec<&'static str> {
     let mut wrecking = timed(&best.plan);
     wrecking.extend(system.nodes_except(&faulty).into_iter().map(|it| Some(Action::Replace(it))));
     let checks = [
-        (best.plan.is_empty() == is_whole(case, &Vec::new()), "waiting is best unless all is well"),
+        (
+            best.plan.is_empty() == is_whole(case, &Vec::new()),
+            "waiting must be best exactly if it leaves the system healthy",
+        ),
         (is_whole(case, &best.plan), "the best response does not restore service"),
         (best.left[0].is_empty(), "the best response leaves something broken"),
         (!best.harms_more(wait), "the best response is worse than waiting"),

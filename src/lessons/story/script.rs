@@ -50,7 +50,7 @@ fn named(sentence: &Sentence) -> Vec<Address> {
     }
 }
 
-/// Casts whoever the script names, and as many other nodes as there is room for.
+/// Casts the nodes and clients that the script names, and as many other nodes as fit.
 fn cast(scenario: &Scenario) -> Step {
     let mut members = BTreeSet::new();
     let all = scenario.cues().flat_map(|it| named(&it.1.sentence));

@@ -230,7 +230,7 @@ fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
         during: outcome.during,
         later: outcome.later,
         ending: match outcome.left.len() {
-            all if all == restores => "all well".to_owned(),
+            all if all == restores => "healthy".to_owned(),
             _ if restores == 0 => "still broken".to_owned(),
             all => format!("repairs {restores} of {all}"),
         },
