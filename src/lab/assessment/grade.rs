@@ -1,6 +1,7 @@
 //! The worst that has happened in the whole run so far.
 
 use super::{Assessment, properties};
+use crate::lab::scenario::Expectation;
 use crate::lab::service_levels::{GroupServiceLevel, QueueLevel, Recovery, Status};
 
 use crate::oracles::errors::gray_failure;
@@ -54,7 +55,10 @@ impl Assessment<'_> {
         let (session, scenario) = (self.session, self.session.scenario());
         let levels = session.service_levels()?.levels(self.now);
         let is_down = |it: &GroupServiceLevel| it.during.failed() > it.during.succeeded.max(1);
-        if levels.levels.iter().any(is_down) {
+        // An outage may have too few requests for the success rate to be judged. If that rate was
+        // judged and held, the outage was brief, and the grade must not contradict it.
+        let served = Expectation::Held(windowed_slos::SERVED.property.to_owned());
+        if levels.levels.iter().any(is_down) && !served.judge(session.panel(), self.now).is_met() {
             return Some(Grade::Unavailable);
         }
         let is_gray = self.findings.episodes.iter().any(|episode| {
