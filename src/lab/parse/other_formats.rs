@@ -8,6 +8,10 @@ const WRITE_RON: &str = "`faultlab new` writes examples in RON";
 
 /// Describes a text that has failed to parse, if it is in another format.
 pub(super) fn diagnose(text: &str) -> Option<(Range<usize>, Wording)> {
+    if let Some(start) = text.find("\x1b[") {
+        let help = "copy the file itself, not the output of a program that colours it";
+        return Some((start..start + 2, wording("text with terminal colour codes", help)));
+    }
     let lines = || text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with('#'));
     let fence = lines().find(|it| it.starts_with("```") || it.starts_with("~~~"));
     let first = fence.or(lines().next())?;
@@ -31,9 +35,10 @@ pub(super) fn diagnose(text: &str) -> Option<(Range<usize>, Wording)> {
         _ => return None,
     };
     let start = text.find(first)?;
-    let wording = Wording {
-        help: Some(help.to_owned()),
-        ..Wording::new(format!("this file is {format}"), "RON")
-    };
-    Some((start..start + first.chars().take(20).map(char::len_utf8).sum::<usize>(), wording))
+    let length: usize = first.chars().take(20).map(char::len_utf8).sum();
+    Some((start..start + length, wording(format, help)))
+}
+
+fn wording(format: &str, help: &str) -> Wording {
+    Wording { help: Some(help.to_owned()), ..Wording::new(format!("this file is {format}"), "RON") }
 }

@@ -319,6 +319,26 @@ fn no_two_commands_disagree_about_one_run() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn an_outage_is_unavailable_exactly_if_it_violates_the_success_rate() {
+    let services = r#""users": (rate: "10/s", depends_on: ["api"]), "api": ()"#;
+    let mut seen = std::collections::BTreeSet::new();
+    for tenths in 3..18 {
+        let rest = format!(
+            r#"faults: [(id: "f", at: "12s", until: "{}ms", fault: Kill(node: Node("api")))],
+            expect: [Held("served")], until: "20s""#,
+            12_000 + tenths * 100
+        );
+        let path = graph("brief", services, &rest);
+        let output = faultlab(&["run", &path, "--no-explain", "--seed", &tenths.to_string()]);
+        let report = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(report.starts_with("UNAVAILABLE"), !output.status.success(), "{report}");
+        seen.extend(report.split_whitespace().next().map(str::to_owned));
+    }
+    assert!(seen.contains("DEGRADED") && seen.contains("UNAVAILABLE"), "{seen:?}");
+}
+
+#[test]
 fn a_file_in_another_format_is_named() {
     let ron = "Scenario(title: \"A\", protocol: Raft())";
     for (format, text) in [
@@ -327,6 +347,7 @@ fn a_file_in_another_format_is_named() {
         ("JSON", r#"{"title": "A", "protocol": {"Raft": {}}}"#.to_owned()),
         ("Markdown", format!("Here it is:\n\n```ron\n{ron}\n```\n")),
         ("rich text", format!("{{\\rtf1\\ansi {ron}}}")),
+        ("text with terminal colour codes", format!("\x1b[32m{ron}\x1b[0m\n")),
     ] {
         let error = refused(&["check", &write(&format!("format-{}", &format[..4]), &text)]);
         assert!(error.contains(&format!("this file is {format}")), "{error}");

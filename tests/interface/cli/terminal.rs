@@ -39,6 +39,22 @@ fn lab(at: (u16, u16)) -> Pty {
 
 #[test]
 #[ignore = "slow"]
+fn every_screen_that_reads_damaged_progress_says_so() {
+    let screens: [&[&str]; 4] =
+        [&[], &["learn", "fault-error-failure"], &["oncall", "4817"], &["design", "first-cluster"]];
+    for arguments in screens {
+        let folder = tempfile::tempdir().unwrap();
+        let damaged = r#"{"version": 2, "lessons": {"#;
+        std::fs::write(folder.path().join("progress.json"), damaged).unwrap();
+        let data = [("FAULTLAB_DATA", folder.path().to_str().unwrap())];
+        Pty::start(PROGRAM, arguments, &data, (80, 24)).wait_text("A damaged file was moved");
+        let kept = std::fs::read_to_string(folder.path().join("progress.json.damaged-1"));
+        assert_eq!(kept.unwrap(), damaged, "{arguments:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn first_steps_match_the_home_screen_instructions() {
     let mut pty = lab((80, 24));
     assert!(pty.is_on_alternate_screen());
