@@ -7,6 +7,7 @@ use unicode_width::UnicodeWidthStr;
 pub(crate) use crate::lab::text::typography::capitalised;
 use crate::lab::text::typography::is_unit;
 pub(crate) use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
+use crate::tui::widgets::paragraphs::wrap_fragments;
 use crate::tui::widgets::split_long_words::fragments;
 pub(crate) use crate::tui::widgets::styled_row::padded;
 
@@ -19,29 +20,16 @@ pub fn wrap_hanging(prefix: &str, text: &str) -> String {
 }
 
 fn wrap(prefix: &str, indent: usize, text: &str) -> String {
-    let (mut out, mut column, mut is_first) = (prefix.to_owned(), prefix.width(), true);
-    for word in &unbreakable_chunks(text) {
+    let (words, room) = (unbreakable_chunks(text), WIDTH.saturating_sub(indent));
+    let pieces = words.iter().map(|word| {
         // Split a word that is wider than the line only if it is non-ASCII and has no slash. A
         // replay token, URL or path thus stays whole, so that it can be copied.
-        let room = WIDTH.saturating_sub(indent);
         let is_split = word.width() > room && !word.is_ascii() && !word.contains(['/', '\\']);
-        let pieces = if is_split { fragments(word, room) } else { vec![word.as_str()] };
-        for (index, piece) in pieces.into_iter().enumerate() {
-            let gap = if is_first || index > 0 { "" } else { " " };
-            if !is_first && column + gap.len() + piece.width() > WIDTH {
-                out.truncate(out.trim_end().len());
-                let _ = write!(out, "\n{:indent$}", "");
-                column = indent;
-            } else {
-                out.push_str(gap);
-                column += gap.len();
-            }
-            out.push_str(piece);
-            column += piece.width();
-            is_first = false;
-        }
-    }
-    format!("{}\n", out.trim_end())
+        if is_split { fragments(word, room) } else { vec![word.as_str()] }
+    });
+    let rows = wrap_fragments(pieces, WIDTH, (prefix.width(), indent));
+    let rows: Vec<&str> = rows.iter().map(|row| row.trim_end()).collect();
+    format!("{prefix}{}", rows.join(&format!("\n{:indent$}", ""))).trim_end().to_owned() + "\n"
 }
 
 /// Splits a text at spaces, except between a number and its unit or in short `quoted code`.

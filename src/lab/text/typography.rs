@@ -3,6 +3,17 @@
 /// A bar of each height, in eighths of a cell.
 pub(crate) const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
+/// Returns the cells of a bar that is `eighths` high, from the bottom up.
+pub(crate) fn bar(eighths: usize) -> impl Iterator<Item = char> {
+    (0..eighths.div_ceil(8)).map(move |row| LEVELS[(eighths - row * 8).min(8)])
+}
+
+/// Returns one cell of a bar, counted from the bottom. A bar of no height is a line, to tell a
+/// value of zero from a missing one.
+pub(crate) fn bar_cell(eighths: usize, row: usize) -> char {
+    bar(eighths).nth(row).unwrap_or(if row == 0 { '_' } else { ' ' })
+}
+
 /// Capitalises a text, unless it begins with a name such as `n1`.
 pub(crate) fn capitalised(text: &str) -> String {
     let is_name = text.split(' ').next().is_some_and(|word| word.contains(char::is_numeric));

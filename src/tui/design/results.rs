@@ -5,8 +5,8 @@ use unicode_width::UnicodeWidthStr;
 use super::Challenge;
 use super::text::{self, Defeat};
 use crate::design::evaluation::SEEDS;
+use crate::lab::text::typography::bar_cell;
 use crate::tui::screen_context::frame::Frame;
-use crate::tui::widgets::drawing::LEVELS;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
@@ -89,13 +89,9 @@ fn run<'a>(frame: &Frame<'a, '_>, defeat: &Defeat) -> Vec<Row<'a>> {
     for level in (0..height).rev() {
         let mut row = frame.row();
         for count in (0..columns).filter_map(|column| served.get(column * served.len() / columns)) {
-            match (*count as usize * height * 8).div_ceil(most) {
-                0 if level == 0 => row.add(StyleRole::Border, "_"),
-                eighths => row.add(
-                    StyleRole::Contained,
-                    LEVELS[eighths.saturating_sub(level * 8).min(8)].to_string(),
-                ),
-            }
+            let eighths = (*count as usize * height * 8).div_ceil(most);
+            let style = if eighths == 0 { StyleRole::Border } else { StyleRole::Contained };
+            row.add(style, bar_cell(eighths, level).to_string());
         }
         rows.push(row);
     }

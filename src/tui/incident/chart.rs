@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{IncidentRun, Indicator, Test};
-use crate::lab::text::typography::LEVELS;
+use crate::lab::text::typography::bar;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -155,8 +155,8 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
         // Compute the bar's height in eighths of a cell. A bar at 100% stops one eighth short of
         // the top, so that it does not touch the chart row above.
         let eighths = ((mean * f64::from(area.height * 8 - 1)).round() as usize).max(1);
-        for (y, rest) in (area.y..=bottom).rev().zip((1..=eighths).rev().step_by(8)) {
-            glyph((x, y), LEVELS[rest.min(8)], style, theme, buf);
+        for (y, cell) in (area.y..=bottom).rev().zip(bar(eighths)) {
+            glyph((x, y), cell, style, theme, buf);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The charts of the dashboard. They share one time axis, which ends when the time runs out.
 
+use crate::lab::text::typography::bar_cell;
 use crate::oncall::Node;
 use crate::oncall::investigation::{Dashboard, STEPS};
 use crate::oncall::observe::probe::PROBE_TIME;
@@ -7,7 +8,6 @@ use crate::oncall::observe::telemetry::{NodeTick, TICK, Telemetry, Traffic, WIND
 use crate::oncall::system::USUAL_RATE;
 use crate::sim::Instant;
 use crate::tui::screen_context::frame::Frame;
-use crate::tui::widgets::drawing::LEVELS;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -46,12 +46,9 @@ impl Series {
             };
             let mut row = frame.row().say(StyleRole::Muted, format!("{label:>0$} ", LABEL - 1));
             for value in (0..columns).map(value) {
-                let eighths = (value.unwrap_or(0) as usize * height * 8).div_ceil(top as usize);
-                let glyph = LEVELS[eighths.saturating_sub(level * 8).min(8)];
-                match value {
-                    Some(0) if level == 0 => row.add(StyleRole::Border, "_"),
-                    _ => row.add(self.style, glyph.to_string()),
-                }
+                let cell = |it| bar_cell((it as usize * height * 8).div_ceil(top as usize), level);
+                let style = if value == Some(0) { StyleRole::Border } else { self.style };
+                row.add(style, value.map_or(' ', cell).to_string());
             }
             row
         };

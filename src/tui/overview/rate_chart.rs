@@ -2,9 +2,9 @@
 
 use ratatui::layout::Rect;
 
+use crate::lab::text::typography::bar_cell;
 use crate::lessons::story::picture::Chart;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::drawing::LEVELS;
 use crate::tui::widgets::theme::StyleRole;
 
 const LABEL: u16 = 9;
@@ -32,9 +32,12 @@ pub(crate) fn draw(chart: &Chart, area: Rect, canvas: &mut Canvas<'_>) -> Vec<Ba
         for count in (0..width).map_while(|it| counts.get(it * chart.seconds / width)) {
             let eighths = (count * 8 * u64::from(rows)).div_ceil(chart.top.max(1));
             for row in 0..rows {
-                let level = eighths.saturating_sub(8 * u64::from(row)).min(8) as usize;
-                let glyph = if *count == 0 && row == 0 { '_' } else { LEVELS[level] };
-                canvas.glyph(end, bottom - row, glyph, StyleRole::Text);
+                canvas.glyph(
+                    end,
+                    bottom - row,
+                    bar_cell(eighths as usize, row.into()),
+                    StyleRole::Text,
+                );
             }
             end += 1;
         }

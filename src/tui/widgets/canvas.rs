@@ -7,6 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
+use crate::lab::text::typography;
 
 /// The border style of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,6 +86,13 @@ impl Canvas<'_> {
                 x + 1
             }
             None => x,
+        }
+    }
+
+    /// Draws a bar that is `eighths` high, in column `x` of `plot`.
+    pub(crate) fn bar(&mut self, plot: Rect, x: u16, eighths: usize, style: StyleRole) {
+        for (y, cell) in (plot.y..plot.bottom()).rev().zip(typography::bar(eighths)) {
+            self.glyph(x, y, cell, style);
         }
     }
 

@@ -5,7 +5,6 @@ use ratatui::layout::{Constraint, Rect};
 use ratatui::style::Style;
 use ratatui::widgets::{Block, Clear, Widget};
 
-pub(crate) use crate::lab::text::typography::LEVELS;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Clears an area and fills it with the theme's background.

@@ -99,9 +99,18 @@ pub(crate) fn scroll_hint(above: usize, below: usize) -> String {
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let words: Vec<&str> = text.split([' ', '\t', '\n']).collect();
     // Keep a number on the same row as its unit.
-
     let words: Vec<String> = words.chunk_by(|_, next| is_unit(next)).map(|w| w.join(" ")).collect();
-    let pieces = words.iter().flat_map(|word| fragments(word, width).into_iter().enumerate());
+    wrap_fragments(words.iter().map(|word| fragments(word, width)), width, (0, 0))
+}
+
+/// Wraps words, each given as the fragments between which it may break. The rows leave room for
+/// `indents`, as in [`wrap_pieces`].
+pub(crate) fn wrap_fragments<'a>(
+    words: impl Iterator<Item = Vec<&'a str>>,
+    width: usize,
+    indents: (usize, usize),
+) -> Vec<String> {
+    let pieces = words.flat_map(|word| word.into_iter().enumerate());
     let measure = |(index, piece): &(usize, &str)| (usize::from(*index == 0), piece.width());
     let join = |row: Vec<(usize, &str)>| {
         let mut text = String::new();
@@ -110,7 +119,7 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
         }
         text
     };
-    wrap_pieces(pieces, measure, width, (0, 0)).into_iter().map(join).collect()
+    wrap_pieces(pieces, measure, width, indents).into_iter().map(join).collect()
 }
 
 /// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns two

@@ -14,7 +14,6 @@ use crate::sim::{Instant, Span};
 use crate::tui::views::time_axis::Axis;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::drawing::LEVELS;
 use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
@@ -167,12 +166,10 @@ impl Painter<'_> {
         let (peak, y) = (slowest.iter().copied().max().unwrap_or_default(), area.bottom() - 1);
         let top = peak.max(session.scenario().bounds.on_time).0.max(1);
         for (x, latency) in (self.plot.x..).zip(slowest) {
-            let eighths = (latency.0 * 8 * u64::from(area.height)).div_ceil(top) as u16;
+            let eighths = (latency.0 * 8 * u64::from(area.height)).div_ceil(top) as usize;
             let is_slow = slo.is_some_and(|slo| latency > slo);
             let style = if is_slow { StyleRole::Failure } else { StyleRole::Border };
-            for row in 0..eighths.div_ceil(8) {
-                self.canvas.glyph(x, y - row, LEVELS[usize::from(eighths - row * 8).min(8)], style);
-            }
+            self.canvas.bar(area, x, eighths, style);
         }
         let limit = slo.map(|slo| format!(" (SLO {})", format_exact(slo))).unwrap_or_default();
         let max =

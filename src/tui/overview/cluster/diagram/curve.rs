@@ -3,7 +3,6 @@
 use ratatui::layout::Rect;
 
 use crate::lab::session::diagram::{Curve, POINTS};
-use crate::lab::text::typography::LEVELS;
 use crate::sim::event_and_timer_text::format_duration;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
@@ -39,10 +38,7 @@ pub(crate) fn draw(curve: &Curve, area: Rect, canvas: &mut Canvas<'_>) {
         }
         let is_over = curve.threshold.is_some_and(|threshold| value >= threshold);
         let style = if is_over { StyleRole::Error } else { StyleRole::Leader };
-        for y in row_of(value)..plot.bottom() {
-            let filled = (eighths(value) - (plot.bottom() - 1 - y) * 8).min(8);
-            canvas.glyph(x, y, LEVELS[usize::from(filled)], style);
-        }
+        canvas.bar(plot, x, eighths(value).into(), style);
     }
     let end = format_duration(curve.end);
     let start = canvas.put(plot.x, plot.bottom(), "0 ", StyleRole::Muted);
