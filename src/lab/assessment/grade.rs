@@ -56,7 +56,7 @@ impl Assessment<'_> {
         let levels = session.service_levels()?.levels(self.now);
         let is_down = |it: &GroupServiceLevel| it.during.failed() > it.during.succeeded.max(1);
         // An outage may have too few requests for the success rate to be judged. If that rate was
-        // judged and held, the outage was brief, and the grade must not contradict it.
+        // judged and held, only a few requests failed, and the grade must not contradict it.
         let served = Expectation::Held(windowed_slos::SERVED.property.to_owned());
         if levels.levels.iter().any(is_down) && !served.judge(session.panel(), self.now).is_met() {
             return Some(Grade::Unavailable);
