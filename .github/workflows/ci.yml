@@ -33,11 +33,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint cross, slow web, api]
+        stages: [lint cross, slow web, stored api]
     steps:
       - uses: actions/checkout@v7
         with:
-          # The API is compared with that of a released commit.
+          # The API and the stored files are compared with those of a released commit.
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
