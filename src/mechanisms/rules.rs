@@ -14,3 +14,5 @@ pub(crate) const LEADER_NO_OP: &str = "leader_no_op";
 pub(crate) const COMMIT_OWN_TERM: &str = "commit_own_term";
 /// A PBFT client waits for f + 1 matching replies.
 pub(crate) const MATCHING_REPLIES: &str = "matching_replies";
+/// A PBFT replica resends its votes while it has a backlog, and not only while it is stuck.
+pub(crate) const RESEND_BACKLOG: &str = "resend_backlog";

@@ -33,7 +33,7 @@ pub use playhead::{Line, Playhead, TRIP_US};
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};
-use super::scenario::builtin;
+use super::scenario::{builtin, revisions};
 use super::{Report, Scenario, read_ron};
 
 /// The name and the text of each built-in incident.
@@ -48,15 +48,40 @@ pub const INCIDENTS: [(&str, &str); 4] = [
 #[cfg(feature = "terminal")]
 pub const TEMPLATE: &str = include_str!("../../../assets/start/incident.ron");
 
+const LAST_RELEASE_WITHOUT_STORIES: &str = "0.3.0";
+
 /// Reads and validates an incident file.
 ///
 /// The incident is never freed: a process reads at most a few, and every view shares them.
 pub fn read(name: &str, text: &str) -> Result<&'static Incident, Report> {
+    let mut incident = revisions::read_current_or_former(text, |text| resolve(name, text))?;
+    // Only simulating every what-if could show which scenario a file's results were written for.
+    // That takes too long here, so go by the fields that the file uses.
+    if !incident.has_story()
+        && let Ok(former) = resolve(name, &revisions::pin(text, LAST_RELEASE_WITHOUT_STORIES))
+    {
+        incident = former;
+    }
+    Ok(Box::leak(Box::new(incident)))
+}
+
+fn resolve(name: &str, text: &str) -> Result<Incident, Report> {
     let mut incident: Incident = read_ron(name, text)?;
     let resolved = incident.scenario.put_in_place(&[Field("scenario"), Item(0)]);
     let valid = resolved.and_then(|()| validate::check_incident(&incident));
     valid.map_err(|problem| problem.report(name, text))?;
-    Ok(Box::leak(Box::new(incident)))
+    Ok(incident)
+}
+
+impl Incident {
+    /// Returns whether the file has any of the fields that tell the incident as a story.
+    fn has_story(&self) -> bool {
+        let is_told = |step: &Step| step.tells.is_some() || !step.meanwhile.is_empty();
+        self.opening.is_some()
+            || !self.conclusions.is_empty()
+            || !self.request.is_empty()
+            || self.cascade.iter().chain(&self.recovery).any(is_told)
+    }
 }
 
 pub fn names() -> impl Iterator<Item = &'static str> {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::Incident;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
-use crate::lab::scenario::builtin;
+use crate::lab::scenario::{builtin, overrides, revisions};
 use crate::lab::{Problem, Scenario, incidents, read_scenario};
 use crate::protocols::ProtocolSpec;
 
@@ -35,22 +35,8 @@ impl ScenarioRef {
     /// Returns an error at `path` if nothing has that name.
     pub fn put_in_place(&mut self, path: &[Step]) -> Result<(), Problem> {
         let scenario = match self {
-            ScenarioRef::Named(name) => {
-                let valid_names = builtin::SCENARIOS.iter().map(|(valid_names, _)| *valid_names);
-                let text = builtin::find(name).ok_or_else(|| {
-                    unknown_name_error(path, name, "a built-in scenario", valid_names)
-                })?;
-                read_scenario(name, text).expect("built-in scenarios are valid")
-            }
-            ScenarioRef::WhatIf(name, what_ifs) => {
-                let incident = incidents::find(name).ok_or_else(|| {
-                    unknown_name_error(path, name, "a built-in incident", incidents::names())
-                })?;
-                let chosen = incident.what_ifs_named(what_ifs, path)?;
-                incident.scenario_with(&chosen).map_err(|wrong| {
-                    Problem::at(path, wrong.wording.message, wrong.wording.expected)
-                })?
-            }
+            ScenarioRef::Named(name) => built_in(name, path)?,
+            ScenarioRef::WhatIf(name, what_ifs) => with_what_ifs(name, what_ifs, path)?,
             ScenarioRef::Inline(scenario) => {
                 // A service graph may omit its number of nodes, so derive the number from its
                 // services.
@@ -86,6 +72,45 @@ impl ScenarioRef {
             _ => incidents::of(self.scenario()),
         }
     }
+}
+
+/// Reads a built-in scenario, whose name may be pinned to a release.
+fn built_in(pinned: &str, path: &[Step]) -> Result<Scenario, Problem> {
+    let (name, release) = revisions::split(pinned);
+    let valid_names = builtin::SCENARIOS.iter().map(|(name, _)| *name);
+    let current = builtin::find(name)
+        .ok_or_else(|| unknown_name_error(path, name, "a built-in scenario", valid_names))?;
+    let text = match release {
+        None => current,
+        Some(release) => revisions::find(name, release)
+            .ok_or_else(|| unknown_name_error(path, release, "a release", revisions::releases()))?,
+    };
+    Ok(read_scenario(name, text).expect("built-in scenarios are valid"))
+}
+
+/// Applies what-ifs to a built-in incident, whose name may be pinned to a release.
+fn with_what_ifs(pinned: &str, what_ifs: &[String], path: &[Step]) -> Result<Scenario, Problem> {
+    let (name, release) = revisions::split(pinned);
+    let incident = incidents::find(name)
+        .ok_or_else(|| unknown_name_error(path, name, "a built-in incident", incidents::names()))?;
+    let chosen = incident.what_ifs_named(what_ifs, path)?;
+    if release.is_none() {
+        let changed = incident.scenario_with(&chosen);
+        return changed.map_err(|it| Problem::at(path, it.wording.message, it.wording.expected));
+    }
+    let mut scenario = built_in(pinned, path)?;
+    for what_if in chosen.into_iter().map(|index| &incident.what_ifs[index]) {
+        // Today's what-if may also change services that were added later.
+        let settings: Vec<&str> = overrides::settings(&what_if.set)
+            .filter(|setting| overrides::set(&scenario, setting).is_ok())
+            .collect();
+        let changed = overrides::set(&scenario, &settings.join(",")).ok();
+        scenario = changed.filter(|_| !settings.is_empty()).ok_or_else(|| {
+            let message = format!("the what-if `{}` does not fit `{pinned}`", what_if.name);
+            Problem::at(path, message, "a later release")
+        })?;
+    }
+    Ok(scenario)
 }
 
 /// Builds the error for a `name` that is not in `valid_names`, suggesting the closest match.

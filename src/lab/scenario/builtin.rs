@@ -1,8 +1,8 @@
 //! The built-in scenarios, by name.
 //!
 //! To add one, put its file under `assets/scenarios` and list it here in alphabetical order. To
-//! change a released one, add its old text to `FORMER`. If only its title changes, add the old
-//! title to `assets/scenarios/former/titles.txt` instead.
+//! change a released one, put its old text first in `FORMER`, and count it in `revisions`. If only
+//! its title changes, add the old title to `assets/scenarios/former/titles.txt` instead.
 
 use crate::lab::parse::name_lookup;
 use crate::protocols::{Entry, PROTOCOLS, raft};
@@ -228,11 +228,11 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
     "basics" / "votes-then-stop",
 ];
 
-/// Earlier released versions of built-in scenarios, as (name, text) pairs. Old replays and `--set`
-/// paths may refer to them. A test fails if a released version is missing.
+/// Earlier released versions of built-in scenarios, as (name, text) pairs, with the most recently
+/// replaced first. Old replays, files and `--set` paths may refer to them. A test fails if a
+/// released version is missing.
 pub const FORMER: &[(&str, &str)] = scenarios![
     "former/0024192f" / "facebook-2021",
-    "former" / "facebook-2021",
     "former" / "generals-steady",
     "former" / "gossip-steady",
     "former" / "hotstuff-steady",
@@ -246,6 +246,7 @@ pub const FORMER: &[(&str, &str)] = scenarios![
     "former" / "tendermint-steady",
     "former" / "three-phase-commit-steady",
     "former" / "two-phase-commit-steady",
+    "former" / "facebook-2021",
 ];
 
 /// Returns the title with which a built-in scenario was first released, if it was retitled since.
