@@ -88,6 +88,11 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub fn guard(&mut self, switch: &str, on: bool) -> bool {
         self.kernel.set_safeguard(switch, on)
     }
+
+    /// Turns off one of the protocol's rules, without leaving a record in the trace.
+    pub(crate) fn drop_rule(&mut self, rule: &'static str) {
+        self.kernel.program.set_rule(rule, false);
+    }
 }
 
 fn client_hosts<C: Client>(clients: Vec<C>, monitors: Vec<C>) -> Vec<ClientHost> {

@@ -2,6 +2,8 @@
 
 #[path = "../support/share.rs"]
 mod share;
+#[path = "../support/traffic.rs"]
+mod traffic;
 
 mod causes {
     mod blame;

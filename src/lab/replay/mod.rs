@@ -15,7 +15,7 @@ use token::BadToken;
 
 use self::token::SCRIPTED_VERSION;
 use super::parse::{Report, options, read_ron, write_ron};
-use super::scenario::{Scenario, builtin, read_scenario};
+use super::scenario::{Scenario, builtin, former_pbft, read_scenario};
 use super::{RunCommand, Seek, Session};
 #[doc(hidden)]
 pub use crate::compat::types::lab_replay::*;
@@ -190,6 +190,18 @@ impl Source {
         }
     }
 
+    /// Like `of`, but keeps the name of a built-in scenario that runs the former PBFT, because
+    /// homework is recognised by it.
+    fn of_session(session: &Session) -> Source {
+        let scenario = session.scenario();
+        if former_pbft::is_used(scenario)
+            && let named @ Source::Embedded { .. } = Source::of(&former_pbft::removed(scenario))
+        {
+            return named;
+        }
+        Source::of(scenario)
+    }
+
     /// Returns the stored scenario, looking it up by name and hash if it is built in.
     ///
     /// # Errors
@@ -253,7 +265,7 @@ impl Replay {
     pub fn of(session: &Session) -> Replay {
         Replay {
             version: if session.has_sentences() { SCRIPTED_VERSION } else { VERSION },
-            scenario: Source::of(session.scenario()),
+            scenario: Source::of_session(session),
             seed: session.seed(),
             acts: session.commands().to_vec(),
             reached: session.frontier().moves,
@@ -344,7 +356,14 @@ impl Replay {
     /// # Errors
     /// Fails if the scenario is unknown or has changed, or if the run diverges.
     pub fn open(&self) -> Result<Session, ReplayError> {
-        let mut session = self.apply_commands(Instant(u64::MAX))?;
+        let scenario = self.scenario.scenario()?;
+        let former = former_pbft::scenario(&scenario);
+        self.verify(scenario)
+            .or_else(|error| former.and_then(|former| self.verify(former).ok()).ok_or(error))
+    }
+
+    fn verify(&self, scenario: Scenario) -> Result<Session, ReplayError> {
+        let mut session = self.apply_commands(scenario, Instant(u64::MAX))?;
         while session.frontier().moves < self.reached {
             if !session.step() {
                 let moves = session.frontier().moves;
@@ -371,14 +390,20 @@ impl Replay {
     /// # Errors
     /// Fails if the scenario is unknown or has changed.
     pub fn play_to(&self, until: Instant) -> Result<Session, ReplayError> {
-        let mut session = self.apply_commands(until)?;
+        let mut scenario = self.scenario.scenario()?;
+        if former_pbft::scenario(&scenario).is_some()
+            && let Ok(recorded) = self.open()
+        {
+            scenario = recorded.scenario().clone();
+        }
+        let mut session = self.apply_commands(scenario, until)?;
         session.advance_to(until, MOVES_MAX);
         Ok(session)
     }
 
     /// Starts the run and applies the user's commands up to `until`.
-    pub(super) fn apply_commands(&self, until: Instant) -> Result<Session, ReplayError> {
-        let mut session = Session::new(self.scenario.scenario()?, self.seed);
+    fn apply_commands(&self, scenario: Scenario, until: Instant) -> Result<Session, ReplayError> {
+        let mut session = Session::new(scenario, self.seed);
         for (at, command) in self.acts.iter().filter(|(at, _)| *at <= until) {
             // Advance to one microsecond before the command's recorded time, because
             // `Session::apply` schedules a command one microsecond ahead.

@@ -55,7 +55,7 @@ impl Replay {
     /// Replays the run up to its saved simulated time instead of its saved step count, because step
     /// counts depend on the engine version.
     fn replay_by_time(&self) -> Result<Session, ReplayError> {
-        let mut session = self.apply_commands(Instant(u64::MAX))?;
+        let mut session = self.apply_commands(self.scenario.scenario()?, Instant(u64::MAX))?;
         session.advance_to(self.clock, MOVES_MAX);
         if self.moves < self.reached {
             // The user rewound before saving the replay. Simulate up to the furthest point they

@@ -1,13 +1,15 @@
 //! Builds the simulated world, the oracles and the input schedule for a scenario.
 
 use super::resolve_service_graph::Names;
+use super::validate::RUN_MAX;
 use super::{
     LatencySpec, Mechanism, NetworkSpec, PlannedFault, Scenario, TopologySpec, VersionsSpec,
-    resolve_service_graph,
+    former_pbft, resolve_service_graph,
 };
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::scenario::script;
+use crate::mechanisms::rules::RESEND_BACKLOG;
 use crate::mechanisms::setting_id;
 use crate::oracles::{Bounds, OF_LOAD, OF_MONITORS, OracleSet};
 use crate::protocols::ProtocolSpec;
@@ -162,6 +164,9 @@ fn world_with_clients<P: Protocol>(
     };
     let mut world = World::new(setup, sink);
     director::prepare(&mut world, scenario.protocol.facts().rules, later_seed);
+    if former_pbft::is_used(scenario) {
+        world.drop_rule(RESEND_BACKLOG);
+    }
     for (mechanism, switch) in [
         (Mechanism::Checksum, CHECKSUM),
         (Mechanism::Scrub, SCRUB),
@@ -349,10 +354,20 @@ pub fn bounds(scenario: &Scenario) -> Bounds {
         on_time: scenario.bounds.on_time,
         progress_within: scenario.bounds.progress_within,
         lag: scenario.bounds.lag,
-        backlog: scenario.service.as_ref().map_or(Span::ZERO, |service| {
-            Span(service.time.max(service.message).0.saturating_mul(u64::from(service.queue)))
-        }),
+        backlog: backlog(scenario),
         epoch: scenario.protocol.entry().words.epoch,
+    }
+}
+
+/// Returns the time that queues get to drain before low goodput counts as a metastable failure.
+fn backlog(scenario: &Scenario) -> Span {
+    match (&scenario.protocol, &scenario.service) {
+        // If nothing sustains the overload, any backlog drains in the end.
+        (ProtocolSpec::Mesh(spec), _) if !spec.can_sustain_overload() => RUN_MAX,
+        (_, Some(service)) => {
+            Span(service.time.max(service.message).0.saturating_mul(u64::from(service.queue)))
+        }
+        (_, None) => Span::ZERO,
     }
 }
 

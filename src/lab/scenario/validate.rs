@@ -369,7 +369,9 @@ fn check_switches(scenario: &Scenario) -> Checked {
     for (k, planned) in switches.iter().enumerate() {
         let path = |field| [path[0], Item(k), Field(field)];
         before_the_end(&path("at"), planned.at, scenario.until)?;
-        if !known.contains(&planned.switch.as_str()) {
+        if !known.contains(&planned.switch.as_str())
+            && !super::former_pbft::is_switch(scenario, planned)
+        {
             let message = format!("this run has no switch `{}`", planned.switch);
             let mut problem = Problem::at(&path("switch"), message, one_of(&known));
             problem.help = did_you_mean(&planned.switch, &known);

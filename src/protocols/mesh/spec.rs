@@ -184,6 +184,30 @@ impl Default for PartSpec {
     }
 }
 
+impl MeshSpec {
+    /// Returns whether the graph has a feedback loop by which an overload can add load or remove
+    /// capacity. Without one, it is a network of plain queues.
+    pub(crate) fn can_sustain_overload(&self) -> bool {
+        let adds_load = |need: &NeedSpec| {
+            need.tries > 1
+                || need.hedge.is_some()
+                || need.fallback.is_some()
+                || need.max_depth.is_some()
+                || need.hold_connection
+        };
+        self.parts.iter().any(|(_, part)| {
+            part.needs.iter().any(|(_, need)| adds_load(need))
+                || part.keeps.is_some()
+                || part.message_queue.is_some()
+                || part.lease.is_some()
+                || part.liveness.is_some()
+                || part.max_connections.is_some()
+                || part.check.uses_worker
+                || !part.check.asks.is_empty()
+        })
+    }
+}
+
 impl PartSpec {
     /// Returns the largest number of instances that the service can have.
     pub(crate) fn max_instances(&self) -> u16 {

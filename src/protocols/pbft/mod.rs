@@ -127,7 +127,7 @@ pub const MARKS_MAX: usize = 4;
 /// value.
 pub const DOUBLINGS_MAX: u32 = 6;
 /// Maximum number of sequence numbers for which a replica resends its pre-prepares and votes each
-/// time the retransmission timer fires.
+/// time the retransmission timer fires, unless later ones are being decided.
 pub const PUSHED_MAX: usize = 16;
 /// Maximum number of client requests that a backup resends to the primary each time the
 /// retransmission timer fires.
@@ -147,7 +147,7 @@ pub struct PbftSpec {
     /// How long a backup waits for a request to execute before it starts a view change. Doubles
     /// with each consecutive view change (§4.4, §4.5.2).
     pub view_timeout: Span,
-    /// Retransmission interval: how long a replica waits without progress before it resends its
+    /// Retransmission interval: how long a replica lets a request wait before it resends its
     /// messages and requests what it is missing. Should be well below the view timeout.
     pub complete_every: Span,
     /// Number of requests between checkpoints, 4 to 1,000. The paper's example uses 100 (§4.3).

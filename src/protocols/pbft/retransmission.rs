@@ -4,6 +4,9 @@
 //! lagging replica needs (§4.3, §4.4). This module uses a simple scheme: a replica that is missing
 //! something broadcasts its status and resends its own messages, and peers reply with what it
 //! needs. There is no extra traffic while nothing is missing.
+//!
+//! On a lossy network, nearly every sequence number lacks some vote. They must all be repaired at
+//! once: one after another, each takes an interval or more, and requests arrive faster than that.
 
 use std::sync::Arc;
 
@@ -12,6 +15,7 @@ use super::event_handlers::Step;
 use super::message::{Message, Order, Phase, Snapshot, Status};
 use super::state::Slot;
 use super::{DECISIONS_MAX, PUSHED_MAX, RELAYED_MAX};
+use crate::mechanisms::rules::RESEND_BACKLOG;
 use crate::sim::Address;
 
 impl Step<'_> {
@@ -52,12 +56,22 @@ impl Step<'_> {
         }
     }
 
-    /// Handles the retransmission timer. If nothing was executed during the interval, broadcasts
-    /// this replica's status and resends its messages.
+    /// Returns whether lost messages are holding up execution: a request has waited for a whole
+    /// interval, although later sequence numbers have been decided.
+    fn has_backlog(&self) -> bool {
+        let s = &*self.state;
+        self.out.follows(RESEND_BACKLOG)
+            && s.waiting.values().any(|waiting| waiting.late)
+            && s.slots.range(s.executed + 1..).any(|(_, slot)| slot.decided.is_some())
+    }
+
+    /// Handles the retransmission timer. If nothing was executed during the interval, or there is a
+    /// backlog, broadcasts this replica's status and resends its messages.
     pub(super) fn on_retransmission_timeout(&mut self) {
         let stuck = self.state.executed == self.state.executed_then;
         self.state.completing = false;
-        if stuck || self.state.behind || !self.state.active {
+        let has_backlog = self.has_backlog();
+        if stuck || has_backlog || self.state.behind || !self.state.active {
             let status = self.status();
             self.broadcast(&Message::Status(status));
         }
@@ -67,8 +81,11 @@ impl Step<'_> {
             if let Some(change) = change {
                 self.broadcast(&Message::ViewChange(change));
             }
+        } else if has_backlog {
+            self.resend_own_messages(usize::MAX);
         } else if stuck {
-            self.resend_own_messages();
+            // There may be no quorum, so more would be wasted.
+            self.resend_own_messages(PUSHED_MAX);
         }
         self.forward_late_requests();
     }
@@ -79,13 +96,13 @@ impl Step<'_> {
         Status { view: s.view, active: s.active, stable: s.low(), executed }
     }
 
-    /// Resends this replica's pre-prepares and votes for the next undecided sequence numbers, and
-    /// its checkpoint messages.
-    fn resend_own_messages(&mut self) {
+    /// Resends this replica's pre-prepares and votes for up to `slots_max` undecided sequence
+    /// numbers, and its checkpoint messages.
+    fn resend_own_messages(&mut self, slots_max: usize) {
         let (me, view) = (self.state.me, self.state.view);
         let mut again = Vec::new();
         let next = self.state.slots.range(self.state.executed + 1..).map(|(_, slot)| slot);
-        for slot in next.filter(|slot| slot.decided.is_none()).take(PUSHED_MAX) {
+        for slot in next.filter(|slot| slot.decided.is_none()).take(slots_max) {
             for (phase, by) in [Phase::PrePrepare, Phase::Prepare, Phase::Commit].map(|p| (p, me)) {
                 let statement = slot
                     .signed_votes
@@ -142,8 +159,12 @@ impl Step<'_> {
             self.send(from, Message::State(Arc::new(snapshot)));
         }
         let after = status.executed.max(low).saturating_add(1);
-        let decided = self.state.slots.range(after..).map_while(|(_, slot)| slot.decided.clone());
-        let decided: Vec<_> = decided.take(DECISIONS_MAX).collect();
+        // A replica stops resending its votes once it has a decision, so its peers need the
+        // decisions beyond a gap too.
+        let passes_gaps = self.out.follows(RESEND_BACKLOG);
+        let slots = self.state.slots.range(after..).map(|(_, slot)| slot.decided.clone());
+        let slots = slots.take_while(|decided| passes_gaps || decided.is_some());
+        let decided: Vec<_> = slots.flatten().take(DECISIONS_MAX).collect();
         for decision in decided {
             self.send(from, Message::Decision(decision));
         }

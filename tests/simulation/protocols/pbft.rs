@@ -3,12 +3,15 @@
 
 #![expect(clippy::format_push_string, reason = "a scenario is put together once a seed")]
 
+use faultlab::experiments::matrix::verdict::judgement;
 use faultlab::experiments::matrix::{ExpectedOutcome, cells, judge, token};
 use faultlab::lab::{Scenario, read_scenario};
 use faultlab::oracles::State;
+use faultlab::sim::Span;
 use faultlab::sim::rng::{Identity, KeyedRng, Purpose};
 
 use crate::share::share;
+use crate::traffic::Traffic;
 
 fn scenario(nodes: u16, rest: &str) -> Scenario {
     let text = format!("(title: \"sweep\", protocol: Pbft(), nodes: {nodes}, {rest})");
@@ -135,10 +138,9 @@ fn random_scenario(seed: u64) -> Scenario {
         );
     }
     let loss = [0, 0, 5, 15, 25][rng.below(5) as usize];
-    // The partition lasts three seconds, and a view change on a lossy network can take over one more.
     let rest = format!(
         "network: (latency: Uniform(\"1ms..10ms\"), loss: 0.{loss:02}, duplicate: 0.05, reorder: \
-         0.05), faults: [{faults}], bounds: (progress_within: \"5s\"), until: \"16s\""
+         0.05), faults: [{faults}], bounds: (progress_within: \"4s\"), until: \"16s\""
     );
     scenario(nodes as u16, &rest)
 }
@@ -148,6 +150,56 @@ fn random_scenario(seed: u64) -> Scenario {
 #[ignore = "slow"]
 fn f_faulty_replicas_violate_neither_safety_nor_progress() {
     for seed in share(0..seeds(60)) {
-        assert_verdict_for_seeds(&random_scenario(seed), std::iter::once(seed), State::Held);
+        let scenario = random_scenario(seed);
+        // No fault begins or ends after 9 s.
+        let traffic = Traffic::of(&scenario, seed, Span::secs(11)..Span::secs(14));
+        let found = judgement(&scenario, &traffic.verdicts);
+        assert!(
+            found.state == State::Held && traffic.is_half_served(),
+            "seed {seed}: {} of {} served, {found:?}\n  faultlab replay {}",
+            traffic.served,
+            traffic.sent,
+            token(&scenario, seed)
+        );
     }
+}
+
+/// Five replicas need a quorum of four, so with one faulty, every vote of the others has to arrive.
+#[test]
+#[ignore = "slow"]
+fn half_of_the_requests_are_served_around_a_partition_on_a_lossy_network() {
+    let cases = [
+        (5, "CannotReceive", r#"Lie(nodes: Node("n3"), says: Denial)"#),
+        (5, "Complete", r#"CrashStop(node: Node("n3"))"#),
+        (4, "CannotSend", r#"CrashStop(node: Node("n4"))"#),
+    ];
+    let runs = cases.into_iter().flat_map(|case| (1..=10).map(move |seed| (case, seed)));
+    for ((nodes, kind, fault), seed) in share(runs) {
+        let rest = format!(
+            r#"network: (loss: 0.25, duplicate: 0.05, reorder: 0.05), until: "16s", faults: [
+                (id: "replica", at: "1315ms", fault: {fault}),
+                (id: "cut", at: "2s", until: "5s",
+                 fault: Partition(kind: {kind}, isolate: Nodes(["n1", "n2"])))]"#
+        );
+        let scenario = scenario(nodes, &rest);
+        let traffic = Traffic::of(&scenario, seed, Span::ZERO..scenario.until);
+        let (served, sent) = (traffic.served, traffic.sent);
+        assert!(traffic.is_half_served(), "{nodes} nodes, {kind}, seed {seed}: {served} of {sent}");
+    }
+}
+
+/// Without the resending of backlogs, this run commits to its end, but too late for any client.
+#[test]
+#[ignore = "slow"]
+fn a_cluster_that_commits_but_responds_to_no_client_has_stalled() {
+    let rest = r#"network: (loss: 0.25, duplicate: 0.05, reorder: 0.05), until: "16s",
+        bounds: (progress_within: "5s"), switches: [(at: "0s", switch: "resend_backlog", on: false)],
+        faults: [(id: "lie", at: "1315ms", fault: Lie(nodes: Node("n3"), says: Denial)),
+                 (id: "cut", at: "2s", until: "5s",
+                  fault: Partition(kind: CannotReceive, isolate: Nodes(["n1", "n2"])))]"#;
+    let scenario = scenario(5, rest);
+    let traffic = Traffic::of(&scenario, 5, Span::secs(3)..scenario.until);
+    assert_eq!(traffic.served, 0);
+    let found = judgement(&scenario, &traffic.verdicts);
+    assert_eq!((found.state, found.property), (State::Stalled, Some("progress")));
 }
