@@ -1,7 +1,7 @@
-//! Consensus progress: while requests are pending, something is committed within a time bound.
+//! Consensus progress: while requests are pending, a client receives a response within a time bound.
 //!
-//! A read that is served without a commit (`ReadIndex`) counts as progress for reads, but not for
-//! pending writes.
+//! A commit is not enough, because its client may have given up. Reads and writes are judged
+//! separately, since a cluster may serve one kind without the other.
 //!
 //! A request that times out, is rejected or is aborted is not progress, so the wait continues with
 //! the next request of its kind. It starts again from zero only if none arrives within `RECENT`.
@@ -138,8 +138,7 @@ impl ConsensusProgress {
         format!("{kind}s are {state}, and none has succeeded since {since}")
     }
 
-    /// Updates the pending requests from `record`. Returns whether the record shows progress: a
-    /// successful response or a new commit.
+    /// Updates the pending requests from `record`. Returns whether it is a successful response.
     fn update_pending(&mut self, record: &Record, truth: &GroundTruth) -> bool {
         match record.what {
             EventKind::Client(ClientReport::Called { op, .. }) => {
@@ -159,12 +158,6 @@ impl ConsensusProgress {
                 let demand = self.pending_for(op);
                 demand.open = demand.open.saturating_sub(1);
                 demand.record_progress(record);
-                return true;
-            }
-            // A commit may be for a client that has given up, so only a response ends a stall.
-            _ if truth.first_decided().is_some() && !self.is_stalled => {
-                self.writes.record_progress(record);
-                self.reads.record_progress(record);
                 return true;
             }
             _ => {}
@@ -260,6 +253,19 @@ mod tests {
             ]
         );
         assert_eq!(verdict("progress", 3, script, 4_000), State::Held);
+    }
+
+    #[test]
+    fn commits_for_clients_that_have_given_up_are_not_progress() {
+        let rounds = (1..=12).map(|k| {
+            let (called, gave_up) = (k * 500, k * 500 + 400);
+            format!(
+                "{called} c1 calls {k} write 2 {k}; {gave_up} c1 gives-up {k}; \
+                 {gave_up} n1 decides {k} 1 c1#{k};"
+            )
+        });
+        let script = rounds.collect::<Vec<_>>().concat();
+        assert_eq!(verdict("progress", 3, &script, 6_400), State::Stalled);
     }
 
     #[test]

@@ -8,9 +8,10 @@ use faultlab::experiments::matrix::{Cell, cells, judge, sweep};
 use faultlab::lab::{Scenario, Trial, read_scenario};
 use faultlab::oracles::{State, Verdict};
 use faultlab::sim::rng::mix;
-use faultlab::sim::{Instant, TraceLevel};
+use faultlab::sim::{Instant, Span, TraceLevel};
 
 use crate::share::share;
+use crate::traffic::Traffic;
 
 /// Number of seeds, and of random fault schedules, for each scenario in the fault tolerance matrix.
 const CELL_SEEDS: u64 = 12;
@@ -73,7 +74,7 @@ fn random_scenario(protocol: &str, seed: u64) -> Scenario {
     read(&format!(
         "Scenario(title: \"storm\", protocol: {protocol}(), nodes: {nodes}, network: (loss: \
          {}, duplicate: 0.02, reorder: 0.05), workload: Register(clients: 4, rate_per_second: 60, \
-         keys: 3), faults: [{faults}], bounds: (progress_within: \"3s\"), until: \"9s\")",
+         keys: 3), faults: [{faults}], until: \"9s\")",
         f64::from(loss) / 100.0
     ))
 }
@@ -81,12 +82,19 @@ fn random_scenario(protocol: &str, seed: u64) -> Scenario {
 /// If the run violates any of `properties`, returns a description of the violations and of the
 /// injected faults.
 fn describe_violations(scenario: &Scenario, seed: u64, properties: &[&str]) -> Option<String> {
-    let verdicts = play(scenario, seed);
-    let bad: Vec<String> = verdicts
+    let traffic = Traffic::of(scenario, seed, Span::secs(6)..Span::secs(8));
+    let mut bad: Vec<String> = traffic
+        .verdicts
         .iter()
         .filter(|v| properties.contains(&v.property) && v.state != State::Held)
         .map(|v| format!("{} {:?}: {:?}", v.property, v.state, v.first.as_ref().map(|f| &f.text)))
         .collect();
+    if !traffic.is_half_served() {
+        bad.push(format!(
+            "{} of {} requests served after the faults",
+            traffic.served, traffic.sent
+        ));
+    }
     let faults: Vec<String> = scenario
         .faults
         .iter()

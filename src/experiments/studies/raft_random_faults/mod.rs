@@ -28,7 +28,7 @@ use crate::oracles::Severity;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::raft::RaftSpec;
 use crate::sim::rng::mix;
-use crate::sim::{Instant, Rate, Span, TraceLevel};
+use crate::sim::{ClientReport, EventKind, Instant, Op, Rate, Span, TraceLevel};
 use crate::workloads::WorkloadSpec;
 use crate::workloads::register::RegisterSpec;
 
@@ -80,7 +80,7 @@ struct Outcome {
     violations: u64,
     not_linearizable: u64,
     not_durable: u64,
-    /// Whether an entry was committed after all faults were healed.
+    /// Whether a client received the response to a write after all faults were healed.
     recovered: bool,
     decided: u64,
     events: u64,
@@ -129,13 +129,16 @@ fn run_trial(seed: u64, settings: &Settings) -> Outcome {
         count(signals);
         ControlFlow::Continue(())
     });
-    let before = trial.oracles().truth().logs().len();
-    trial.run(Instant(scenario.until.0), |_, signals| {
+    trial.run(Instant(scenario.until.0), |record, signals| {
         count(signals);
+        // A commit would prove too little: every new leader commits a no-op.
+        outcome.recovered |= matches!(
+            record.what,
+            EventKind::Client(ClientReport::Returned { op: Op::Write { .. }, .. })
+        );
         ControlFlow::Continue(())
     });
     outcome.decided = trial.oracles().truth().logs().len();
-    outcome.recovered = outcome.decided > before;
     outcome.events = trial.world().events();
     outcome
 }
