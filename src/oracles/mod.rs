@@ -265,6 +265,13 @@ pub trait Oracle: Send + Sync + Debug {
         self.unended(now)
     }
 
+    /// Returns whether later events have shown that all findings so far were premature. They then
+    /// no longer count.
+    #[doc(hidden)]
+    fn has_retracted(&self) -> bool {
+        false
+    }
+
     fn property(&self) -> &'static str {
         self.kind().property
     }

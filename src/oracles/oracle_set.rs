@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::Vector;
+use smallvec::SmallVec;
 
 use super::finding::{Finding, Severity, Signal, State, Subject, Verdict};
 use super::{Bounds, GroundTruth, Kind, ORACLES, Oracle, Subscriptions};
@@ -49,6 +50,9 @@ impl OracleState {
             Signal::Cleared { subject, .. } => {
                 if let Some(index) = self.active.iter().position(|f| f.subject == *subject) {
                     self.active.remove(index);
+                }
+                if self.oracle.has_retracted() {
+                    (self.first, self.count) = (None, 0);
                 }
             }
         }
@@ -211,6 +215,12 @@ impl OracleSet {
     /// `ACTIVE_FINDINGS_MAX` per property.
     pub fn active_findings(&self) -> impl Iterator<Item = &Finding> {
         self.states.iter().flat_map(|state| state.active.iter().map(Arc::as_ref))
+    }
+
+    /// Lists the properties whose findings so far no longer count.
+    pub(crate) fn retracted(&self) -> SmallVec<[&'static str; 2]> {
+        let retracted = self.states.iter().filter(|state| state.oracle.has_retracted());
+        retracted.map(|state| state.oracle.property()).collect()
     }
 
     /// Returns whether a finding with this property and subject is active.

@@ -121,6 +121,8 @@ impl Measured {
         });
         run.in_flight = run.history.open().copied().collect();
         run.verdicts = trial.oracles().verdicts(end);
+        let retracted = trial.oracles().retracted();
+        run.violations.retain(|finding| !retracted.contains(&finding.property));
         // Some violations arise only because time passes, so no event reports them during the run.
         // Add those from the final verdicts.
         for first in run.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {

@@ -126,10 +126,11 @@ impl Session {
     }
 
     /// Iterates over the oracles' signals (findings raised or cleared) up to the current position,
-    /// oldest first.
+    /// oldest first. Findings that their oracle has since retracted are left out.
     pub fn signals(&self) -> impl Iterator<Item = &Signal> {
-        let next = self.next_record();
-        self.current.signals.iter().take_while(move |signal| signal.event() < next)
+        let (next, retracted) = (self.next_record(), self.panel().retracted());
+        let so_far = self.current.signals.iter().take_while(move |signal| signal.event() < next);
+        so_far.filter(move |signal| !retracted.contains(&signal.property()))
     }
 
     /// Iterates over the findings that oracles raised or cleared before the trace record `end`,

@@ -6,6 +6,8 @@
 //! abandoned requests (Bronson et al., Metastable failures in distributed systems, 2021; Huang et
 //! al., OSDI 2022).
 //!
+//! A collapse that ends by itself was only a slow recovery, so its finding is retracted.
+//!
 //! The oracle compares two periods with the same active faults and the same running nodes. A
 //! cluster that tolerated the loss of a node before a load surge must also tolerate it afterwards.
 
@@ -136,8 +138,9 @@ struct Metastable {
     recovery_baseline: Option<Period>,
     /// The time since which every sliding window has shown a collapse.
     stuck_since: Option<Instant>,
-    /// Whether goodput ever collapsed. A later recovery does not reset this.
-    has_collapsed: bool,
+    /// Whether something was done to the system during a collapse, so that it cannot be said to
+    /// have recovered by itself.
+    needed_help: bool,
     /// The trace record of the most recent request that timed out, cited as evidence.
     last_timeout: Option<EventId>,
     /// The nodes whose queue is full.
@@ -160,7 +163,7 @@ impl Metastable {
             newest_bucket: 0,
             recovery_baseline: None,
             stuck_since: None,
-            has_collapsed: false,
+            needed_help: false,
             last_timeout: None,
             full_queues: Vec::new(),
             impaired: BTreeSet::new(),
@@ -281,6 +284,18 @@ impl Metastable {
     }
 }
 
+/// Returns whether an event changes the system from outside its handling of requests.
+fn is_intervention(event: &EventKind) -> bool {
+    match event {
+        EventKind::Injected(_) | EventKind::Healed(_) | EventKind::Switched { .. } => true,
+        EventKind::Noted(ProtocolEvent::Repairs) => true,
+        EventKind::Noted(ProtocolEvent::Instance(event)) => {
+            matches!(event, InstanceEvent::Action { .. } | InstanceEvent::Added { .. })
+        }
+        _ => false,
+    }
+}
+
 struct Assessment {
     now: TrafficCounts,
     stuck: bool,
@@ -293,6 +308,7 @@ impl Oracle for Metastable {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        self.needed_help |= self.recovery_baseline.is_some() && is_intervention(&record.what);
         if let (Some(who), EventKind::Noted(note)) = (record.who, &record.what) {
             return self.update_instances(who, note, record.at);
         }
@@ -329,7 +345,7 @@ impl Oracle for Metastable {
             self.recovery_baseline = None;
             out.push(KIND.cleared(record, Subject::World));
         } else if self.recovery_baseline.is_none() && is_overdue {
-            (self.recovery_baseline, self.has_collapsed) = (Some(before), true);
+            self.recovery_baseline = Some(before);
             let tries = now.attempts / now.requests.max(1);
             let kept = match self.full_queues.first().filter(|_| tries < 2) {
                 Some(full) => format!("{full}'s queue is full"),
@@ -357,7 +373,11 @@ impl Oracle for Metastable {
     }
 
     fn stalled(&self, _now: Instant) -> bool {
-        self.has_collapsed
+        !self.has_retracted()
+    }
+
+    fn has_retracted(&self) -> bool {
+        self.recovery_baseline.is_none() && !self.needed_help
     }
 }
 
@@ -402,13 +422,21 @@ mod tests {
         assert!(lines[0].starts_with("8.000s + the cluster: the trigger is over"), "{lines:?}");
         assert!(lines[0].contains("times on average"), "{lines:?}");
         assert!(lines[1].starts_with("13."), "it comes back: {lines:?}");
-        assert_eq!(verdict("metastable", 3, &script_of(40, 120), 15_000), State::Stalled);
+        assert_eq!(verdict("metastable", 3, &script_of(40, 150), 15_000), State::Stalled);
+    }
+
+    #[test]
+    fn a_collapse_that_ends_counts_only_if_it_needed_help() {
+        let alone = script_of(40, 120);
+        assert_eq!(verdict("metastable", 3, &alone, 15_000), State::Held);
+        let helped = alone.replacen("; 12000 ", "; 11950 F2 injected; 11960 F2 healed; 12000 ", 1);
+        assert_eq!(verdict("metastable", 3, &helped, 15_000), State::Stalled);
     }
 
     #[test]
     fn aborts_are_not_goodput() {
-        let mut script = script_of(40, 120).replacen("; ", "; 0 n1 begins c1#1 2; ", 1);
-        for k in 20..120 {
+        let mut script = script_of(40, 150).replacen("; ", "; 0 n1 begins c1#1 2; ", 1) + ";";
+        for k in 20..150 {
             script = script.replace(&format!("gives-up {k};"), &format!("returns {k} refused;"));
         }
         assert_eq!(verdict("metastable", 3, &script, 15_000), State::Stalled);

@@ -474,3 +474,21 @@ fn two_successes_for_one_value_are_a_failure_that_clients_saw() {
     let report = unwrapped(&run("successes", scenario, &[]));
     assert!(report.contains("is told that") && !report.contains("no client observed"), "{report}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_overload_that_ends_by_itself_is_not_called_metastable() {
+    let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("sale.ron");
+    for (attempts, is_metastable) in [(1, false), (2, false), (5, true)] {
+        let text = format!(
+            r#"Scenario(title: "a sale", until: "30s", protocol: Mesh({{
+                "users": (rate: "20/s", depends_on: {{"shop": (timeout: "1s", attempts: {attempts})}}),
+                "shop": (workers: 1, service_time: (p50: "20ms", p99: "20ms"), queue: 200),
+            }}), faults: [(id: "sale", at: "4s", until: "6s", fault: Surge(factor: 10))])"#
+        );
+        std::fs::write(&file, text).expect("the folder is writable");
+        let report = super::commands::ends(&["run", file.to_str().expect("a name"), "--full"], 0);
+        assert_eq!(report.to_lowercase().contains("metastable"), is_metastable, "{report}");
+        assert_eq!(report.contains("Recovered "), !is_metastable, "{report}");
+    }
+}

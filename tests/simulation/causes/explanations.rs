@@ -183,9 +183,10 @@ fn a_tenfold_slowdown_of_a_service_is_a_failure() {
 
 #[test]
 #[ignore = "slow"]
-fn a_backlog_that_outlasts_its_fault_is_metastable_even_if_no_queue_fills() {
-    let api = r#"workers: 2, takes: "15ms", queue: 5000, needs: {"db": (timeout: "60s")}"#;
-    let text = services(api, r#"at: "10s", until: "30s", fault: Pause(node: Node("db"))"#);
+fn a_backlog_that_retries_sustain_is_metastable_even_if_no_queue_fills() {
+    let api = r#"workers: 2, takes: "15ms", queue: 9000, needs: {"db": (timeout: "60s")}"#;
+    let text = services(api, r#"at: "10s", until: "30s", fault: Pause(node: Node("db"))"#)
+        .replace(r#"(timeout: "2s")"#, r#"(timeout: "2s", attempts: 3)"#);
     assert!(told(&text, "metastable", &[1]).contains("callers have given up"));
 }
 

@@ -159,3 +159,34 @@ fn circuit_breaker_avoids_a_crashed_node() {
     assert!(with.0 > 0, "it opens: {with:?}");
     assert!(with.2 <= without.2, "no call is later for it: {with:?} {without:?}");
 }
+
+/// A shop that serves 50 requests per second, with 20 per second arriving and a sale at 4 s.
+fn shop(retries: &str, queue: u32, sale_ends: u32) -> Scenario {
+    let text = format!(
+        r#"Scenario(title: "a sale", until: "60s", protocol: Mesh({{
+            "users": (rate: "20/s", depends_on: {{"shop": (timeout: "1s", backoff: false, {retries})}}),
+            "shop": (workers: 1, service_time: (p50: "20ms", p99: "20ms"), queue: {queue}),
+        }}), faults: [(id: "sale", at: "4s", until: "{sale_ends}s", fault: Surge(factor: 10))])"#
+    );
+    read_scenario("shop", &text).unwrap_or_else(|report| panic!("{report}"))
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_overload_is_metastable_exactly_if_it_does_not_end_by_itself() {
+    let policies = ["attempts: 1", "attempts: 2", "attempts: 5", "attempts: 5, retry_budget: 0.1"];
+    let mut outcomes = Vec::new();
+    for retries in policies {
+        for (queue, sale_ends) in [(20, 6), (200, 6), (400, 7)] {
+            let scenario = shop(retries, queue, sale_ends);
+            let traffic = crate::traffic::Traffic::of(&scenario, 1, Span::secs(50)..Span::secs(55));
+            let verdict = traffic.verdicts.iter().find(|it| it.property == "metastable");
+            let verdict = verdict.expect("it is judged");
+            let case = format!("{retries}, queue {queue}: {verdict:?}");
+            assert_eq!(verdict.state == State::Held, traffic.is_half_served(), "{case}");
+            assert_eq!(verdict.count == 0, traffic.is_half_served(), "{case}");
+            outcomes.push(verdict.state);
+        }
+    }
+    assert!(outcomes.contains(&State::Held) && outcomes.contains(&State::Stalled));
+}
