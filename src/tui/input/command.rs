@@ -254,6 +254,10 @@ impl Command {
         self.scopes().contains(&scope)
     }
 
+    pub fn applies_everywhere(self) -> bool {
+        self.scopes() == EVERY_SCREEN
+    }
+
     /// Returns whether the application carries out the command if the screen in front does not.
     pub const fn is_global(self) -> bool {
         let Command::Action(action) = self else { return false };

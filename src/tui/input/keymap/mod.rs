@@ -145,7 +145,27 @@ impl Keymap {
         }
         self.bindings.retain(|binding| is_unchanged(binding.command, &changes));
         self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));
+        self.give_way_to_screens();
         errors
+    }
+
+    /// Removes each binding whose key belongs to a screen, on that screen. An action that is left
+    /// without a key there gets its default back.
+    fn give_way_to_screens(&mut self) {
+        let all = self.bindings.clone();
+        let is_hidden = |own: &Binding| all.iter().any(|other| gives_way(*own, *other));
+        self.bindings.retain(|own| !is_hidden(own));
+        for hidden in all.iter().filter(|own| is_hidden(own)) {
+            let is_same = |it: &&Binding| (it.command, it.scope) == (hidden.command, hidden.scope);
+            if self.bindings.iter().any(|it| is_same(&it)) {
+                continue;
+            }
+            for default in DEFAULTS.iter().filter(is_same) {
+                if !self.bindings.iter().any(|taken| conflict(*taken, *default)) {
+                    self.bindings.push(*default);
+                }
+            }
+        }
     }
 
     /// Finds a key that would be bound to two actions if `changes` were applied. Returns (index in
@@ -283,7 +303,25 @@ impl BindingOverride {
 /// purpose, as `l` does for the logs and for moving right, and a user may copy them.
 fn conflict(one: Binding, other: Binding) -> bool {
     let is_intended = || one != other && DEFAULTS.contains(&one) && DEFAULTS.contains(&other);
-    (one.key, one.scope) == (other.key, other.scope) && !is_intended()
+    let is_settled = || gives_way(one, other) || gives_way(other, one);
+    (one.key, one.scope) == (other.key, other.scope) && !is_intended() && !is_settled()
+}
+
+/// Returns whether a user's key for one of the lab's actions gives way to a screen's own default.
+///
+/// Those screens once had fixed keys, so a keymap of that time did not mean to displace them.
+fn gives_way(own: Binding, default: Binding) -> bool {
+    let is_action = |binding: Binding| matches!(binding.command, Command::Action(_));
+    let has_priority = match default.scope {
+        Scope::Lab | Scope::Manual | Scope::Talk => false,
+        // A lesson of any format sees a key first.
+        Scope::Lesson | Scope::Story => true,
+        _ => !own.command.applies_everywhere(),
+    };
+    (own.key, own.scope) == (default.key, default.scope)
+        && has_priority
+        && (is_action(own) && !DEFAULTS.contains(&own))
+        && (!is_action(default) && DEFAULTS.contains(&default))
 }
 
 /// Returns whether a command's bindings are unaffected by `changes`.
@@ -333,12 +371,44 @@ mod tests {
         let on_call = |c| keymap.command(Scope::OnCall, Code::Char(c).into());
         assert_eq!(on_call('x'), Some(Action::Quit.into()));
         assert_eq!(on_call('e'), Some(Command::PingFromPeers));
-        assert_eq!(on_call('i'), Some(Action::Details.into()));
+        assert_eq!(on_call('i'), Some(Command::Hint));
+        assert_eq!(on_call('d'), Some(Action::Details.into()));
         assert_eq!(keymap.command(Scope::Design, Code::Char('i').into()), Some(Command::Hint));
         let hint = |scope| keymap.hints(scope).name(Command::Hint);
-        assert_eq!([Scope::OnCall, Scope::Design, Scope::Lesson].map(hint), ["", "i", "i"]);
+        assert_eq!([Scope::OnCall, Scope::Design, Scope::Lesson].map(hint), ["i", "i", "i"]);
         let error = Keymap::default().change("my.ron", r#"{ "ping": ["q"] }"#).expect_err("taken");
         assert!(error.message.contains("`quit`"), "{error}");
+    }
+
+    #[test]
+    fn no_key_for_a_lab_action_hides_a_key_of_a_lesson() {
+        let of_lessons =
+            DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Lesson | Scope::Story));
+        for default in of_lessons.filter(|it| !matches!(it.command, Command::Action(_))) {
+            let key = display_name(default.key).to_lowercase();
+            for action in ["run", "crash-stop", "taxonomy", "quit", "why"] {
+                let mut keymap = Keymap::default();
+                keymap.take("my.ron", &format!("{{ {action:?}: [{key:?}] }}"));
+                let mut commands = keymap.commands(default.scope, default.key);
+                assert!(commands.any(|it| it == default.command), "{action} on {key}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_key_that_gives_way_in_a_lesson_still_works_in_the_lab() {
+        let mut keymap = Keymap::default();
+        keymap.change("my.ron", r#"{ "run": ["space", "g"], "quit": ["x"] }"#).expect("sound");
+        let command = |scope, c| keymap.command(scope, Code::Char(c).into());
+        assert_eq!(command(Scope::Lab, 'g'), Some(Action::Run.into()));
+        assert_eq!(command(Scope::Story, 'g'), Some(Command::Glossary));
+        assert_eq!(command(Scope::Story, 'x'), Some(Command::Skip));
+        assert_eq!(command(Scope::Story, 'q'), Some(Command::QUIT));
+        assert_eq!(command(Scope::Lab, 'q'), None);
+
+        keymap = Keymap::default();
+        keymap.change("my.ron", r#"{ "run": ["g"], "glossary": ["G"] }"#).expect("sound");
+        assert_eq!(keymap.command(Scope::Story, Code::Char('g').into()), Some(Action::Run.into()));
     }
 
     #[test]
