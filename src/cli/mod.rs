@@ -203,6 +203,9 @@ pub fn main() -> color_eyre::Result<ExitCode> {
     output::progress_line::start();
     let result = dispatch(cli);
     output::progress_line::stop();
+    for damage in progress_file::damage() {
+        print_error(&format_args!("warning: {damage}\n"));
+    }
     match result {
         Ok(code) => Ok(code),
         Err(CliError::Unread) => Ok(ExitCode::from(BROKEN_PIPE)),

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use crate::cli::files;
 use crate::cli::files::ReadResult;
@@ -15,6 +16,22 @@ use crate::lessons::{Damage, LessonProgress, Progress};
 const PROGRESS_FILE: &str = "progress.json";
 /// Lock file that excludes other instances during a read-modify-write.
 const LOCK: &str = "progress.lock";
+
+/// The damage that this process has found. A message on the screen is soon replaced, and a file
+/// that has been moved aside is never reported again.
+static DAMAGE: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Lists the damage found so far, for the command to print when it ends.
+pub fn damage() -> Vec<String> {
+    DAMAGE.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+fn remember_damage(line: &str) {
+    let mut known = DAMAGE.lock().unwrap_or_else(PoisonError::into_inner);
+    if !known.iter().any(|known| known == line) {
+        known.push(line.to_owned());
+    }
+}
 
 /// The saved progress, and where updates can be written.
 #[derive(Default)]
@@ -65,7 +82,10 @@ fn read(path: &Path) -> (Option<Progress>, Option<String>) {
                 format!("{}: {newer}; new progress is saved to a separate file", path.display());
             (None, Some(line))
         }
-        ReadResult::Damaged(line) => (None, Some(line)),
+        ReadResult::Damaged(line) => {
+            remember_damage(&line);
+            (None, Some(line))
+        }
     }
 }
 

@@ -25,6 +25,7 @@ pub mod page_content;
 mod parse_lesson;
 pub mod progress;
 pub(crate) mod review_plan;
+pub(crate) mod setback;
 pub(crate) mod story;
 #[cfg(test)]
 mod tests;

@@ -35,6 +35,7 @@ mod formats {
     mod aliases;
     mod backward_compatibility;
     mod mutations;
+    mod release_0_4;
     mod scenario_files;
     mod user_files;
 }

@@ -228,6 +228,9 @@ impl Member {
     }
 }
 
+/// Sets the saved answers of this format apart from those of the earlier ones.
+pub(crate) const ANSWER_PREFIX: &str = "beat:";
+
 impl Beat {
     pub fn text(&self) -> &str {
         let (Beat::Say { text, .. } | Beat::Ask { text, .. } | Beat::Try { text, .. }) = self;
@@ -238,7 +241,7 @@ impl Beat {
     /// to a lesson of the same name in an earlier format.
     pub fn key(&self) -> Option<String> {
         let (Beat::Ask { name, .. } | Beat::Try { name, .. }) = self else { return None };
-        Some(format!("beat:{name}"))
+        Some(format!("{ANSWER_PREFIX}{name}"))
     }
 
     /// Lists the label of each option or action, with its reply.

@@ -40,14 +40,26 @@ fn lab(at: (u16, u16)) -> Pty {
 #[test]
 #[ignore = "slow"]
 fn every_screen_that_reads_damaged_progress_says_so() {
-    let screens: [&[&str]; 4] =
-        [&[], &["learn", "fault-error-failure"], &["oncall", "4817"], &["design", "first-cluster"]];
+    let screens: [&[&str]; 9] = [
+        &[],
+        &["learn"],
+        &["learn", "fault-error-failure"],
+        &["learn", "exam"],
+        &["review"],
+        &["oncall"],
+        &["oncall", "4817"],
+        &["design"],
+        &["design", "first-cluster"],
+    ];
     for arguments in screens {
         let folder = tempfile::tempdir().unwrap();
         let damaged = r#"{"version": 2, "lessons": {"#;
         std::fs::write(folder.path().join("progress.json"), damaged).unwrap();
         let data = [("FAULTLAB_DATA", folder.path().to_str().unwrap())];
-        Pty::start(PROGRAM, arguments, &data, (80, 24)).wait_text("A damaged file was moved");
+        let mut pty = Pty::start(PROGRAM, arguments, &data, (80, 24));
+        pty.wait_text("A damaged file was moved");
+        pty.send("\x03");
+        pty.wait_text("warning: A damaged file was moved");
         let kept = std::fs::read_to_string(folder.path().join("progress.json.damaged-1"));
         assert_eq!(kept.unwrap(), damaged, "{arguments:?}");
     }

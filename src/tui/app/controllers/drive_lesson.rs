@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::lessons::setback::Setback;
 use crate::lessons::story::player::Player;
 use crate::lessons::{Exercise, Input, Tutor};
 use crate::tui::app::controllers;
@@ -34,18 +35,22 @@ pub fn open(state: &mut State, name: &str) {
     };
     let mut kept = state.progress(name);
     if let Some(story) = lesson.story() {
-        let mut screen = LessonScreen::new(name.to_owned(), Player::resume(story, kept));
+        let player = Player::resume(story, kept);
+        let setback = Setback::of_player(&player);
+        let mut screen = LessonScreen::new(name.to_owned(), player);
         screen.file_error = wrong;
         // Like a run, it keeps the screen that it was opened from.
         controllers::navigate_talk::leave(state);
         state.make_way_for_run();
         state.lab = None;
-        return state.push_screen(screen);
+        state.push_screen(screen);
+        return report_setback(state, setback);
     }
     if name == lessons::EXAM {
         kept.add_salt(controllers::exam::random(state));
     }
-    let (tutor, session) = Tutor::resume(lesson, kept);
+    let (tutor, session) = Tutor::resume(lesson, kept.clone());
+    let setback = Setback::of_tutor(&tutor, &kept);
     let mut controller = LessonController::new(name.to_owned(), tutor);
     controller.file_error = wrong;
     let mut lab = Lab::new(session, home::file_stem(name).to_owned());
@@ -53,6 +58,20 @@ pub fn open(state: &mut State, name: &str) {
     lab.reset_view();
     state.open_run(lab);
     ask_for_a_reason(state);
+    report_setback(state, setback);
+}
+
+fn report_setback(state: &mut State, setback: Option<Setback>) {
+    let Some(setback) = setback else { return };
+    state.say(match setback {
+        Setback::NothingAnswered => {
+            "You left before the first question, so the lesson starts again."
+        }
+        Setback::Start => "This lesson has changed since you left it, so it starts again.",
+        Setback::EarlierStep => {
+            "This lesson has changed since you left it, so you go back a little."
+        }
+    });
 }
 
 /// Handles a key press that has a meaning on the open lesson's current page. Returns whether the

@@ -10,15 +10,19 @@ use crate::tui::screen_context::OpenScreen;
 
 /// Starts a review, or reports that nothing is due.
 pub(crate) fn open(state: &mut State) {
+    let (_, damage) = state.options.progress("");
     let saved =
         LESSONS.iter().map(|(name, _)| ((*name).to_owned(), state.progress(name))).collect();
     let remaining = VecDeque::from(review_plan::due(&saved, (state.options.today)()));
     if remaining.is_empty() {
-        return state
-            .say("nothing is due: a review asks about built-in lessons that you have taken");
+        let nothing = "nothing is due: a review asks about built-in lessons that you have taken";
+        return state.say(damage.unwrap_or_else(|| nothing.to_owned()));
     }
     let of = remaining.len();
     next_question(state, Review { remaining, of, ..Review::default() });
+    if let Some(damage) = damage {
+        state.say(damage);
+    }
 }
 
 /// Asks the next question, or ends the review.
