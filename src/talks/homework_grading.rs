@@ -26,12 +26,28 @@ pub struct Marked {
     pub broke: Vec<&'static str>,
 }
 
+/// Whether `Held` fails in a run that has not tested the property, as it does since 0.4.0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Evidence {
+    Required,
+    #[cfg(feature = "terminal")]
+    Optional,
+}
+
 /// Replays a submitted run and grades it. If `homework` is `None`, the run passes if it violates
 /// any guarantee. A run of the wrong scenario fails without being replayed.
 ///
 /// # Errors
 /// Fails if the replay cannot be opened or diverges from the original run.
 pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, ReplayError> {
+    mark_with(replay, homework, Evidence::Required)
+}
+
+pub(super) fn mark_with(
+    replay: &Replay,
+    homework: Option<&Homework>,
+    evidence: Evidence,
+) -> Result<Marked, ReplayError> {
     let switches = replay.acts.iter().filter_map(|(_, command)| describe_switch(command));
     if let Some(homework) = homework
         && let Some(reason) = scenario_mismatch(replay, &homework.scenario)?
@@ -51,7 +67,7 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
     let broken = verdicts.iter().filter(|verdict| is_broken(verdict.grade, verdict.state));
     let broke: Vec<&'static str> = broken.map(|verdict| verdict.property).collect();
     let reasons = match homework {
-        Some(homework) => unmet_requirements(&session, homework, how.len()),
+        Some(homework) => unmet_requirements(&session, homework, how.len(), evidence),
         None if broke.is_empty() => vec!["The run violates no guarantee.".to_owned()],
         None => Vec::new(),
     };
@@ -66,7 +82,8 @@ impl Homework {
             session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
         let switches =
             session.commands().iter().filter_map(|(_, command)| describe_switch(command));
-        unmet_requirements(session, self, by_hand.count() + switches.count()).is_empty()
+        let actions = by_hand.count() + switches.count();
+        unmet_requirements(session, self, actions, Evidence::Required).is_empty()
     }
 }
 
@@ -107,7 +124,12 @@ fn scenario_mismatch(replay: &Replay, name: &str) -> Result<Option<String>, Repl
 }
 
 /// Returns a sentence for each requirement that the run does not meet.
-fn unmet_requirements(session: &Session, homework: &Homework, actions: usize) -> Vec<String> {
+fn unmet_requirements(
+    session: &Session,
+    homework: &Homework,
+    actions: usize,
+    evidence: Evidence,
+) -> Vec<String> {
     let mut reasons = Vec::new();
     // Stopped timers and chosen timeouts could do the work of faults without being counted.
     if session.commands().iter().any(|(_, command)| command.sentence().is_some()) {
@@ -131,7 +153,8 @@ fn unmet_requirements(session: &Session, homework: &Homework, actions: usize) ->
     let verdicts = session.verdicts();
     let doubts =
         homework.expect.iter().filter_map(|it| it.judge(session.panel(), session.clock()).doubt());
-    reasons.extend(doubts.take(1).map(|why| format!("The run cannot be judged, because {why}.")));
+    let doubts = doubts.take(usize::from(evidence == Evidence::Required));
+    reasons.extend(doubts.map(|why| format!("The run cannot be judged, because {why}.")));
     for expected in homework.expect.iter().filter(|expected| !expected.is_met(&verdicts)) {
         let verdict = verdicts.iter().find(|verdict| verdict.property == expected.property());
         reasons.extend(match (expected, verdict) {

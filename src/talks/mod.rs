@@ -14,6 +14,8 @@
 
 pub mod audience_votes;
 pub(crate) mod deck;
+#[cfg(feature = "terminal")]
+pub(crate) mod exercises;
 pub mod format;
 #[cfg(feature = "terminal")]
 pub(crate) mod from_incident;

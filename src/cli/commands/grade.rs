@@ -2,39 +2,41 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::present;
-use crate::cli::files;
 use crate::cli::homework_import::{self, Submission};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::{WIDTH, join_with_and, wrap_hanging};
-use crate::cli::{CliError, NOT_AS_EXPECTED, Result, print, print_error};
-use crate::lab::parse::source_map::locate_field;
+use crate::cli::{NOT_AS_EXPECTED, Result, print, print_error};
+use crate::lab::parse::name_lookup;
+use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::replay::{ReplayError, token};
-use crate::lab::run_source::stem;
 use crate::lab::scenario::Scenario;
-use crate::lab::scenario::script;
-use crate::lab::{Replay, RunCommand, RunSource, Session, decode};
+use crate::lab::{Replay, RunCommand};
 use crate::oracles::display_names;
 use crate::sim::Instant;
-use crate::talks::format::Homework;
-use crate::talks::homework_grading::{Marked, mark, normalize_scenario};
+use crate::talks::exercises::Exercise;
+use crate::talks::homework_grading::{Marked, normalize_scenario};
 
 /// The arguments of `grade`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// A list of names and replay tokens or links (CSV, a table, plain text or saved email), files
-    /// that the lab saved, or a folder of those
+    /// that the lab saved, or a folder of those, with its subfolders
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// The talk that set the homework; without it, a run passes if it violates a guarantee
     #[arg(long, value_name = "TALK|FILE")]
     talk: Option<String>,
+    /// The exercise that you set, if the talk has had several: `stale-read` or `gray-failure` for
+    /// `silence` [default: a run may solve either]
+    #[arg(long, value_name = "NAME", requires = "talk")]
+    exercise: Option<String>,
     /// Print the result as CSV
     #[arg(long)]
     csv: bool,
@@ -72,6 +74,8 @@ impl GradeOutcome {
 struct Row<'a> {
     entry: &'a Submission,
     solved: GradeOutcome,
+    /// The name of the exercise that the run solves, if its talk has had several.
+    exercise: Option<&'static str>,
     marked: Option<Marked>,
     sentences: Vec<String>,
 }
@@ -82,78 +86,63 @@ type DuplicateKey = (u64, Vec<(Instant, RunCommand)>, Scenario);
 
 /// Grades each submission. Exits with 1 if any is wrong, missing or unreadable.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let talk = args.talk.as_deref().map(present::talk).transpose()?;
-    let homework = match &talk {
-        None => None,
-        Some((name, talk)) => match &talk.homework {
-            Some(homework) => Some(homework),
-            None => return Err(CliError::from(format!("the talk {name} has no homework"))),
-        },
-    };
-    let mut entries = Vec::new();
-    for path in &args.files {
-        let all = if path.is_dir() { files::by_name(path, ".ron")? } else { vec![path.clone()] };
-        if all.is_empty() {
-            return Err(format!(
-                "{} has no .ron file; expected files that the lab saved",
-                path.display()
-            )
-            .into());
-        }
-        for path in all {
-            entries.extend(read(&path, &args.columns)?);
-        }
+    let exercises = exercises(args)?;
+    let class = homework_import::read(&args.files, &args.columns)?;
+    let rows = grade_all(&class.entries, &exercises);
+    for note in class.notes.iter().chain(&exercises_note(&exercises, &rows)) {
+        print_error(&format_args!("note: {}", strip_control_chars(note)));
     }
-    let rows = grade_all(&entries, homework);
     print(if args.csv { csv(&rows)? } else { table(&rows) })?;
     let is_solved = rows.iter().all(|row| row.solved == GradeOutcome::Yes);
     Ok(ExitCode::from(if is_solved { 0 } else { NOT_AS_EXPECTED }))
 }
 
-/// Reads a list, or a file that the lab saved, which is named after its student.
-fn read(path: &Path, columns: &homework_import::ChosenColumns) -> Result<Vec<Submission>> {
-    let (file, bytes) =
-        (path.display().to_string(), files::read_bytes(path, files::FILE_MAX_BYTES)?);
-    if bytes.len() as u64 > files::FILE_MAX_BYTES {
-        return Err(format!("{file} is larger than {} bytes", files::FILE_MAX_BYTES).into());
+/// Lists the exercises that a run may solve. There is at least one.
+fn exercises(args: &Args) -> Result<Vec<Exercise>> {
+    let Some(wanted) = &args.talk else { return Ok(vec![Exercise::ANY_VIOLATION]) };
+    let (name, talk) = present::talk(wanted)?;
+    let homework = talk.homework.ok_or_else(|| format!("the talk {name} has no homework"))?;
+    let mut all = Exercise::all_of(&name, homework);
+    if let Some(wanted) = &args.exercise {
+        let names: Vec<&str> = all.iter().filter_map(Exercise::name).collect();
+        if names.is_empty() {
+            return Err(format!("the talk {name} has only one exercise; omit --exercise").into());
+        }
+        let found = name_lookup::find(wanted, names.iter().copied())
+            .ok_or_else(|| name_lookup::unknown("exercise", wanted, &one_of(&names), &names))?;
+        all.retain(|it| it.name() == Some(found));
     }
-    if let Ok(text) = decode(&file, &bytes)
-        && let Some(token) = saved_token(&file, &text)
-    {
-        return Ok(vec![Submission::of_file(stem(path), token)]);
-    }
-    let list = homework_import::read(&bytes, columns).map_err(|why| format!("{file}: {why}"))?;
-    list.notes.iter().for_each(|note| print_error(&format_args!("note: {note}")));
-    Ok(list.entries)
+    Ok(all)
 }
 
-/// Returns the token of a replay file or a saved script, or why the file is damaged.
-fn saved_token(file: &str, text: &str) -> Option<std::result::Result<String, String>> {
-    let seed = script::saved_seed(text);
-    // The end of a damaged file may be missing, so its start decides.
-    let starts_as_replay = text
-        .lines()
-        .find(|it| !it.starts_with("//"))
-        .is_some_and(|it| it.starts_with("Replay(") || it == "(");
-    (seed.is_some() || starts_as_replay || locate_field(text, "digest").is_some()).then_some(())?;
-    Some(match RunSource::read(file, text) {
-        Ok(RunSource::Replay(replay)) => Ok(replay.to_token()),
-        Ok(RunSource::Scenario(_, it)) => {
-            Ok(Replay::of(&Session::new(it.scenario, seed?)).to_token())
-        }
-        Err(ReplayError::Unreadable(report)) => Err(report.message.to_string()),
-        Err(error) => Err(error.to_string()),
+/// Says how many runs solve each exercise, if they had a choice.
+fn exercises_note(exercises: &[Exercise], rows: &[Row<'_>]) -> Option<String> {
+    let solved = |(name, releases)| {
+        let count = rows.iter().filter(|row| row.exercise == Some(name)).count();
+        format!("`{name}` ({releases}), solved by {count}")
+    };
+    let all: Vec<String> = exercises.iter().filter_map(|it| it.edition).map(solved).collect();
+    (all.len() > 1).then(|| {
+        format!(
+            "a run passes if it solves any exercise that this talk has had: {}. A run does not \
+             record which one you set, so name it with --exercise to accept only that one",
+            all.join("; ")
+        )
     })
 }
 
-fn grade_all<'a>(entries: &'a [Submission], homework: Option<&Homework>) -> Vec<Row<'a>> {
+fn grade_all<'a>(entries: &'a [Submission], exercises: &[Exercise]) -> Vec<Row<'a>> {
     let mut rows_by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     let mut runs: Vec<(DuplicateKey, &Submission)> = Vec::new();
     let mut rows: Vec<Row<'a>> = Vec::new();
     for (index, entry) in entries.iter().enumerate() {
         set_task(&format!("grading submission {} of {}", index + 1, entries.len()));
         let replay = entry.token.as_deref().map(Replay::from_token);
-        let mut row = grade(entry, replay.as_ref(), homework);
+        let mut row = match &replay {
+            Some(Ok(replay)) => grade(entry, replay, exercises),
+            Some(Err(error)) => Row::unreadable(entry, error),
+            None => Row::without_token(entry),
+        };
         if let Some(Ok(replay)) = replay
             && let Ok(scenario) = replay.scenario.scenario()
         {
@@ -181,51 +170,67 @@ fn grade_all<'a>(entries: &'a [Submission], homework: Option<&Homework>) -> Vec<
     rows
 }
 
-fn grade<'a>(
-    entry: &'a Submission,
-    replay: Option<&std::result::Result<Replay, ReplayError>>,
-    homework: Option<&Homework>,
-) -> Row<'a> {
-    let marked = replay.map(|replay| mark(replay.as_ref().map_err(Clone::clone)?, homework));
-    let (solved, sentence) = match &marked {
-        None if let Some(why) = &entry.damage => {
-            (GradeOutcome::Unreadable, format!("The file cannot be read: {why}."))
-        }
-        None => (GradeOutcome::Missing, "No replay token was submitted.".to_owned()),
-        Some(Err(error)) => {
-            let why = match error {
-                ReplayError::Token(token::BadToken::NoToken(_)) => {
-                    format!("its start is missing or changed; expected FL{}-", token::VERSION)
-                }
-                ReplayError::Unreadable(report) => report.message.to_string(),
-                other => other.to_string(),
-            };
-            let line = entry.line;
-            (
-                GradeOutcome::Unreadable,
-                format!("The submission on line {line} cannot be read: {why}."),
-            )
-        }
-        Some(Ok(Marked { lacks: Some(reason), .. })) => (GradeOutcome::No, reason.clone()),
-        Some(Ok(Marked { broke, .. })) if broke.is_empty() => {
-            (GradeOutcome::Yes, "The run solves the exercise.".to_owned())
-        }
-        Some(Ok(Marked { broke, .. })) => {
-            let names: Vec<&str> =
-                broke.iter().map(|id| display_names::for_property(id).guarantee).collect();
-            let violated = join_with_and(&names, "and");
-            (GradeOutcome::Yes, format!("The run solves the exercise. It violates {violated}."))
-        }
-    };
-    Row {
-        entry,
-        solved,
-        marked: marked.and_then(std::result::Result::ok),
-        sentences: vec![sentence],
+/// Marks a run against the first exercise that it solves, or else against each.
+fn grade<'a>(entry: &'a Submission, replay: &Replay, exercises: &[Exercise]) -> Row<'a> {
+    let mut row = Row { sentences: Vec::new(), ..Row::new(entry, GradeOutcome::No, String::new()) };
+    for exercise in exercises {
+        let marked = match exercise.mark(replay) {
+            Ok(marked) => marked,
+            Err(error) => return Row::unreadable(entry, &error),
+        };
+        let name = exercise.name();
+        let Some(reason) = &marked.lacks else {
+            let mut solved = Row::solved(entry, marked, name);
+            // The student may have been set the current exercise, and have broken its rules.
+            let current = exercises[0].name().filter(|it| Some(*it) != name);
+            solved.sentences.extend(current.map(|it| format!("It does not solve `{it}`.")));
+            return solved;
+        };
+        row.sentences.extend(name.map(|name| format!("Against `{name}`:")));
+        row.sentences.push(reason.clone());
+        row.marked = Some(marked);
     }
+    row
 }
 
-impl Row<'_> {
+impl<'a> Row<'a> {
+    fn new(entry: &'a Submission, solved: GradeOutcome, sentence: String) -> Row<'a> {
+        Row { entry, solved, exercise: None, marked: None, sentences: vec![sentence] }
+    }
+
+    fn solved(entry: &'a Submission, marked: Marked, exercise: Option<&'static str>) -> Row<'a> {
+        let name = exercise.map(|name| format!(" `{name}`")).unwrap_or_default();
+        let mut row =
+            Row::new(entry, GradeOutcome::Yes, format!("The run solves the exercise{name}."));
+        let broke: Vec<&str> =
+            marked.broke.iter().map(|id| display_names::for_property(id).guarantee).collect();
+        if !broke.is_empty() {
+            row.sentences.push(format!("It violates {}.", join_with_and(&broke, "and")));
+        }
+        Row { exercise, marked: Some(marked), ..row }
+    }
+
+    fn without_token(entry: &'a Submission) -> Row<'a> {
+        let Some((file, why)) = entry.file.as_ref().zip(entry.damage.as_ref()) else {
+            let sentence = "No replay token was submitted.".to_owned();
+            return Row::new(entry, GradeOutcome::Missing, sentence);
+        };
+        let file = file.file_name().unwrap_or_default().display();
+        Row::new(entry, GradeOutcome::Unreadable, format!("The file {file} cannot be read: {why}."))
+    }
+
+    fn unreadable(entry: &'a Submission, error: &ReplayError) -> Row<'a> {
+        let why = match error {
+            ReplayError::Token(token::BadToken::NoToken(_)) => {
+                format!("its start is missing or changed; expected FL{}-", token::VERSION)
+            }
+            ReplayError::Unreadable(report) => report.message.to_string(),
+            other => other.to_string(),
+        };
+        let sentence = format!("The submission on line {} cannot be read: {why}.", entry.line);
+        Row::new(entry, GradeOutcome::Unreadable, sentence)
+    }
+
     /// Returns the cells in the order of `CSV_COLUMNS`.
     fn cells(&self) -> [String; 5] {
         let marked = self.marked.as_ref();

@@ -21,7 +21,8 @@ const DOCUMENT_SIGNATURES: [(&[u8], &str); 4] = [
 pub(super) fn decode(bytes: &[u8]) -> Result<(String, Option<&'static str>), String> {
     if let Some((_, kind)) = DOCUMENT_SIGNATURES.iter().find(|(start, _)| bytes.starts_with(start))
     {
-        return Err(format!("the file is {kind}; export it as CSV or plain text"));
+        let or_unpack = if bytes.starts_with(b"PK") { ", or unpack it" } else { "" };
+        return Err(format!("the file is {kind}; export it as CSV or plain text{or_unpack}"));
     }
     let (text, guessed) = match (decode_any_size("list", bytes), Encoding::for_bom(bytes)) {
         (Ok(text), _) => (text, None),

@@ -1,7 +1,6 @@
-//! Reads a list of homework submissions, as spreadsheets, learning platforms and mail programs
-//! write it.
+//! Reads homework submissions, as spreadsheets, learning platforms and mail programs write them.
 //!
-//! The stages are:
+//! `class` decides whether each file is a list or one student's own. For a list, the stages are:
 //!
 //! 1. `charset` decodes the bytes.
 //! 2. `extract_replay_tokens` replaces each replay token in the text with a placeholder. A token
@@ -13,17 +12,22 @@
 //! header, a title or prose.
 
 mod charset;
+mod class;
 mod columns;
 mod decode_email_text;
 mod extract_replay_tokens;
+mod folder;
 mod name_detection;
+mod saved_file;
 mod split_rows;
 mod spreadsheet_header_words;
 mod students_in_table;
 mod students_in_text;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
+pub(crate) use class::read;
 use split_rows::Row;
 
 /// One submission, or one student who submitted nothing.
@@ -33,24 +37,16 @@ pub(crate) struct Submission {
     pub(crate) line: usize,
     /// The student's name. Falls back to the ID, or else the line number.
     pub(crate) name: String,
+    /// Whether the name is more than the line number.
+    is_named: bool,
+    /// The student's own file or folder, unless the submission is in a list.
+    pub(crate) file: Option<PathBuf>,
     /// The student's email address or ID. Empty if the file gives neither.
     id: String,
     /// The replay token, which may be damaged.
     pub(crate) token: Option<String>,
     /// Why the file that was handed in cannot be read.
     pub(crate) damage: Option<String>,
-}
-
-impl Submission {
-    pub(crate) fn of_file(name: String, token: Result<String, String>) -> Submission {
-        Submission {
-            line: 1,
-            name,
-            id: String::new(),
-            token: token.clone().ok(),
-            damage: token.err(),
-        }
-    }
 }
 
 /// The columns that the teacher named, each by its heading or its number.
@@ -89,6 +85,8 @@ impl SubmissionList {
         let name = known.map_or_else(|| format!("line {line}"), str::to_owned);
         self.entries.push(Submission {
             damage: None,
+            is_named: known.is_some(),
+            file: None,
             line,
             name,
             id: id.to_owned(),
@@ -101,13 +99,20 @@ impl SubmissionList {
         self.notes.push(format!("skipped line {}: {}", row.line, row.text()));
     }
 
+    /// Counts the different names that have a token.
+    fn named_senders(&self) -> usize {
+        let named = self.entries.iter().filter(|it| it.is_named && it.token.is_some());
+        named.map(|it| &it.name).collect::<BTreeSet<_>>().len()
+    }
+
     /// Adds the ID to the names of different students who have the same name.
-    fn distinguish_namesakes(&mut self) {
+    fn distinguish_namesakes(&mut self, is_meant: fn(&Submission) -> bool) {
+        let has_id = |entry: &Submission| is_meant(entry) && !entry.id.is_empty();
         let mut ids: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        for entry in self.entries.iter().filter(|entry| !entry.id.is_empty()) {
+        for entry in self.entries.iter().filter(|entry| has_id(entry)) {
             ids.entry(entry.name.clone()).or_default().insert(entry.id.to_lowercase());
         }
-        for entry in self.entries.iter_mut().filter(|entry| !entry.id.is_empty()) {
+        for entry in self.entries.iter_mut().filter(|entry| has_id(entry)) {
             if ids.get(&entry.name).is_some_and(|ids| ids.len() > 1) {
                 entry.name = format!("{} ({})", entry.name, entry.id);
             }
@@ -115,16 +120,29 @@ impl SubmissionList {
     }
 }
 
-/// Parses a file of homework submissions. Fails with a message if the file is not text, has no
-/// replay token or is ambiguous.
-pub(crate) fn read(bytes: &[u8], chosen: &ChosenColumns) -> Result<SubmissionList, String> {
+/// Lists the different tokens in a text, each with its line.
+fn tokens_in(text: &str) -> Vec<(usize, String)> {
+    let (text, tokens) =
+        extract_replay_tokens::extract_tokens(&decode_email_text::decode_quoted_printable(text));
+    let rows = split_rows::lines(&text, &tokens).into_iter();
+    let all = rows.flat_map(|row| row.tokens.into_iter().map(move |it| (row.line, it.text)));
+    let mut seen = BTreeSet::new();
+    all.filter(|(_, token)| seen.insert(token.clone())).collect()
+}
+
+/// Parses a list, whose encoding may have been `guessed`. Fails with a message if it has no replay
+/// token or is ambiguous.
+fn read_list(
+    text: &str,
+    guessed: Option<&str>,
+    chosen: &ChosenColumns,
+) -> Result<SubmissionList, String> {
     let mut list = SubmissionList::default();
-    let (text, guessed) = charset::decode(bytes)?;
     list.notes.extend(guessed.map(|encoding| {
         format!("read as {encoding}; if names look wrong, save the file with UTF-8 encoding")
     }));
     let (text, tokens) =
-        extract_replay_tokens::extract_tokens(&decode_email_text::decode_quoted_printable(&text));
+        extract_replay_tokens::extract_tokens(&decode_email_text::decode_quoted_printable(text));
     if tokens.is_empty() {
         let found = if text.trim().is_empty() { "is empty" } else { "has no replay token" };
         return Err(format!("the list {found}; expected a name and a token (FL3-…) per student"));
@@ -143,7 +161,7 @@ pub(crate) fn read(bytes: &[u8], chosen: &ChosenColumns) -> Result<SubmissionLis
         }
         None => students_in_text::add_students(&split_rows::lines(&text, &tokens), &mut list),
     }
-    list.distinguish_namesakes();
+    list.distinguish_namesakes(|_| true);
     Ok(list)
 }
 
