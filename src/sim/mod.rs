@@ -11,6 +11,7 @@ pub mod dyn_world;
 pub(crate) mod event_and_timer_text;
 pub mod injection;
 pub(crate) mod kernel;
+pub(crate) mod lookalikes;
 pub mod model;
 pub mod protocol;
 pub mod rng;

@@ -11,6 +11,7 @@ use std::ops::Range;
 
 use super::former_names;
 use super::translate_ron_errors::same_name;
+pub(crate) use crate::sim::lookalikes::{is_blank, to_ascii};
 
 /// Maximum nesting depth. The parser rejects deeper values.
 pub const DEPTH_MAX: usize = 64;
@@ -293,23 +294,6 @@ impl Iterator for Tokenizer<'_> {
         let range = self.at..self.at + length;
         self.at = range.end;
         Some(Token { kind, range })
-    }
-}
-
-/// Returns whether a character is treated as whitespace. This includes invisible characters that
-/// are often pasted from web pages: joiners, directional marks and byte order marks.
-pub(crate) fn is_blank(c: char) -> bool {
-    let unseen = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}');
-    c.is_whitespace() || unseen || matches!(c, '\u{2060}' | '\u{feff}')
-}
-
-/// Maps a lookalike character to ASCII: dashes to `-`, and the full-width forms that Chinese and
-/// Japanese keyboards produce to their ASCII equivalents.
-pub(crate) fn to_ascii(c: char) -> char {
-    match c {
-        '\u{2010}'..='\u{2015}' | '\u{2212}' => '-',
-        '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(c) - 0xfee0).unwrap_or(c),
-        _ => c,
     }
 }
 

@@ -19,6 +19,15 @@ pub(crate) fn unwrap(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
 }
 
+/// Fails with a message if a user's text would be taken for a directive of any kind.
+pub(crate) fn refuse(text: &str) -> Result<(), String> {
+    let payloads = [Payload::Lesson, Payload::Talk, Payload::Homework].map(Payload::prefix);
+    match payloads.into_iter().chain([PREFIX]).find(|it| text.starts_with(it)) {
+        Some(prefix) => Err(format!("the prefix `{prefix}` is reserved for faultlab's own use")),
+        None => Ok(()),
+    }
+}
+
 /// A whole text that travels as a directive.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Payload {

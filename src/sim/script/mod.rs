@@ -2,5 +2,6 @@
 
 pub(crate) mod directive;
 mod sentence;
+pub(crate) mod spelling;
 
 pub(crate) use sentence::{FORMS, Fate, Pattern, Sentence, is_same_name};

@@ -2,10 +2,11 @@
 
 use std::fmt;
 
+use super::spelling::{self, ARROW};
 use crate::sim::{Address, FaultId, MessageSummary, Span};
 
 /// An example of each sentence, for error messages.
-pub(crate) const FORMS: [&str; 13] = [
+pub(crate) const FORMS: [&str; 17] = [
     "c1 writes k1 at n1",
     "c1 reads k1 at n1",
     "n1 times out",
@@ -19,6 +20,10 @@ pub(crate) const FORMS: [&str; 13] = [
     "duplicate MESSAGE n1 -> n2",
     "deliver MESSAGE n1 -> n2",
     "n1 starts in term 2 with log 1 2",
+    "heal F1",
+    "settle",
+    "stop the clock",
+    "start the clock",
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,7 +95,7 @@ impl Pattern {
             Some(rank) => (Some(positive(rank)?), &words[1..]),
             None => (None, words),
         };
-        let [name @ .., from, "->", to] = words else { return None };
+        let [name @ .., from, ARROW, to] = words else { return None };
         let end = |word: &str| if word == "*" { Some(None) } else { word.parse().ok().map(Some) };
         Some(Pattern { rank, name: name.join(" "), from: end(from)?, to: end(to)? })
             .filter(|_| !name.is_empty())
@@ -102,10 +107,14 @@ fn positive(word: &str) -> Option<u32> {
 }
 
 impl Sentence {
+    /// Reads a sentence in any case. Names keep theirs, because replays store them as written.
     pub fn parse(text: &str) -> Option<Sentence> {
-        let text = text.replace('→', "->").replace("->", " -> ");
+        let written = spelling::words(text);
+        let written: Vec<&str> = written.iter().map(String::as_str).collect();
+        let lower = written.join(" ").to_lowercase();
+        let pattern = || Pattern::parse(&written[1..]);
         let node = |word: &str| word.parse().ok().filter(|it: &Address| it.is_node());
-        Some(match text.split_whitespace().collect::<Vec<_>>().as_slice() {
+        Some(match lower.split_whitespace().collect::<Vec<_>>().as_slice() {
             [client, verb @ ("writes" | "reads"), key, "at", to] => Sentence::Request {
                 client: client.parse().ok().filter(|it| matches!(it, Address::Client(_)))?,
                 writes: *verb == "writes",
@@ -113,27 +122,27 @@ impl Sentence {
                 node: node(to)?,
             },
             [who, "times", "out"] => Sentence::Fire { who: who.parse().ok()?, timer: None },
-            [who, "fires", timer @ ..] => {
-                Sentence::Fire { who: who.parse().ok()?, timer: Some(timer.join(" ")) }
+            [who, "fires", ..] => {
+                Sentence::Fire { who: who.parse().ok()?, timer: Some(written[2..].join(" ")) }
             }
             ["crash", who] => Sentence::Crash(node(who)?),
-            ["crash", who, "after", count, name] => Sentence::CrashAfter {
+            ["crash", who, "after", count, _] => Sentence::CrashAfter {
                 node: node(who)?,
                 count: positive(count)?,
-                name: (*name).to_owned(),
+                name: written[4].to_owned(),
             },
             ["restart", who] => Sentence::Restart(node(who)?),
             ["wait", span @ ..] => Sentence::Wait(Span::parse(&span.concat()).ok()?),
-            ["deliver", rest @ ..] => Sentence::Deliver(Pattern::parse(rest)?),
-            ["drop", rest @ ..] => Sentence::Intercept(Fate::Drop, Pattern::parse(rest)?),
-            ["hold", rest @ ..] => Sentence::Intercept(Fate::Hold, Pattern::parse(rest)?),
-            ["duplicate", rest @ ..] => Sentence::Intercept(Fate::Duplicate, Pattern::parse(rest)?),
+            ["deliver", ..] => Sentence::Deliver(pattern()?),
+            ["drop", ..] => Sentence::Intercept(Fate::Drop, pattern()?),
+            ["hold", ..] => Sentence::Intercept(Fate::Hold, pattern()?),
+            ["duplicate", ..] => Sentence::Intercept(Fate::Duplicate, pattern()?),
             [who, "starts", "in", "term", term, "with", "log", log @ ..] => Sentence::Start {
                 node: node(who)?,
                 term: positive(term)?.into(),
                 log: log.iter().map(|term| positive(term).map(u64::from)).collect::<Option<_>>()?,
             },
-            ["heal", id] => Sentence::Heal(FaultId(positive(id.strip_prefix('F')?)?)),
+            ["heal", id] => Sentence::Heal(FaultId(positive(id.strip_prefix('f')?)?)),
             ["settle"] => Sentence::Settle,
             ["stop", "the", "clock"] => Sentence::Stop,
             ["start", "the", "clock"] => Sentence::Resume,

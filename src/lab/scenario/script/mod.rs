@@ -1,6 +1,7 @@
 //! The `script` of a scenario, and the sentences that a user adds by hand.
 
 pub(crate) mod moments;
+pub(crate) mod suggestion;
 #[cfg(test)]
 mod tests;
 pub(crate) mod validate;
@@ -8,10 +9,12 @@ pub(crate) mod validate;
 use std::any::Any;
 
 use crate::faults::FaultSpec;
+use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::protocols::{ProtocolSpec, raft};
 use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
+use crate::sim::lookalikes::is_blank;
 use crate::sim::script::directive::{self, Cue, NO_FAULT};
 use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::{FaultId, Instant, Span, TimedInput};
@@ -25,8 +28,15 @@ pub(crate) const BY_HAND: &str = "by-hand-";
 /// The start of a saved session's first line, which gives its seed.
 pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
 
+/// Reads the seed of a saved session, even if an editor has moved the comment or changed its spaces,
+/// quotes and dashes.
 pub(crate) fn saved_seed(text: &str) -> Option<u64> {
-    text.strip_prefix(SEED_COMMENT)?.split('`').next()?.parse().ok()
+    let comments = text.lines().map(|it| it.trim_start_matches(is_blank));
+    comments.filter(|it| it.starts_with("//")).find_map(|line| {
+        let (words, rest) = line.split_at(line.find(|c: char| c.is_ascii_digit())?);
+        let seed = rest.split(|c: char| !c.is_ascii_digit()).next()?;
+        seed.parse().ok().filter(|_| same_name(words, SEED_COMMENT))
+    })
 }
 
 /// One line: `at 2s: crash n1 // Its caption.` The time and the caption are optional.
@@ -47,7 +57,8 @@ impl<'a> Line<'a> {
 
 /// Stores a line of a file among the scenario's switches.
 pub(crate) fn store(line: &str) -> PlannedSwitch {
-    let timed = line.strip_prefix("at ").and_then(|rest| rest.split_once(':'));
+    let timed = line.trim_start().split_once(' ').filter(|it| it.0.eq_ignore_ascii_case("at"));
+    let timed = timed.and_then(|(_, rest)| rest.split_once(':'));
     let timed = timed.and_then(|(at, text)| Some((Span::parse(at).ok()?, text.trim_start())));
     let (at, text) = timed.unwrap_or((Span::ZERO, line));
     PlannedSwitch { at, switch: directive::wrap(text), on: true }

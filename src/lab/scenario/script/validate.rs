@@ -1,6 +1,7 @@
 //! Finds the sentences that a run cannot carry out, and those that did nothing.
 
 use super::Line;
+use super::suggestion::not_a_sentence;
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
@@ -10,7 +11,7 @@ use crate::protocols::ProtocolSpec;
 use crate::sim::client::{ANSWER, CALL, JUDGEMENT, PING, PONG, REPORT};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::kernel::director::{Director, Miss};
-use crate::sim::script::{FORMS, Sentence, is_same_name};
+use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::{Address, Sim, Span};
 
 pub(crate) const LINES_MAX: usize = 1_000;
@@ -86,16 +87,7 @@ fn check_line(
 
 /// Parses a sentence and checks its names. Those of a custom protocol are unknown.
 pub(crate) fn read(scenario: &Scenario, text: &str, is_custom: bool) -> Result<Sentence, Problem> {
-    let sentence = Sentence::parse(text).ok_or_else(|| {
-        let is_like =
-            |form: &&str| form.split(' ').take(2).any(|word| word.len() > 3 && text.contains(word));
-        let like: Vec<&str> = FORMS.into_iter().filter(is_like).collect();
-        Problem::at(
-            &[],
-            format!("`{text}` isn't a sentence"),
-            format!("the form {}", one_of(if like.is_empty() { &FORMS } else { &like })),
-        )
-    })?;
+    let sentence = Sentence::parse(text).ok_or_else(|| not_a_sentence(text))?;
     let member = |who: &Address| check_member(scenario, *who);
     let message = |name| {
         if is_custom { Ok(()) } else { check_name(name, "message", &message_names(scenario)) }
@@ -111,7 +103,7 @@ pub(crate) fn read(scenario: &Scenario, text: &str, is_custom: bool) -> Result<S
                 &["attempt timeout", "retry", "deadline"]
             };
             let titles: Vec<&str> = names.iter().map(|it| timer_title(it)).collect();
-            member(who).and(if names.is_empty() {
+            member(who).and(if names.is_empty() || names.iter().any(|it| is_same_name(timer, it)) {
                 Ok(())
             } else {
                 check_name(timer_title(timer), "timer", &titles)
@@ -169,7 +161,7 @@ fn check_name(found: &str, what: &str, known: &[&str]) -> Checked {
         .map_err(|it| Problem { help: did_you_mean(found, known), ..it })
 }
 
-fn check_member(scenario: &Scenario, who: Address) -> Checked {
+pub(crate) fn check_member(scenario: &Scenario, who: Address) -> Checked {
     let (kind, count): (fn(u16) -> Address, _) = match who {
         Address::Node(_) => (Address::Node, scenario.nodes),
         Address::Client(_) => (Address::Client, scenario.clients()),
