@@ -208,8 +208,9 @@ fn resolve_entry(room: EntryKind, name: &str) -> std::result::Result<Start, Stri
 
 /// Resolves a command-line argument to a [`Start`], applying the setting overrides.
 pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
-    let (source, incident) = resolve_run_argument::resolve_with_incident(argument)?;
-    let (seed, source) = (source.seed(seed, incident), source.set(settings)?);
+    let resolve_run_argument::Resolved { source, incident, seed } =
+        resolve_run_argument::resolve(argument, seed)?;
+    let source = source.set(settings)?;
     let incident = incident.filter(|incident| match &source {
         resolve_run_argument::RunSource::Scenario(_, file) => incident.can_measure(&file.scenario),
         resolve_run_argument::RunSource::Replay(_) => false,

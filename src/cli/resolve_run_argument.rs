@@ -14,6 +14,7 @@ use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::overrides::OverrideError;
+use crate::lab::scenario::script::saved_seed;
 use crate::lab::scenario::{PlannedSwitch, build_simulation, builtin, overrides, read_scenario};
 use crate::lab::{Replay, Scenario, ScenarioFile, decode, incidents};
 use crate::mechanisms::setting_id;
@@ -24,14 +25,18 @@ use crate::talks::{Talk, TalkPosition};
 /// The longest run that can be requested. Equal to the maximum length of a scenario.
 const UNTIL_MAX: Span = Span::secs(3_600);
 
-impl RunSource {
-    /// Returns the requested seed, or else the incident's default seed. A replay has its own seed,
-    /// so it gets no default.
-    pub(super) fn seed(&self, requested: Option<u64>, incident: Option<&Incident>) -> Option<u64> {
-        let incident = incident.filter(|_| matches!(self, RunSource::Scenario(..)));
-        requested.or(incident.map(|incident| incident.seed))
-    }
+/// A run as the command line selects it.
+#[derive(Debug)]
+pub struct Resolved {
+    pub source: RunSource,
+    /// The historical incident that the argument names or that its scenario models.
+    pub incident: Option<&'static Incident>,
+    /// The requested seed, or else the one that the scenario was saved with, or else the incident's.
+    /// A replay has its own seed, so it gets no default.
+    pub seed: Option<u64>,
+}
 
+impl RunSource {
     /// Applies the `--set` overrides. If there are any, drops the file's `what_if` expectations,
     /// which were written for the unmodified scenario.
     ///
@@ -123,26 +128,37 @@ pub fn with_settings(
 /// default scenario or a file. Built-in names take precedence over files. They are matched loosely
 /// (ignoring case and separators) unless the argument looks like a file path.
 pub fn given(argument: &str) -> Result<RunSource> {
-    Ok(read(argument)?.0)
+    Ok(read(argument)?.source)
 }
 
-/// Like [`given`], but also returns the historical incident that the argument names or that its
-/// scenario models.
-pub fn resolve_with_incident(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
-    let (given, incident) = read(argument)?;
-    let incident = incident.or_else(|| match &given {
-        RunSource::Scenario(_, described) => incidents::of(&described.scenario),
-        RunSource::Replay(replay) => incidents::of(&replay.scenario.scenario().ok()?),
-    });
-    Ok((given, incident))
+/// Like [`given`], but also returns the seed that a scenario was saved with, or else the usual one.
+pub fn given_with_seed(argument: &str) -> Result<(RunSource, u64)> {
+    read(argument).map(|it| (it.source, it.seed.unwrap_or(SEED)))
 }
 
-fn read(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
+/// Like [`given`], but also finds the run's incident and seed.
+pub fn resolve(argument: &str, requested_seed: Option<u64>) -> Result<Resolved> {
+    let Resolved { source, incident, seed } = read(argument)?;
+    let (incident, default_seed) = match &source {
+        RunSource::Scenario(_, described) => {
+            let incident = incident.or_else(|| incidents::of(&described.scenario));
+            (incident, seed.or(incident.map(|it| it.seed)))
+        }
+        RunSource::Replay(replay) => {
+            (replay.scenario.scenario().ok().and_then(|it| incidents::of(&it)), None)
+        }
+    };
+    Ok(Resolved { source, incident, seed: requested_seed.or(default_seed) })
+}
+
+/// Returns only the incident and the seed that a file gives itself.
+fn read(argument: &str) -> Result<Resolved> {
+    let plain = |source| Resolved { source, incident: None, seed: None };
     if token::is_meant(argument) {
-        return Ok((RunSource::Replay(Box::new(Replay::from_token(argument)?)), None));
+        return Ok(plain(RunSource::Replay(Box::new(Replay::from_token(argument)?))));
     }
     if let Some(given) = RunSource::find(argument, !is_file(argument)) {
-        return Ok((given?, None));
+        return Ok(plain(given?));
     }
     if !is_file(argument) {
         return Err(CliError::from(unknown_name_error(argument)));
@@ -151,11 +167,15 @@ fn read(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
     let text = decode(argument, &bytes)?;
     if !is_incident(&text) {
         require_kind(argument, &text, "Scenario")?;
-        return Ok((RunSource::read(argument, &text)?, None));
+        return Ok(Resolved {
+            seed: saved_seed(&text),
+            ..plain(RunSource::read(argument, &text)?)
+        });
     }
     let incident = incidents::read(argument, &text)?;
     let described = ScenarioFile { scenario: incident.scenario().clone(), what_if: Vec::new() };
-    Ok((RunSource::Scenario(stem(Path::new(argument)), Box::new(described)), Some(incident)))
+    let source = RunSource::Scenario(stem(Path::new(argument)), Box::new(described));
+    Ok(Resolved { incident: Some(incident), ..plain(source) })
 }
 
 /// When a run stops: a duration since its start, or a UTC time during an incident.

@@ -1,7 +1,7 @@
 //! The web build's event handling: applies user input and returns the changes to the screen.
 
 use faultlab::lab::run_source::{is_lesson, is_talk};
-use faultlab::lab::{RunSource, decode};
+use faultlab::lab::decode;
 use faultlab::lessons::{LESSONS, read_lesson};
 use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::touch_buttons::Button;
@@ -227,8 +227,7 @@ impl Page {
                 Start::Lesson(name.to_owned())
             })
         } else {
-            let given = RunSource::read(name, &text).and_then(|given| Start::of(given, None));
-            given.map_err(|error| error.to_string())
+            Start::of_file(name, &text).map_err(|error| error.to_string())
         };
         self.start(start, name);
     }

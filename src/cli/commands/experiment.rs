@@ -36,7 +36,7 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let incident =
         if resolve_run_argument::is_file(&args.name) && experiments::find(&args.name).is_err() {
-            resolve_run_argument::resolve_with_incident(&args.name)?.1
+            resolve_run_argument::resolve(&args.name, None)?.incident
         } else {
             incidents::find(&args.name)
         };

@@ -12,7 +12,7 @@ pub struct Args {
     /// `faultlab scenarios`
     #[arg(value_name = "PROTOCOL|SCENARIO.ron", default_value = builtin::DEFAULT)]
     what: String,
-    /// The random seed [default: 1, or an incident's own]
+    /// The random seed [default: 1, or an incident's or saved scenario's own]
     #[arg(long)]
     seed: Option<u64>,
     /// Override a setting, such as "api.db.pool=20"; see `faultlab run --help`

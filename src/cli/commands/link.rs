@@ -89,7 +89,8 @@ fn url_fragment(what: &str, args: &Args) -> Result<String> {
             "{what} is a lesson file, and only built-in lessons have a link; send the file instead"
         ));
     }
-    let (name, described) = match resolve_run_argument::given(what)? {
+    let (source, own_seed) = resolve_run_argument::given_with_seed(what)?;
+    let (name, described) = match source {
         RunSource::Replay(_) if args.seed.is_some() => {
             return refuse(
                 "--seed cannot be used with a replay, which has its own seed".to_owned(),
@@ -107,8 +108,7 @@ fn url_fragment(what: &str, args: &Args) -> Result<String> {
         return Ok(name);
     }
     let until = Instant(described.scenario.until.0);
-    let mut session =
-        Session::new(described.scenario, args.seed.unwrap_or(resolve_run_argument::SEED));
+    let mut session = Session::new(described.scenario, args.seed.unwrap_or(own_seed));
     if let Some(at) = at
         && let Some(message) = run_within_event_limit::advance(&mut session, &name, at.min(until))?
     {

@@ -60,7 +60,7 @@ pub struct Args {
     /// The terminal size in columns and rows
     #[arg(long, default_value = "120x36", value_parser = parse_size)]
     size: (u16, u16),
-    /// The random seed [default: 1]; not allowed with a replay token
+    /// The random seed [default: 1, or a saved scenario's own]; not allowed with a replay token
     #[arg(long)]
     seed: Option<u64>,
     /// Override a setting, such as "api.db.pool=20"; see `faultlab run --help`
@@ -173,10 +173,10 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
 }
 
 fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
-    let (source, incident) = resolve_run_argument::resolve_with_incident(&args.what)?;
+    let resolve_run_argument::Resolved { source, incident, seed } =
+        resolve_run_argument::resolve(&args.what, args.seed)?;
     let time = |it: &Option<Position>| it.as_ref().map(|it| it.time(incident)).transpose();
-    let (seed, source, at) =
-        (source.seed(args.seed, incident), source.set(&args.set)?, time(&args.at)?);
+    let (source, at) = (source.set(&args.set)?, time(&args.at)?);
     let end = match &source {
         RunSource::Scenario(_, file) => Instant(file.scenario.until.0),
         RunSource::Replay(replay) => replay.clock,

@@ -50,7 +50,7 @@ pub struct Args {
     /// token
     #[arg(value_name = "SCENARIO.ron|TOKEN")]
     what: String,
-    /// The random seed [default: 1, or an incident's own]; not allowed with a replay token
+    /// The random seed [default: 1, or an incident's or saved scenario's own]; not allowed with a replay token
     #[arg(long)]
     seed: Option<u64>,
     /// Judge the SLOs and expectations with this many consecutive seeds, starting at --seed
@@ -122,8 +122,9 @@ pub struct Args {
 
 /// Runs the scenario and prints the result.
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
-    let (run_source, incident) = resolve_run_argument::resolve_with_incident(&args.what)?;
-    let (seed, run_source) = (run_source.seed(args.seed, incident), run_source.set(&args.set)?);
+    let resolve_run_argument::Resolved { source, incident, seed } =
+        resolve_run_argument::resolve(&args.what, args.seed)?;
+    let run_source = source.set(&args.set)?;
     print_warnings(&args.what, &args.set, &run_source);
     let until = args.until.as_ref().map(|until| until.resolve(incident)).transpose()?;
     if let Some(count) = args.seeds {

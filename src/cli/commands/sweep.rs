@@ -35,9 +35,9 @@ pub struct Args {
     /// Number of seeds per value
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     seeds: u64,
-    /// The first seed
-    #[arg(long, default_value_t = resolve_run_argument::SEED)]
-    seed: u64,
+    /// The first seed [default: 1, or a saved scenario's own]
+    #[arg(long)]
+    seed: Option<u64>,
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
@@ -45,20 +45,22 @@ pub struct Args {
 
 /// Runs the scenario with each value and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let RunSource::Scenario(name, described) = resolve_run_argument::given(&args.what)? else {
+    let (source, own_seed) = resolve_run_argument::given_with_seed(&args.what)?;
+    let seed = args.seed.unwrap_or(own_seed);
+    let RunSource::Scenario(name, described) = source else {
         return Err(CliError::from("expected a scenario, found a replay".to_owned()));
     };
     let sweep = resolve_run_argument::current_or_former(&name, &described.scenario, |it| {
         Sweep::new(it, &args.set)
     });
     let sweep = sweep.map_err(|wrong| CliError::from(format!("--set: {wrong}")))?;
-    sweep.scenarios().try_for_each(|it| require_fit(&name, &it, args.seed, it.until))?;
+    sweep.scenarios().try_for_each(|it| require_fit(&name, &it, seed, it.until))?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let swept = sweep.run(&Trials { count: args.seeds, seed: args.seed, threads });
+    let swept = sweep.run(&Trials { count: args.seeds, seed, threads });
     if args.json {
         let SweepResults { setting, seeds, points, cliff } = &swept;
         print_json_line(&json!({
-            "scenario": name, "setting": setting, "seed": args.seed, "seeds": seeds,
+            "scenario": name, "setting": setting, "seed": seed, "seeds": seeds,
             "points": points, "cliff": cliff,
         }))?;
     } else {

@@ -206,6 +206,14 @@ pub fn named(argument: &str) -> Result<Start, String> {
 }
 
 impl Start {
+    /// Opens the text of a scenario or replay file. A scenario uses the seed that it was saved with.
+    ///
+    /// # Errors
+    /// Fails if the text is invalid, or if a saved run cannot be replayed.
+    pub fn of_file(name: &str, text: &str) -> Result<Start, ReplayError> {
+        Start::of(RunSource::read(name, text)?, crate::lab::scenario::script::saved_seed(text))
+    }
+
     /// Opens a scenario or replay. A scenario uses `seed`, or its default seed if that is `None`.
     ///
     /// # Errors

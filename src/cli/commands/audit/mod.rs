@@ -38,7 +38,7 @@ pub struct Args {
     /// Override a setting, such as "api.db.pool=20"; see `faultlab run --help`
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<String>,
-    /// The random seed [default: 1, or an incident's own]
+    /// The random seed [default: 1, or an incident's or saved scenario's own]
     #[arg(long)]
     seed: Option<u64>,
     /// How long each fault lasts [default: to suit the graph's timeouts, checks and rates]
@@ -161,9 +161,9 @@ pub fn start(args: &Args, row: &str) -> Result<Start> {
 /// Reads the service graph, runs it once without faults as a baseline, and lists the faults to
 /// inject into the selected services.
 fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
-    let (source, incident) = resolve_run_argument::resolve_with_incident(&args.what)?;
-    let seed = source.seed(args.seed, incident).unwrap_or(resolve_run_argument::SEED);
-    let source = source.set(&args.set)?;
+    let run = resolve_run_argument::resolve(&args.what, args.seed)?;
+    let seed = run.seed.unwrap_or(resolve_run_argument::SEED);
+    let source = run.source.set(&args.set)?;
     super::run::print_warnings(&args.what, &args.set, &source);
     let RunSource::Scenario(name, file) = source else {
         return Err(CliError::from("expected a service graph, found a replay".to_owned()));
