@@ -4,11 +4,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::sim::script::directive;
 use crate::sim::{Address, Choice};
 
 /// The nodes that a fault affects.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(from = "SerializedTarget", into = "SerializedTarget")]
+#[serde(try_from = "SerializedTarget", into = "SerializedTarget")]
 pub enum Target {
     /// Targets the node that is leader at the time of injection. If there is no leader, the fault
     /// waits for one.
@@ -43,9 +44,11 @@ enum SerializedTarget {
     Voters(u16),
 }
 
-impl From<SerializedTarget> for Target {
-    fn from(written: SerializedTarget) -> Target {
-        match written {
+impl TryFrom<SerializedTarget> for Target {
+    type Error = String;
+
+    fn try_from(written: SerializedTarget) -> Result<Target, String> {
+        let target = match written {
             SerializedTarget::Leader => Target::Leader,
             SerializedTarget::NextLeader => Target::NextLeader,
             SerializedTarget::All => Target::All,
@@ -59,7 +62,12 @@ impl From<SerializedTarget> for Target {
                 let addresses: Result<Vec<Address>, _> = names.iter().map(|n| n.parse()).collect();
                 addresses.map_or(Target::Named(names), Target::Nodes)
             }
+        };
+        if let Target::Named(names) = &target {
+            let checked = names.iter().try_for_each(|name| directive::refuse(name));
+            checked.map_err(|why| format!("{why}; expected a node or a service"))?;
         }
+        Ok(target)
     }
 }
 

@@ -75,6 +75,16 @@ pub(crate) fn deserialize_switch<'de, D: Deserializer<'de>>(from: D) -> Result<S
     Ok(setting_id(&String::deserialize(from)?).to_owned())
 }
 
+/// Like `deserialize_switch`, for a field that no release writes a directive into.
+pub(crate) fn deserialize_plain_switch<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<String, D::Error> {
+    let name = deserialize_switch(from)?;
+    let wrong = |why| serde::de::Error::custom(format!("{why}; expected the name of a switch"));
+    crate::sim::script::directive::refuse(&name).map_err(wrong)?;
+    Ok(name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

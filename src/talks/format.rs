@@ -225,6 +225,8 @@ impl Run {
     /// Applies setting overrides to the run's scenario. Errors are reported at the run's `with`
     /// field.
     fn apply_overrides(&mut self, settings: &str) -> Result<(), Problem> {
+        crate::sim::script::directive::refuse(settings)
+            .map_err(|why| Problem::at(&[Field("with")], why, "settings such as `nodes = 5`"))?;
         // Drop the scenario's expectations and its place in the `faultlab matrix` table, which no
         // longer apply once its settings change.
         let plain = Scenario { cell: None, expect: Vec::new(), ..self.scenario().clone() };
@@ -295,10 +297,7 @@ pub fn read_talk(name: &str, text: &str) -> Result<Talk, Report> {
         return deck::read(name, text);
     }
     let mut talk: Talk = read_ron(name, text)?;
-    // This is a talk of slides that a program has serialised.
-    if talk.runs.first().is_some_and(|it| matches!(it.scenario, ScenarioRef::Inline(_)))
-        && talk.deck().is_some()
-    {
+    if deck::is_serialised(&talk) {
         return Ok(talk);
     }
     for (k, run) in talk.runs.iter_mut().enumerate() {

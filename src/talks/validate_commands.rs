@@ -5,7 +5,6 @@ use super::navigation::TalkPosition;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::PlannedFault;
-use crate::lab::scenario::script;
 use crate::lab::scenario::validate::{Checked, check_fault_spec, require};
 use crate::lab::{Problem, RunCommand, Scenario, Session};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
@@ -25,9 +24,6 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
                 check_fault_spec(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
             }
             RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
-            _ if let Some(text) = command.sentence() => {
-                script::validate::read(scenario, text, false).map(drop)
-            }
             // Check that the feature toggle exists. Look in a newly started run first, which is
             // cheap. Some toggles exist only during a fault, so if it is not found there, simulate
             // up to this command and look again.

@@ -319,7 +319,7 @@ pub struct PlannedSwitch {
     pub at: Span,
     /// Name of the switch, as listed by `faultlab mechanisms` and the lab. It may belong to the
     /// clients, the monitors, the nodes' queues or the protocol.
-    #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
+    #[serde(deserialize_with = "crate::mechanisms::deserialize_plain_switch")]
     pub switch: String,
     /// `true` to turn the feature toggle on, or `false` to turn it off.
     pub on: bool,

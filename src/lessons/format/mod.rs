@@ -45,8 +45,8 @@ pub struct Lesson {
     /// The lesson's steps, in order.
     #[serde(rename(deserialize = "steps"), alias = "beats")]
     pub beats: Vec<LessonStep>,
-    /// The version of the file format: 1 if absent, or 2. In version 2, the linter reports layout
-    /// problems and unverified node names or numbers as errors instead of warnings.
+    /// The version of the file format: 1 if absent, or 2. In version 2, the linter reports
+    /// unverified node names or numbers as errors instead of warnings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u32>,
     /// The diagram shown during lesson steps that do not specify their own. Defaults to the cluster
@@ -256,7 +256,7 @@ pub enum Move {
     /// Turns a feature switch, such as `fencing`, on or off.
     Set {
         /// Name of the feature switch, such as `fencing`.
-        #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
+        #[serde(deserialize_with = "crate::mechanisms::deserialize_plain_switch")]
         switch: String,
         /// Whether to turn the feature switch on or off.
         on: bool,
