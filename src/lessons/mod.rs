@@ -30,6 +30,7 @@ pub(crate) mod story;
 mod tests;
 pub mod tutor;
 mod validate;
+mod version;
 
 pub use builtin::{COURSE, LESSONS, START, after, find, heading};
 pub(crate) use builtin::{EXAM, Exercise, exercise_after, label};

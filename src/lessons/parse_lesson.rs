@@ -1,9 +1,10 @@
 //! Parses and validates a lesson file.
 
 use super::format::Lesson;
-use super::{story, validate};
+use super::{story, validate, version};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report, read_ron};
+use crate::sim::script::directive;
 
 /// Parses and validates a lesson file.
 ///
@@ -20,10 +21,12 @@ pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
 
 /// Parses a lesson and lists all its validation errors, in file order.
 pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<Problem>), Report> {
-    if story::is_story(text) {
-        return Ok((story::read(name, text)?.into_lesson(text), Vec::new()));
+    let blame_version = |report| version::mismatch(text).map_or(report, |it| it.report(name, text));
+    if version::is_story(text) {
+        return Ok((story::read(name, text).map_err(blame_version)?.into_lesson(text), Vec::new()));
     }
-    let mut lesson: Lesson = read_ron(name, text)?;
+    let mut lesson: Lesson = read_ron(name, text).map_err(blame_version)?;
+    refuse_directives(&lesson).map_err(|problem| problem.report(name, text))?;
     let own = lesson.scenario.put_in_place(&[Field("scenario"), Item(0)]);
     own.map_err(|problem| problem.report(name, text))?;
     let steps = lesson.beats.iter_mut().enumerate();
@@ -34,4 +37,11 @@ pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<
     }
     let problems = validate::validate_lesson(&lesson);
     Ok((lesson, problems))
+}
+
+fn refuse_directives(lesson: &Lesson) -> Result<(), Problem> {
+    lesson.figures.iter().enumerate().try_for_each(|(index, figure)| {
+        let path = [Field("figures"), Item(index)];
+        directive::refuse(figure).map_err(|why| Problem::at(&path, why, "a figure such as `90 ms`"))
+    })
 }

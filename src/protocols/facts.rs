@@ -12,7 +12,7 @@ use super::{
 };
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
 use crate::sim::{
-    Address, ClientTimer, EventKind, MessageKind, MessageSummary, ProtocolEvent, Record,
+    Address, ClientTimer, EventKind, MessageKind, MessageSummary, ProtocolEvent, Record, Role,
 };
 
 /// The facts about a protocol that do not depend on its settings.
@@ -20,6 +20,8 @@ use crate::sim::{
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent of each other")]
 pub(crate) struct Facts {
     pub leadership: Leadership,
+    /// The roles that a node can have, or none if they are unknown.
+    pub roles: &'static [Role],
     /// Whether the nodes replicate a log, whose length is `NodeStatus::length`.
     pub replicates_log: bool,
     /// Whether each write is a transaction, which a coordinator commits or aborts.
@@ -87,6 +89,7 @@ impl Facts {
     /// protocol.
     pub(crate) const NEUTRAL: Facts = Facts {
         leadership: Leadership::None,
+        roles: &[],
         replicates_log: false,
         runs_transactions: false,
         refused_write: RefusedWrite::Failure,

@@ -11,17 +11,20 @@ use crate::cli::run_within_event_limit::{
 };
 use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, resolve_run_argument};
 use crate::faults::FaultSpec;
+use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::ineffective_settings::warnings;
+use crate::lab::scenario::script::saved_seed;
 use crate::lab::scenario::{Expectation, builtin};
 use crate::lab::text::service_levels;
 use crate::lab::{Origin, Problem, Scenario, decode, incidents, read_described};
 use crate::lab::{Session, scenario::script::moments::MOMENTS};
 use crate::lessons;
-use crate::lessons::LESSONS;
+use crate::lessons::story::usage::Usage;
+use crate::lessons::{LESSONS, Lesson, LessonStep};
 use crate::sim::Instant;
 use crate::talks::read_talk;
 use crate::tui::app::talk_rehearsal;
@@ -32,7 +35,7 @@ pub struct Args {
     /// Files and directories to check [default: the built-in lessons, scenarios and incidents]
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
-    /// The random seed of each run [default: 1, or an incident's own]
+    /// The random seed of each run [default: 1, or an incident's or saved scenario's own]
     #[arg(long)]
     seed: Option<u64>,
 }
@@ -86,7 +89,8 @@ fn check_file(name: &str, bytes: &[u8], seed: Option<u64>) -> Result<u8> {
 
 /// Reads and runs a file of any kind, and returns what it claims but does not meet.
 fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<String>> {
-    let (text, seed) = (decode(name, bytes)?, chosen_seed.unwrap_or(resolve_run_argument::SEED));
+    let text = decode(name, bytes)?;
+    let seed = chosen_seed.or_else(|| saved_seed(&text)).unwrap_or(resolve_run_argument::SEED);
     if is_incident(&text) {
         let incident = incidents::read(name, &text)?;
         let (scenario, seed) = (incident.scenario().clone(), chosen_seed.unwrap_or(incident.seed));
@@ -106,6 +110,9 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     if is_talk(&text) {
         let talk = read_talk(name, &text)?;
         require_talk_fit(name, &talk)?;
+        for warning in talk.deck().iter().flat_map(|it| it.usage_problems(Usage::warnings)) {
+            print_error(&format_args!("warning: {name}: {warning}"));
+        }
         return Ok(talk_rehearsal::rehearse(&talk, seed).1);
     }
     let file = read_described(name, &text)?;
@@ -159,10 +166,19 @@ fn idle_faults(session: &Session) -> impl Iterator<Item = Problem> {
 
 /// Prints a lesson's warnings and errors, except the last error, which it returns.
 fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
+    let mut reports = Vec::new();
     if let Ok(lesson) = lessons::read_lesson(name, text) {
         require_lesson_fit(name, &lesson, seed)?;
+        match unknown_next(&lesson) {
+            Some(problem) if lesson.story_source().is_some() => {
+                reports.push(problem.report(name, text));
+            }
+            // The older formats have always passed with it.
+            Some(problem) => print_error(&problem.warning(name, text)),
+            None => {}
+        }
     }
-    let mut reports = lessons::lint(name, text);
+    reports.extend(lessons::lint(name, text));
     let (errors, warnings) = crate::tui::app::lint_lesson(name, text);
     reports.extend(errors);
     for advice in lessons::lint::text_style::advice(name, text).into_iter().chain(warnings) {
@@ -173,6 +189,19 @@ fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
         print_error(report);
     }
     last.map_or(Ok(()), |report| Err(report.into()))
+}
+
+/// Finds a `next` that the last page could not open. A user's lesson is known by its absolute path.
+fn unknown_next(lesson: &Lesson) -> Option<Problem> {
+    let Some(LessonStep::End(end)) = lesson.beats.last() else { return None };
+    let names = LESSONS.iter().map(|it| it.0);
+    let is_file = |path: &Path| path.is_absolute() && path.is_file();
+    let is_known = |next: &str| names.clone().any(|it| it == next) || is_file(Path::new(next));
+    let next = end.next.as_deref().filter(|it| !is_known(it))?;
+    let step = [Field("beats"), Item(lesson.beats.len() - 1)];
+    let outer = if lesson.story_source().is_some() { &[][..] } else { &step };
+    let what = "a built-in lesson or the absolute path of a file";
+    Some(unknown_name_error(&[Field("next")], next, what, names).under(outer))
 }
 
 /// Lists the expectations and SLOs that a finished run did not meet.

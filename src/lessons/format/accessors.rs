@@ -40,8 +40,8 @@ impl Lesson {
         self.beats.iter().position(resolves)
     }
 
-    /// Returns whether the linter reports layout problems and unverified node names or numbers as
-    /// errors instead of warnings. It does so from format version 2 onward.
+    /// Returns whether the linter reports unverified node names or numbers as errors instead of
+    /// warnings. It does so from format version 2 onward.
     pub(crate) fn is_strict(&self) -> bool {
         self.version > Some(1)
     }

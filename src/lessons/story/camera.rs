@@ -1,11 +1,13 @@
 //! Follows the trace of one run, and reads what a step's cast shows of it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::format::{Member, Series, Step, View};
 use super::parts::Reader;
 use super::picture::{Actor, Chart, Day, Line, Row, Scene, state_word};
 use super::tally::Tally;
+use super::values::{Values, Vocabulary};
 use crate::lab::Session;
 use crate::lab::incidents::{self, IncidentRun};
 use crate::lab::session::diagram::{Body, Cell, Tone};
@@ -24,6 +26,9 @@ pub(super) struct Camera {
     pub title: String,
     /// The faults that moves have injected, with their names.
     pub faults: Vec<(String, FaultId)>,
+    /// The labels that `Messages` could have chosen from.
+    pub labels: BTreeSet<String>,
+    vocabulary: Arc<Vocabulary>,
     next: EventId,
     tally: Tally,
     rows: Vec<Row>,
@@ -46,12 +51,26 @@ fn gauge(run: &IncidentRun, (label, name): &(String, String)) -> Line {
         "0" => (value, GAUGE_WIDTH),
         _ => (format!("{value} of {total}"), 2 * total.len() + " of ".len()),
     };
-    Line { id: label.clone(), label: label.clone(), cell: Cell::plain(text), width }
+    Line {
+        id: label.clone(),
+        label: label.clone(),
+        cell: Cell::plain(text),
+        width,
+        values: Values::Measure,
+    }
 }
 
 impl Camera {
-    pub fn new(title: String) -> Camera {
-        Camera { title, ..Camera::default() }
+    pub fn new(title: String, vocabulary: Vocabulary) -> Camera {
+        Camera { title, vocabulary: Arc::new(vocabulary), ..Camera::default() }
+    }
+
+    /// Lists the headings of the protocol's table at this moment.
+    pub fn headings(&self, session: &Session) -> Vec<String> {
+        match Reader::new(session, &self.tally, &self.faults).body() {
+            Some(Body::Table(table)) => table.columns.iter().map(|it| it.heading.clone()).collect(),
+            _ => Vec::new(),
+        }
     }
 
     pub fn count_from_here(&mut self, session: &Session) {
@@ -109,6 +128,9 @@ impl Camera {
         }
         if matches!(record.what, EventKind::Fired { .. }) && !label.ends_with("timeout") {
             return None;
+        }
+        if !self.labels.contains(&label) {
+            self.labels.insert(label.clone());
         }
         let is_chosen = step.cast.iter().any(|member| {
             matches!(member, Member::Messages(words) if words.iter().any(|it| label.contains(it)))
@@ -276,6 +298,6 @@ impl Camera {
             }
         }
         let day = incident.map(|run| Day { run });
-        Scene { actors, day, ..scene }
+        Scene { actors, day, vocabulary: self.vocabulary.clone(), ..scene }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::format::{Beat, Choice};
 use super::{Story, markup};
-use crate::lab::parse::source_map::{self, Step::Field};
+use crate::lab::parse::source_map::Step::Field;
 use crate::lab::scenario::validate::require;
 use crate::lab::{Report, read_ron};
 use crate::lessons::format::diagrams_and_metrics::Picture;
@@ -15,10 +15,6 @@ use crate::lessons::format::{self as released, End, Lesson, LessonStep, Question
 use crate::lessons::glossary;
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
-
-pub(crate) fn is_story(text: &str) -> bool {
-    source_map::locate_field(text, "version").is_some_and(|[_, value]| text[value].trim() == "3")
-}
 
 pub(crate) fn read(name: &str, text: &str) -> Result<Story, Report> {
     let mut story: Story = read_ron(name, text)?;

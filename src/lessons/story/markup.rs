@@ -17,6 +17,8 @@ pub(crate) struct Phrase {
     pub pointers: Vec<Vec<Claim>>,
     /// The `{values}` that the picture lacks.
     pub missing: Vec<String>,
+    /// Whether its text could have pointers, unlike a literal one.
+    pub has_markup: bool,
 }
 
 /// Splits `words](targets)rest` into its three parts. Targets may contain brackets.
@@ -41,7 +43,7 @@ impl Phrase {
 
     /// Reads a text, and fills its values in from `picture`.
     pub fn of(mut text: &str, picture: &Picture) -> Phrase {
-        let mut phrase = Phrase::default();
+        let mut phrase = Phrase { has_markup: true, ..Phrase::default() };
         while let Some((before, after)) = text.split_once('[') {
             phrase.add(before, None, picture);
             let Some([words, targets, rest]) = split_pointer(after) else {

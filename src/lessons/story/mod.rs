@@ -7,6 +7,7 @@
 
 mod camera;
 mod carrier;
+mod claims;
 pub(crate) mod format;
 pub(crate) mod markup;
 mod moves;
@@ -18,8 +19,11 @@ mod stage;
 mod tally;
 #[cfg(test)]
 mod tests;
+pub(crate) mod usage;
 mod validate;
+mod values;
 
-pub(crate) use carrier::{is_story, read};
+pub(crate) use carrier::read;
+pub(crate) use claims::{unfounded, untrue};
 pub(crate) use format::Story;
-pub(crate) use validate::{WORDS_MAX, untrue};
+pub(crate) use validate::WORDS_MAX;

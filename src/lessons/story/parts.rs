@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use super::format::{Part, Series};
 use super::picture::Line;
 use super::tally::{Fate, Tally};
+use super::values::Values;
 use crate::lab::session::diagram::{Body, Cell, Column, Tone};
 use crate::lab::text::durations;
 use crate::lab::{FaultStatus, Session};
@@ -20,6 +21,9 @@ const ENTRIES: usize = 3;
 const BAR: usize = 10;
 const ROLE: usize = "candidate".len();
 const NUMBER: usize = 3;
+const VALUE: Values = Values::OneOf(&["@", "other value", "empty"]);
+const RESULT: Values =
+    Values::OneOf(&["waiting", "timed out", "ok", "rejected", "@", "other value", "empty"]);
 
 pub(super) struct Reader<'a> {
     session: &'a Session,
@@ -29,8 +33,36 @@ pub(super) struct Reader<'a> {
     body: OnceCell<Option<Body>>,
 }
 
+/// Makes a line that shows a count, unless its part says otherwise.
 fn line(id: &str, label: &str, cell: Cell, width: usize) -> Line {
-    Line { id: id.to_owned(), label: label.to_owned(), cell, width }
+    Line { id: id.to_owned(), label: label.to_owned(), cell, width, values: Values::OneOf(&["#"]) }
+}
+
+impl Part {
+    /// Returns the values of a part that is neither a count nor a column.
+    const fn values(&self) -> Option<Values> {
+        Some(match self {
+            Part::Role => Values::Role,
+            Part::Zone => Values::Zone,
+            Part::Version => Values::Version,
+            Part::Fault => Values::Fault,
+            Part::Memory | Part::Disk => VALUE,
+            Part::Result => RESULT,
+            Part::Log => Values::ListOf(&["@", "(@)", "other value", "(other value)", "empty"]),
+            Part::Vote => Values::OneOf(&["n#, term #", "none"]),
+            Part::Timer => Values::OneOf(&["#%"]),
+            Part::Suspects => Values::ListOf(&["n#", "nobody"]),
+            Part::Leader => Values::ListOf(&["n#", "none"]),
+            Part::Health => Values::OneOf(&["ok", "ALARM"]),
+            Part::Applied => Values::OneOf(&["once", "twice", "# times"]),
+            Part::Slowest => Values::OneOf(&["# us", "# ms", "#.# s", "# s"]),
+            _ => return None,
+        })
+    }
+
+    fn typed(&self, line: Line) -> Line {
+        Line { values: self.values().unwrap_or(line.values), ..line }
+    }
 }
 
 fn labelled(label: &str, value: impl ToString, width: usize) -> Line {
@@ -46,7 +78,11 @@ fn columns(body: Option<&Body>, node: Address, is_wanted: impl Fn(&Column) -> bo
     let cells = table.rows.iter().find(|it| it.0 == node).map_or(&[][..], |it| &it.1);
     let cell = |index: usize| cells.get(index).cloned().unwrap_or(Cell::BLANK);
     let wanted = table.columns.iter().enumerate().filter(|it| is_wanted(it.1));
-    wanted.map(|(index, it)| line(&it.heading, &it.heading, cell(index), it.width)).collect()
+    let one = |(index, it): (usize, &Column)| Line {
+        values: Values::OneOf(it.forms),
+        ..line(&it.heading, &it.heading, cell(index), it.width)
+    };
+    wanted.map(one).collect()
 }
 
 impl<'a> Reader<'a> {
@@ -97,7 +133,7 @@ impl<'a> Reader<'a> {
         let (mut lines, log) =
             (Vec::new(), self.session.log_diagram(&self.scene).map(|it| it.body));
         if self.body().is_none() && log.is_some() {
-            lines.extend([Part::Role, Part::Term].iter().filter_map(|it| self.of_node(node, it)));
+            lines = self.lines(Some(node), &[Part::Role, Part::Term]);
         }
         lines.extend(columns(self.body().or(log.as_ref()), node, |it| !it.is_optional));
         lines
@@ -173,7 +209,8 @@ impl<'a> Reader<'a> {
             Part::Queue => labelled("queue", status.inbox, NUMBER),
             Part::Timer => line("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR),
             Part::Lease => {
-                line("lease", "lease", self.columns(node, Some("lease left")).pop()?.cell, 11)
+                let column = self.columns(node, Some("lease left")).pop()?;
+                Line { values: column.values, ..line("lease", "lease", column.cell, 11) }
             }
             Part::Column(heading) => self.columns(node, Some(heading)).pop()?,
             Part::Suspects => {
@@ -272,6 +309,6 @@ impl<'a> Reader<'a> {
             (Some(_), _) => Vec::new(),
             (None, _) => Vec::from_iter(self.of_all(part)),
         };
-        parts.iter().flat_map(lines).collect()
+        parts.iter().flat_map(|part| lines(part).into_iter().map(|it| part.typed(it))).collect()
     }
 }

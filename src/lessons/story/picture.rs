@@ -1,14 +1,22 @@
 //! What a cast shows at one moment, as plain data, and the claims that a lesson makes about it.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
 use super::format::View;
+use super::values::{Values, Vocabulary};
 use crate::lab::incidents::IncidentRun;
 use crate::lab::session::diagram::{Cell, Curve};
-use crate::sim::ProcessState;
+use crate::sim::{ProcessState, Span};
 
 pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
+const STATES: [&str; 3] = [
+    state_word(ProcessState::Up),
+    state_word(ProcessState::Paused),
+    state_word(ProcessState::Down),
+];
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Picture {
@@ -29,6 +37,7 @@ pub(crate) struct Scene {
     /// The name of each of the `STAGES` that has occurred.
     pub chain: Option<[Option<String>; 3]>,
     pub day: Option<Day>,
+    pub vocabulary: Arc<Vocabulary>,
 }
 
 /// An incident up to the minute that is shown.
@@ -69,6 +78,7 @@ pub(crate) struct Line {
     pub cell: Cell,
     /// The room to keep for the value, so that nothing moves when it changes.
     pub width: usize,
+    pub values: Values,
 }
 
 /// A message, or without `to`, something that happened to an actor.
@@ -147,6 +157,40 @@ impl Scene {
         line.or_else(|| (part == "state").then(|| state_word(actor.state).to_owned()))
     }
 
+    /// Returns what `value` can ever return for this id, or `None` if the id has no value.
+    pub(super) fn values(&self, id: &str) -> Option<Values> {
+        if STAGES.contains(&id) {
+            let values = if id == STAGES[0] { Values::Fault } else { Values::Fixed };
+            return self.chain.as_ref().map(|_| values);
+        }
+        let Some((who, part)) = id.rsplit_once('.') else {
+            return self.value(id).map(|_| Values::Measure);
+        };
+        if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
+            return chart.series.iter().any(|it| it.0 == part).then_some(Values::OneOf(&["#"]));
+        }
+        let actor = self.actors.iter().find(|it| it.id == who)?;
+        let line = actor.lines.iter().find(|it| it.id == part).map(|it| it.values);
+        line.or((part == "state").then_some(Values::OneOf(&STATES)))
+    }
+
+    /// Lists the ids that a text can point at. In a table, a part's id alone is its heading.
+    pub(super) fn targets(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for actor in &self.actors {
+            let parts = actor.lines.iter().map(|it| &*it.id).chain(["state"]);
+            all.push(actor.id.clone());
+            all.extend(parts.map(|it| format!("{}.{it}", actor.id)));
+        }
+        all.extend(self.chart.iter().flat_map(|it| &it.series).map(|it| format!("chart.{}", it.0)));
+        all.extend(self.chain.iter().flat_map(|_| STAGES).map(str::to_owned));
+        all.extend(self.day.iter().map(|_| "clock".to_owned()));
+        all.extend(self.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
+        let mut seen = BTreeSet::new();
+        all.retain(|it| seen.insert(it.clone()));
+        all
+    }
+
     /// Puts the scene into words, for a screen reader or a handout.
     fn describe(&self) -> String {
         let actor = |it: &Actor| {
@@ -198,32 +242,83 @@ impl Picture {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Claim {
     pub target: String,
-    test: Option<(&'static str, String)>,
+    test: Option<(Sign, String)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sign {
+    Equal,
+    Unequal,
+    Above,
+    Below,
+    AtLeast,
+    AtMost,
+}
+
+/// Each spelling of a sign. The first is the usual one.
+const SIGNS: [(&str, Sign); 11] = [
+    ("=", Sign::Equal),
+    ("!=", Sign::Unequal),
+    (">", Sign::Above),
+    ("<", Sign::Below),
+    (">=", Sign::AtLeast),
+    ("<=", Sign::AtMost),
+    ("==", Sign::Equal),
+    ("≠", Sign::Unequal),
+    ("<>", Sign::Unequal),
+    ("≥", Sign::AtLeast),
+    ("≤", Sign::AtMost),
+];
+
+impl Sign {
+    pub const fn is_order(self) -> bool {
+        !matches!(self, Sign::Equal | Sign::Unequal)
+    }
 }
 
 /// Reads the number that a value starts with. A duration is in milliseconds.
-fn number(value: &str) -> Option<f64> {
+pub(super) fn number(value: &str) -> Option<f64> {
     let digits = value.split([' ', '%', '×', 'x']).next()?.replace(',', "");
-    Some(digits.parse::<f64>().ok()? * if value.ends_with(" s") { 1e3 } else { 1.0 })
+    let spaced = digits.parse::<f64>().ok().map(|it| match value.rsplit_once(' ') {
+        Some((_, "s")) => it * 1e3,
+        Some((_, "us")) => it / 1e3,
+        _ => it,
+    });
+    spaced.or_else(|| Some(Span::parse(value).ok()?.0 as f64 / 1e3)).filter(|it| it.is_finite())
+}
+
+/// Splits a claim at its sign. One with spaces around it comes first, since a name may contain one.
+fn split_at_sign(text: &str) -> Option<(&str, Sign, &str)> {
+    let spaced = SIGNS.into_iter().find_map(|(written, sign)| {
+        let (target, value) = text.split_once(&format!(" {written} "))?;
+        Some((target, sign, value))
+    });
+    spaced.or_else(|| {
+        let start = text.find('/').unwrap_or(0);
+        let at = start + text[start..].find(['=', '!', '<', '>', '≠', '≥', '≤'])?;
+        let signs = SIGNS.into_iter().filter(|it| text[at..].starts_with(it.0));
+        let (written, sign) = signs.max_by_key(|it| it.0.len())?;
+        Some((&text[..at], sign, &text[at + written.len()..]))
+    })
 }
 
 impl Claim {
     /// Reads claims such as `n1.role = leader; clients.failed > 0`.
     pub fn all(text: &str) -> Vec<Claim> {
-        let one = |text: &str| {
-            let split = |sign| Some((sign, text.split_once(&format!(" {sign} "))?));
-            match ["=", "!=", ">", "<"]
-                .into_iter()
-                .find_map(split)
-                .filter(|_| !text.ends_with('\''))
-            {
-                Some((sign, (target, value))) => {
-                    Claim { target: target.to_owned(), test: Some((sign, value.to_owned())) }
+        let one = |text: &str| match split_at_sign(text) {
+            Some((target, sign, value)) if !text.ends_with('\'') && !text.contains("://") => {
+                Claim {
+                    target: target.trim().to_owned(),
+                    test: Some((sign, value.trim().to_owned())),
                 }
-                None => Claim { target: text.to_owned(), test: None },
             }
+            _ => Claim { target: text.to_owned(), test: None },
         };
         text.split(';').map(str::trim).map(one).collect()
+    }
+
+    pub(super) fn test(&self) -> Option<(Sign, &str)> {
+        self.test.as_ref().map(|(sign, value)| (*sign, &**value))
     }
 
     pub const fn has_test(&self) -> bool {
@@ -236,11 +331,13 @@ impl Claim {
             return value.is_some();
         };
         let order = || number(value)?.partial_cmp(&number(wanted)?);
-        match *sign {
-            "=" => value == wanted,
-            "!=" => value != wanted,
-            ">" => order() == Some(Ordering::Greater),
-            _ => order() == Some(Ordering::Less),
+        match sign {
+            Sign::Equal => value == wanted,
+            Sign::Unequal => value != wanted,
+            Sign::Above => order().is_some_and(Ordering::is_gt),
+            Sign::Below => order().is_some_and(Ordering::is_lt),
+            Sign::AtLeast => order().is_some_and(Ordering::is_ge),
+            Sign::AtMost => order().is_some_and(Ordering::is_le),
         }
     }
 
@@ -253,6 +350,7 @@ impl Claim {
 impl fmt::Display for Claim {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.target)?;
-        self.test.as_ref().map_or(Ok(()), |(sign, value)| write!(f, " {sign} {value}"))
+        let Some((sign, value)) = &self.test else { return Ok(()) };
+        write!(f, " {} {value}", SIGNS.iter().find(|it| it.1 == *sign).map_or("", |it| it.0))
     }
 }

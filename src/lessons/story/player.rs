@@ -7,7 +7,7 @@ use super::Story;
 use super::format::{Beat, Choice, Place, Step, Variant, path};
 use super::markup::Phrase;
 use super::picture::{Claim, Picture};
-use super::stage::Stage;
+use super::stage::{Run, Stage};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Session};
 use crate::lessons::progress::{Answer, LessonProgress};
@@ -27,6 +27,8 @@ pub(crate) struct Turn {
     pub chosen: Vec<(usize, bool)>,
     /// A move that did not work, which is a mistake in the lesson.
     pub problem: Option<Problem>,
+    /// Such a move in the step's setup, which no choice makes good.
+    setup_problem: Option<Problem>,
 }
 
 #[derive(Clone, Debug)]
@@ -54,14 +56,29 @@ impl Turn {
         }
         let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
         let (frames, wrong) = after.play(story, step, moves, &path(place, &[Field("play")]));
-        let problem = problem.map(|it| it.under(&[Field("steps"), Item(index)])).or(wrong);
+        let setup_problem = problem.map(|it| it.under(&[Field("steps"), Item(index)]));
+        let problem = setup_problem.clone().or(wrong);
         let subject = frames[frames.len() - 1].clone();
-        Turn { place, before: after.clone(), after, frames, subject, chosen: Vec::new(), problem }
+        Turn {
+            place,
+            before: after.clone(),
+            after,
+            frames,
+            subject,
+            chosen: Vec::new(),
+            problem,
+            setup_problem,
+        }
     }
 
     /// Returns the first of the runs, before or after the choice that was played.
     pub fn session(&self, is_before: bool) -> &Session {
         &if is_before { &self.before } else { &self.after }.runs[0].session
+    }
+
+    /// Lists every run, before and after the choice that was played.
+    pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {
+        self.before.runs.iter().chain(&self.after.runs)
     }
 
     pub fn picture(&self) -> &Picture {
@@ -201,6 +218,7 @@ impl Player {
             turn.after.play(&story, step, moves, &path(turn.place, &inside));
         turn.problem = problem
             .map(|it| it.under(&[Field("steps"), Item(turn.place.0)]))
+            .or(turn.setup_problem.clone())
             .or(turn.problem.take());
         let is_right = match beat {
             Beat::Try { goal, .. } => Claim::all(goal).iter().all(|it| it.holds(turn.picture())),

@@ -1,16 +1,21 @@
 //! Carries out moves on a step's runs, and films them.
 
+use std::collections::BTreeSet;
+
 use super::Story;
 use super::camera::Camera;
+use super::claims::meaningless;
 use super::format::{Beat, Member, Step, Variant};
 use super::moves::Move;
-use super::picture::{Claim, Picture, Scene};
+use super::picture::{Claim, Picture, STAGES, Scene};
+use super::values::Vocabulary;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::incidents::{self, IncidentRun};
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
-use crate::lab::scenario::overrides;
+use crate::lab::scenario::validate::{Checked, check_fault_spec, require};
+use crate::lab::scenario::{PlannedFault, overrides};
 use crate::lab::session::service_samples::PERIOD;
-use crate::lab::{Problem, RunCommand, Scenario, Session};
+use crate::lab::{FaultStatus, Problem, RunCommand, Scenario, Session};
 use crate::sim::kernel::director::Director;
 use crate::sim::script::Sentence;
 use crate::sim::{Instant, Span};
@@ -24,7 +29,7 @@ const FRAMES_MAX: usize = 14;
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     pub session: Session,
-    camera: Camera,
+    pub camera: Camera,
     /// The end of the move that lets the clock run, and the time between two pictures of it.
     running: Option<(Instant, Span)>,
     /// The stored run of an incident, and the time in it. While only that is shown, the session waits.
@@ -112,6 +117,22 @@ impl Run {
         self.camera.shoot(&self.session, step, stored)
     }
 
+    /// Returns whether the run is already as the move would leave it.
+    fn is_idle(&self, it: &Move) -> bool {
+        match it {
+            Move::Switch(name, on) => {
+                self.session.scene().switches.iter().any(|it| (it.0, it.1) == (name, *on))
+            }
+            Move::Heal(name) => {
+                self.camera.faults.iter().rfind(|it| it.0 == *name).is_some_and(|last| {
+                    let all = self.session.faults();
+                    all.iter().any(|(it, status)| it.id == last.1 && *status == FaultStatus::Healed)
+                })
+            }
+            _ => false,
+        }
+    }
+
     fn begin(&mut self, story: &Story, it: Move) -> Result<(), Problem> {
         if !matches!(it, Move::Run(_)) {
             self.leave_stored_run();
@@ -133,6 +154,13 @@ impl Run {
             }
             Move::Inject(name, heal_after) => {
                 let fault = story.faults[&name].clone();
+                let planned = PlannedFault {
+                    id: name.clone(),
+                    at: Span::ZERO,
+                    until: None,
+                    fault: fault.clone(),
+                };
+                check_fault_spec(&planned, self.session.scenario())?;
                 if let Some(why) = self.session.refusal(&fault) {
                     return Err(Problem::at(&[], why, "a fault that can act on this run"));
                 }
@@ -191,11 +219,27 @@ impl Run {
         false
     }
 
+    /// Films the move that has begun until the claims hold, and fails unless they come to do so.
+    fn finish_when(&mut self, step: &Step, claims: &[Claim], film: &mut Vec<Scene>) -> Checked {
+        let is_there = self.finish(step, claims, film);
+        let shown = Picture { view: step.view, scenes: vec![film[film.len() - 1].clone()] };
+        claims.iter().find_map(|it| meaningless(it, &shown)).map_or(Ok(()), Err)?;
+        let is_bare = |it: &&Claim| !it.has_test() && !STAGES.contains(&&*it.target);
+        if let Some(claim) = claims.iter().find(is_bare) {
+            let message = format!("`{claim}` claims nothing");
+            return Err(Problem::at(&[], message, format!("a value, as in `{claim} = …`")));
+        }
+        let message = format!("this never holds. At the end: {}", shown.describe());
+        require(is_there, &[], message, "a claim about the step's cast")
+    }
+
+    /// Adds the index of each move that does something in this run to `acted`.
     fn play(
         &mut self,
         (story, step): (&Story, &Step),
         lines: &[String],
         film: &mut Vec<Scene>,
+        acted: &mut BTreeSet<usize>,
     ) -> Result<(), Problem> {
         let mut is_under_way = false;
         for (index, line) in lines.iter().enumerate() {
@@ -205,21 +249,14 @@ impl Run {
                 _ if only.is_some_and(|name| name != self.camera.title) => {}
                 Move::Until(claims) => {
                     is_under_way = false;
-                    if !self.finish(step, &claims, film) {
-                        let shown =
-                            Picture { view: step.view, scenes: vec![film[film.len() - 1].clone()] };
-                        let message = format!("this never holds. At the end: {}", shown.describe());
-                        return Err(here(Problem::at(
-                            &[],
-                            message,
-                            "a claim about the step's cast",
-                        )));
-                    }
+                    acted.insert(index);
+                    self.finish_when(step, &claims, film).map_err(here)?;
                 }
                 it => {
                     if is_under_way && !matches!(&it, Move::Say(it) if it.is_rule()) {
                         self.finish(step, &[], film);
                     }
+                    acted.extend((!self.is_idle(&it)).then_some(index));
                     self.begin(story, it).map_err(here)?;
                     is_under_way = true;
                 }
@@ -244,21 +281,27 @@ impl Stage {
             let stored = incidents::of(&scenario).and_then(|it| it.stored_run(&scenario, seed));
             let (session, stored) =
                 (Session::new(scenario, seed), stored.map(|it| (it, Instant::ZERO)));
-            let mut run =
-                Run { camera: Camera::new(run.name.clone()), session, running: None, stored };
+            let vocabulary = Vocabulary::new(&session, story.faults.keys().cloned().collect());
+            let mut run = Run {
+                camera: Camera::new(run.name.clone(), vocabulary),
+                session,
+                running: None,
+                stored,
+            };
             // A service graph's clients must run from the start, for an incident to keep its times.
             if run.session.scenario().services().is_none() {
                 run.say(&Sentence::Stop);
             }
             run
         };
-        let only = [Variant::default()];
+        // An action with its own settings starts a run for which the setup was not written.
+        let (is_own, only) = (runs == step.runs, [Variant::default()]);
         let runs = if runs.is_empty() { &only } else { runs };
         let mut stage = Stage { runs: runs.iter().map(start).collect() };
         let setup = step.setup.as_deref().unwrap_or_default();
-        let (_, problem) = stage.play(story, step, setup, &[Field("setup")]);
+        let (_, failed, idle) = stage.film(story, step, setup);
         stage.recast();
-        (stage, problem)
+        (stage, failed.or(idle.filter(|_| is_own)).map(|it| it.under(&[Field("setup")])))
     }
 
     /// Forgets the messages and counts of the step before.
@@ -274,17 +317,41 @@ impl Stage {
         lines: &[String],
         path: &[PathStep],
     ) -> (Vec<Picture>, Option<Problem>) {
-        let (mut films, mut problem) = (Vec::new(), None);
+        let (films, failed, idle) = self.film(story, step, lines);
+        (frames(step, &films), failed.or(idle).map(|it| it.under(path)))
+    }
+
+    /// Returns the film of each run, the first move that failed, and the first that no run needed.
+    fn film(
+        &mut self,
+        story: &Story,
+        step: &Step,
+        lines: &[String],
+    ) -> (Vec<Vec<Scene>>, Option<Problem>, Option<Problem>) {
+        let (mut films, mut failed, mut acted) = (Vec::new(), None, BTreeSet::new());
         for run in &mut self.runs {
             if !lines.is_empty() {
                 run.camera.age_rows();
             }
             let mut film = vec![run.shoot(step)];
-            let wrong = run.play((story, step), lines, &mut film).err();
-            problem = problem.or(wrong.map(|it| it.under(path)));
+            failed = failed.or(run.play((story, step), lines, &mut film, &mut acted).err());
             films.push(film);
         }
-        (frames(step, &films), problem)
+        let idle = (0..lines.len()).find(|index| !acted.contains(index));
+        (films, failed, idle.map(|it| self.idle_move(story, &lines[it]).under(&[Item(it)])))
+    }
+
+    fn idle_move(&self, story: &Story, line: &str) -> Problem {
+        let runs = self.runs.iter().map(|it| &*it.camera.title).filter(|it| !it.is_empty());
+        match Move::read(line, story) {
+            Ok((Some(name), _)) if !runs.clone().any(|it| it == name) => {
+                unknown_name_error(&[], name, "the name of one of the step's `runs`", runs)
+            }
+            _ => {
+                let message = format!("`{line}` changes nothing: the run is already in that state");
+                Problem::at(&[], message, "a move that changes the run")
+            }
+        }
     }
 }
 

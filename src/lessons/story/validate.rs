@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::claims::{all_untrue, is_target, meaningless};
 use super::format::{Beat, Member, Step, Variant, path};
 use super::markup::{self, Phrase};
 use super::moves::Move;
-use super::picture::Picture;
+use super::picture::{Claim, Picture};
 use super::player::Player;
+use super::usage::Usage;
 use super::{Story, stage};
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
@@ -273,28 +275,48 @@ impl Story {
     pub fn lint(self: &Arc<Story>) -> Vec<Problem> {
         let mut problems = Vec::new();
         self.check_pace(&mut problems);
+        let plain = [
+            ("goal", Some(&self.goal)),
+            ("question", self.question.as_ref()),
+            ("takeaway", self.takeaway.as_ref()),
+        ];
+        problems.extend(plain.into_iter().filter_map(|(field, text)| {
+            misplaced_pointer(text?, &Picture::default(), &[Field(field)])
+        }));
+        let mut usage = Usage::new(self.clone());
         Player::visit_all(self.clone(), &mut |open, outcomes| {
+            usage.observe(open, outcomes);
             let (place, beat) = (open.turn().place, open.beat());
             problems.extend(
                 [open].into_iter().chain(outcomes).find_map(|it| it.turn().problem.clone()),
             );
-            problems.extend(untrue(
+            problems.extend(all_untrue(
                 &open.text(),
                 open.turn().picture(),
                 &path(place, &[Field("text")]),
             ));
             for (index, it) in outcomes.iter().enumerate() {
                 let here = path(place, &beat.choice_path(index));
+                problems.extend(misplaced_pointer(
+                    beat.choices()[index].0,
+                    it.turn().picture(),
+                    &here,
+                ));
                 problems.extend(
-                    it.reply().and_then(|(reply, _)| untrue(&reply, it.turn().picture(), &here)),
+                    it.reply()
+                        .iter()
+                        .flat_map(|reply| all_untrue(&reply.0, it.turn().picture(), &here)),
                 );
+            }
+            let Beat::Try { goal, .. } = beat else { return };
+            if let Some(problem) = check_goal(goal, outcomes) {
+                return problems.push(problem.under(&path(place, &[Field("goal")])));
             }
             let goes_on = open
                 .following()
                 .is_some_and(|(step, beat)| beat > 0 || self.steps[step].setup.is_none());
             let (message, expected) =
                 match outcomes.iter().filter(|it| it.turn().chosen[0].1).count() {
-                    _ if !matches!(beat, Beat::Try { .. }) => return,
                     0 => ("no action reaches this goal", "one that does"),
                     solutions if solutions == outcomes.len() => {
                         ("every action reaches this goal", "one that does not")
@@ -306,25 +328,24 @@ impl Story {
                 };
             problems.push(Problem::at(&path(place, &[Field("goal")]), message, expected));
         });
-        problems
+        [usage.errors(), problems].concat()
     }
 }
 
-/// Finds the first claim or value of a phrase that the picture does not bear out.
-pub(crate) fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
-    let wrong = phrase.pointers.iter().flatten().find(|it| it.has_test() && !it.holds(picture));
-    let message = match (phrase.missing.first(), wrong) {
-        (Some(id), _) => format!("the picture has no `{id}`"),
-        (_, Some(claim)) => {
-            let shown = picture
-                .values(&claim.target)
-                .map(|it| it.map_or_else(|| "nothing".to_owned(), |it| format!("`{it}`")));
-            format!(
-                "`{claim}` is not true: the picture has {}",
-                shown.collect::<Vec<_>>().join(" and ")
-            )
-        }
-        _ => return None,
-    };
-    Some(Problem::at(path, message, "what the run shows"))
+/// Finds a claim of a task's goal that means nothing after any action.
+fn check_goal(goal: &str, outcomes: &[Player]) -> Option<Problem> {
+    Claim::all(goal).iter().find_map(|claim| {
+        let each = outcomes.iter().map(|it| meaningless(claim, it.turn().picture()));
+        each.reduce(Option::and)?
+    })
+}
+
+/// Finds a pointer in a text that is shown as it is written.
+fn misplaced_pointer(text: &str, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
+    let mut claims = Phrase::of(text, picture).pointers.into_iter().flatten();
+    let message = format!(
+        "this text cannot point at `{}`",
+        claims.find(|it| is_target(&it.target, picture))?
+    );
+    Some(Problem::at(path, message, "plain words; only a beat's `text` and its replies can point"))
 }

@@ -127,6 +127,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         )
     };
     columns.push(Column::new("decides", 7));
+    let orders = &["attack", "retreat", "plan @", "nothing", "traitor"];
+    let columns = columns.into_iter().map(|it| it.showing(orders)).collect();
     Some(Diagram {
         title: format!("Order {slot}: who was told what"),
         body: moment.table(columns, cells),

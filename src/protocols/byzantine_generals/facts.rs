@@ -3,9 +3,10 @@
 use super::message::{ORDER, SIGNED_ORDER};
 use crate::protocols::facts::{Facts, Leadership, Notice, Proposal, Sign, is};
 use crate::protocols::message_facts::{Claim, MessageFacts};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Coordinator, Role::Participant],
     diagram: super::diagram::diagram,
     leadership: Leadership::Fixed,
     reads_clock: false,

@@ -14,6 +14,8 @@ const NAMES_MAX: usize = 4;
 const RECORDS_MAX: usize = 4_000;
 /// Number of points of a curve. No plot is wider.
 pub(crate) const POINTS: u64 = 200;
+/// The value of a node that has no such thing yet.
+pub(crate) const NONE: &str = "–";
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Diagram {
@@ -47,15 +49,22 @@ pub(crate) struct Column {
     pub width: usize,
     /// Whether a narrow screen may leave the column out.
     pub is_optional: bool,
+    /// The forms that its values can have, besides `NONE`, so that a lesson's claim about any other
+    /// can be refused. `#` is a whole number or a number of votes, and `@` is a letter.
+    pub forms: &'static [&'static str],
 }
 
 impl Column {
     pub fn new(heading: impl Into<String>, width: usize) -> Column {
-        Column { heading: heading.into(), width, is_optional: false }
+        Column { heading: heading.into(), width, is_optional: false, forms: &["#"] }
     }
 
     pub fn optional(heading: impl Into<String>, width: usize) -> Column {
         Column { is_optional: true, ..Column::new(heading, width) }
+    }
+
+    pub fn showing(self, forms: &'static [&'static str]) -> Column {
+        Column { forms, ..self }
     }
 }
 
@@ -89,7 +98,7 @@ impl Cell {
 
     /// Creates the cell of a node that has no such thing yet.
     pub fn none() -> Cell {
-        Cell::of(Tone::Muted, "–")
+        Cell::of(Tone::Muted, NONE)
     }
 
     pub fn votes(have: impl Into<usize>, needed: impl Into<usize>) -> Cell {

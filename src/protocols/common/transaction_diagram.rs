@@ -115,8 +115,15 @@ impl Transactions<'_> {
             cells.into_iter().chain([commits, ended - commits].map(Cell::plain)).collect()
         };
         let columns = vec![
-            Column::new("state", 13),
-            Column::new("all locks", 6),
+            Column::new("state", 13).showing(&[
+                "not voted",
+                "yes, in doubt",
+                "pre-committed",
+                "committed",
+                "aborted",
+                "#",
+            ]),
+            Column::new("all locks", 6).showing(&["k#", "# keys"]),
             Column::optional("commits", 3),
             Column::optional("aborts", 3),
         ];

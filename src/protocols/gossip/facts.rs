@@ -2,9 +2,10 @@
 
 use crate::protocols::facts::{Facts, Notice, Sign};
 use crate::protocols::message_facts::{MessageFacts, Purpose, Tally};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Listener, Role::Spreader],
     diagram: super::diagram::diagram,
     notices,
     label: super::message::label,

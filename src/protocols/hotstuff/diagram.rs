@@ -57,10 +57,13 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let lock = locked(node).map(|block| Cell::plain(letters.name(&block)));
         PHASES.map(phase).into_iter().chain([lock.unwrap_or_else(Cell::none)]).collect()
     };
-    let columns = PHASES.map(|phase| Column::new(phase.word(), 5)).into_iter();
+    let columns = PHASES
+        .map(|phase| Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]))
+        .into_iter();
     Some(Diagram {
         title: format!("View {view}, led by n{leader}"),
-        body: moment.table(columns.chain([Column::new("lock", 5)]).collect(), cells),
+        body: moment
+            .table(columns.chain([Column::new("lock", 5).showing(&["@"])]).collect(), cells),
         caption: caption(moment, view)?,
         rule: format!(
             "{needed} votes form a certificate. Two certificates lock a block, and three decide it."

@@ -2,9 +2,10 @@
 
 use crate::protocols::facts::{Facts, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
-use crate::sim::MessageSummary;
+use crate::sim::{MessageSummary, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Member],
     timers: &[("timeout", TimerPurpose::Call), ("retry", TimerPurpose::Retry)],
     label: super::message::label,
     message,

@@ -86,8 +86,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         .into()
     };
     let columns = vec![
-        Column::optional("view", 2),
-        Column::new("pre-prepare", 1),
+        Column::optional("view", 2).showing(&["#", "wants #"]),
+        Column::new("pre-prepare", 1).showing(&["@"]),
         Column::new("prepare", 3),
         Column::new("commit", 3),
         Column::optional("executed", 4),

@@ -7,9 +7,10 @@ use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Purpose, Tally};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Primary, Role::Backup],
     diagram: super::diagram::diagram,
     leadership: Leadership::Stable,
     replicates_log: true,

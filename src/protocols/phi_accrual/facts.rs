@@ -2,9 +2,10 @@
 
 use crate::protocols::facts::{Facts, RefusedWrite, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
-use crate::sim::MessageSummary;
+use crate::sim::{MessageSummary, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Member, Role::Participant],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,
     uses_disk: false,

@@ -58,7 +58,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
 
         vec![lease.unwrap_or_else(Cell::none), token]
     };
-    let columns = vec![Column::new("lease left", 11), Column::new("token", 7)];
+    let columns = vec![
+        Column::new("lease left", 11).showing(&["#%", "expired", "given to n#"]),
+        Column::new("token", 7).showing(&["#", "# (old)"]),
+    ];
     let fencing =
         if spec.fencing { " Replicas reject tokens older than they have seen." } else { "" };
     Some(Diagram {

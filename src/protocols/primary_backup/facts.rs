@@ -5,9 +5,10 @@ use crate::protocols::facts::{
     Facts, Leadership, Notice, Quorum, Sign, Switches, TimerPurpose, switch,
 };
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
-use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Primary, Role::Backup, Role::Member],
     diagram: super::diagram::diagram,
     leadership: Leadership::Stable,
     notices,

@@ -113,9 +113,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         vec![value.unwrap_or_else(Cell::none), member(&writers, 'W'), member(&readers, 'R')]
     };
     let columns = vec![
-        Column::new(format!("k{key} now"), 10),
-        Column::new("write", 1),
-        Column::new("later read", 1),
+        Column::new(format!("k{key} now"), 10).showing(&["@", "@ (old)", "@ (newer)"]),
+        Column::new("write", 1).showing(&["W"]),
+        Column::new("later read", 1).showing(&["R"]),
     ];
     let shared: Vec<u16> =
         moment.all().filter(|node| readers.contains(node) && writers.contains(node)).collect();

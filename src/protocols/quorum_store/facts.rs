@@ -3,9 +3,10 @@
 use super::{PUT, QuorumSpec, REPAIR, TELL};
 use crate::protocols::facts::{Facts, Notice, Quorum, Sign, Switches, is, switch};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Member],
     diagram: super::diagram::diagram,
     notices,
     label: super::message::label,

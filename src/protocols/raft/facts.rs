@@ -10,9 +10,10 @@ use crate::protocols::common::vote_set::majority;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 use crate::sim::Op;
-use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Listener],
     leadership: Leadership::Stable,
     replicates_log: true,
     timers: &[("election timeout", TimerPurpose::Election), ("heartbeat", TimerPurpose::Heartbeat)],

@@ -77,7 +77,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         vec![says, probe.unwrap_or_else(Cell::none)]
     };
     let body = if moment.nodes.len() <= TABLE_MAX {
-        let columns = vec![Column::new(format!("n{subject} is"), 7), Column::new("probes", 14)];
+        let columns = vec![
+            Column::new(format!("n{subject} is"), 7).showing(&["alive", "suspect", "dead"]),
+            Column::new("probes", 14).showing(&["n#, acked", "n#, no ack yet"]),
+        ];
         moment.table(columns, cells)
     } else {
         let itself = |node| {

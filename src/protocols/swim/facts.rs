@@ -2,9 +2,10 @@
 
 use crate::protocols::facts::{Facts, Notice, RefusedWrite, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Member],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,
     reads_clock: false,

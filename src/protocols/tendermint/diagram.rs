@@ -84,9 +84,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     };
     let columns = vec![
         Column::new("round", 1),
-        Column::new("prevotes", 9),
+        Column::new("prevotes", 9).showing(&["#", "height #"]),
         Column::new("precommits", 9),
-        Column::new("lock", 5),
+        Column::new("lock", 5).showing(&["@", "done"]),
     ];
     Some(Diagram {
         title: format!("Votes and locks at height {height}"),

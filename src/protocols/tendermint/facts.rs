@@ -6,9 +6,10 @@ use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Purpose, Tally};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Proposer, Role::Validator],
     diagram: super::diagram::diagram,
     leadership: Leadership::Rotating,
     replicates_log: true,

@@ -2,9 +2,10 @@
 
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
-use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record};
+use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Coordinator, Role::Participant],
     diagram: super::diagram::diagram,
     leadership: Leadership::Fixed,
     reads_clock: false,

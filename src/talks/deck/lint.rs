@@ -1,6 +1,7 @@
 //! What a slide says that its run does not bear out, and polls that their slides spoil.
 
 use super::Deck;
+use super::names::explained;
 use crate::lessons::story::markup::{self, Phrase};
 use crate::lessons::story::picture::Picture;
 use crate::lessons::story::{WORDS_MAX, untrue};
@@ -25,7 +26,7 @@ impl Deck {
         let mut found = Vec::new();
         if stop.phase == Phase::Begins {
             found.extend(
-                shown.question.iter().find_map(|it| untrue(it, picture, &[])).map(|it| it.message),
+                shown.question.iter().find_map(|it| untrue(it, picture, &[])).map(explained),
             );
             let screen = words(screen);
             let mut visible =
@@ -38,9 +39,8 @@ impl Deck {
             }
             return found;
         }
-        found.extend(
-            shown.problem.clone().or(untrue(&shown.sentence, picture, &[])).map(|it| it.message),
-        );
+        found
+            .extend(shown.problem.clone().or(untrue(&shown.sentence, picture, &[])).map(explained));
         for (answer, is_right) in
             slide.answers.iter().filter(|it| holds(&it.0, picture) == Some(!it.1))
         {

@@ -7,12 +7,15 @@ mod file;
 mod from_lesson;
 mod from_script;
 mod lint;
+mod names;
+mod serialised;
 
 use std::sync::Arc;
 
 pub(super) use self::file::{is_deck, read};
 pub(super) use self::from_lesson::of_story;
 pub(crate) use self::from_script::of_script;
+pub(super) use self::serialised::is_serialised;
 use super::{Phase, Talk, TalkPosition};
 use crate::lab::{Problem, Session};
 use crate::lessons::LessonProgress;

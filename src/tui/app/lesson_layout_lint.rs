@@ -14,12 +14,13 @@ use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::screen;
 use crate::tui::lesson::screen::Fit;
 use crate::tui::screen_context::startup_options::{Options, Start};
+use crate::tui::story;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
-/// Checks that every page of a valid lesson fits on the screen, and returns (errors, warnings). A
-/// layout problem is an error if the lesson uses format version 2 or later, and otherwise a
-/// warning.
+/// Draws every page of a valid lesson, and returns (errors, warnings). Whatever depends on how we
+/// draw is a warning, since that changes between releases. The errors are names in an on-call case
+/// that refer to nothing.
 pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     let (Ok(lesson), Ok(mut state)) =
         (read_lesson(name, text), State::new(Start::Home, Options::default()))
@@ -27,8 +28,9 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
         return (Vec::new(), Vec::new());
     };
     if let Some(story) = lesson.story() {
-        let problems = crate::tui::story::check(story, &state.context()).into_iter();
-        return (problems.map(|problem| problem.report(name, text)).collect(), Vec::new());
+        let errors = story::unknown_names(&story).into_iter().map(|it| it.report(name, text));
+        let warnings = story::check(story, &state.context()).into_iter();
+        return (errors.collect(), warnings.map(|it| it.warning(name, text)).collect());
     }
     let mut problems: Vec<Problem> = Vec::new();
     visit_all_pages(&lesson, &mut |tutor, session| {
@@ -44,11 +46,7 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
             problems.push(Problem::at(&path, message, expected));
         }
     });
-    if lesson.is_strict() {
-        (problems.into_iter().map(|problem| problem.report(name, text)).collect(), Vec::new())
-    } else {
-        (Vec::new(), problems.into_iter().map(|problem| problem.warning(name, text)).collect())
-    }
+    (Vec::new(), problems.into_iter().map(|problem| problem.warning(name, text)).collect())
 }
 
 fn check_layout(

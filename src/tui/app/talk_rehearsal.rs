@@ -227,7 +227,7 @@ fn numbers_not_on_screen<'a>(
 
 /// Lists what the slides of a deck get wrong or cannot show. Only an author can make them fit.
 fn check_slides(talk: &Talk, mut deck: Deck) -> Vec<String> {
-    let (mut state, mut found) = (open(talk), Vec::new());
+    let (mut state, mut found) = (open(talk), deck.unknown_names());
     for stop in talk.stops().filter(|it| it.phase != Phase::Opens) {
         controllers::navigate_talk::stand(&mut state, stop);
         let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));

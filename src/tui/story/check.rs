@@ -8,12 +8,15 @@ use ratatui::layout::Rect;
 
 use super::{LessonScreen, page};
 use crate::lab::Problem;
-use crate::lab::parse::source_map::Step::Field;
-use crate::lessons::story::format::path;
+use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lessons::story::format::{Member, path};
 use crate::lessons::story::player::Player;
+use crate::lessons::story::usage::Usage;
 use crate::lessons::story::{self, Story, markup};
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary};
 use crate::tui::cast::film;
+use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 
@@ -62,7 +65,7 @@ fn look(
     } else if let Some(target) = shown.missing.first() {
         (
             format!("this points at `{target}`, which is not on the screen"),
-            "something in the step's cast",
+            "a smaller cast, another view, or the text that the picture has",
         )
     } else if shown.has_hidden_message {
         ("a message passes between boxes that are not neighbours".to_owned(), "`view: Sequence`")
@@ -76,16 +79,46 @@ fn look(
     Some((format!("at {width}x{height}, {message}"), expected))
 }
 
+/// Lists the dashboards whose case or probed node does not exist.
+pub(crate) fn unknown_names(story: &Story) -> Vec<Problem> {
+    let wrong = |member: &Member| {
+        let Member::Dashboard { case, probed, .. } = member else { return None };
+        let Some(dashboard) = excerpt::deal(member) else {
+            let message = format!("there is no on-call case {case}");
+            return Some(Problem::at(&[Field("case")], message, "a number that `oncall` accepts"));
+        };
+        let system = dashboard.telemetry.system;
+        let nodes: Vec<&str> = system.nodes().map(|it| system.name(it)).collect();
+        let name = probed.as_deref().filter(|it| !nodes.contains(it))?;
+        Some(unknown_name_error(&[Field("probed")], name, "a node of this case", nodes))
+    };
+    let mut problems = Vec::new();
+    for (k, step) in story.steps.iter().enumerate() {
+        problems.extend(step.cast.iter().enumerate().filter_map(|(index, member)| {
+            Some(wrong(member)?.under(&[Field("steps"), Item(k), Field("cast"), Item(index)]))
+        }));
+    }
+    problems
+}
+
+/// Lists what depends on how we draw and label things, and so can only be a warning.
 pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
     let (mut known, mut problems) = (known_before(&story), Vec::new());
     let mut screen =
         LessonScreen::new(String::new(), Player::resume(story.clone(), LessonProgress::default()));
+    let mut usage = Usage::new(story.clone());
     Player::visit_all(story, &mut |open, outcomes| {
+        usage.observe(open, outcomes);
         known.extend(names(markup::terms(open.beat().text())));
         let insides = (0..).map(|index| open.beat().choice_path(index).to_vec());
         for (player, inside) in
             [(open, vec![Field("text")])].into_iter().chain(outcomes.iter().zip(insides))
         {
+            // What the run does not have is an error, and needs no warning as well.
+            let pointing = player.reply().map_or_else(|| player.text(), |it| it.0);
+            if story::untrue(&pointing, player.turn().picture(), &[]).is_some() {
+                continue;
+            }
             screen.player = player.clone();
             screen.begin_motion(0);
             // The end of each frame, and then the page at rest.
@@ -113,5 +146,5 @@ pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
             );
         }
     });
-    problems
+    [usage.warnings(), problems].concat()
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-pub(crate) use check::check;
+pub(crate) use check::{check, unknown_names};
 
 use crate::lessons::story::Story;
 use crate::lessons::story::format::Member;

@@ -37,12 +37,14 @@ fn wait(state: &mut State) {
 
 #[test]
 fn each_check_of_the_screen_can_fail() {
-    let errors = |text: &str| -> Vec<String> {
-        app::lint_lesson("mine.ron", text).0.iter().map(|it| it.message.to_string()).collect()
+    let warnings = |text: &str| -> Vec<String> {
+        let (errors, warnings) = app::lint_lesson("mine.ron", text);
+        assert_eq!(errors, []);
+        warnings.iter().map(|it| it.message.to_string()).collect()
     };
-    assert_eq!(errors(START), [""; 0]);
+    assert_eq!(warnings(START), [""; 0]);
     for (old, new, error) in [
-        ("(n1.role = leader)", "(n1.disk)", "`n1.disk`, which is not on the screen"),
+        ("(n1.role = leader)", "(n1.state)", "`n1.state`, which is not on the screen"),
         ("(n1.role = leader)", "('write Z')", "`'write Z'`, which is not on the screen"),
         ("\"c1\": \"client\"", "\"c1\": \"quorum\"", "the term \"quorum\" before"),
         ("\"client\"}", &format!("\"{}\"}}", "x".repeat(90)), "at 80x24, this does not fit"),
@@ -53,7 +55,7 @@ fn each_check_of_the_screen_can_fail() {
         ),
     ] {
         assert!(START.contains(old), "{old}");
-        let found = errors(&START.replacen(old, new, 1));
+        let found = warnings(&START.replacen(old, new, 1));
         assert!(found.iter().any(|it| it.contains(error)), "{error}: {found:?}");
     }
 }

@@ -6,7 +6,7 @@ mod tests;
 use super::Session;
 use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
-    Body, Cell, Column, Curve, Diagram, Letters, Mark, POINTS, Storage, Table, Tone,
+    Body, Cell, Column, Curve, Diagram, Letters, Mark, NONE, POINTS, Storage, Table, Tone,
 };
 use crate::sim::{Address, LogRow, ProcessState, WorldSnapshot};
 

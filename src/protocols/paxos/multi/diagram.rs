@@ -38,7 +38,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         }
     });
     let columns = vec![
-        Column::new("promised", 9),
+        Column::new("promised", 9).showing(&["ballot #"]),
         Column::new("accepted", 4),
         Column::new("chosen", 4),
         Column::new("votes", 3),

@@ -4,9 +4,10 @@ use super::MultiPaxosSpec;
 use super::message::{ACCEPT, PROMISE};
 use crate::protocols::facts::{Facts, Leadership, Proposal, Quorum, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
-use crate::sim::MessageSummary;
+use crate::sim::{MessageSummary, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Follower, Role::Candidate, Role::Leader],
     diagram: super::diagram::diagram,
     leadership: Leadership::Stable,
     replicates_log: true,

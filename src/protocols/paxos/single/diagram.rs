@@ -90,8 +90,11 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         .map(|cell| cell.unwrap_or_else(Cell::none))
         .into()
     };
-    let columns =
-        vec![Column::new("promised", 9), Column::new("accepted", 8), Column::new("learned", 3)];
+    let columns = vec![
+        Column::new("promised", 9),
+        Column::new("accepted", 8).showing(&["@ in #"]),
+        Column::new("learned", 3).showing(&["@", "#"]),
+    ];
     Some(Diagram {
         title: "Ballots and values".to_owned(),
         body: moment.table(columns, cells),

@@ -7,9 +7,10 @@ use crate::protocols::facts::{
     Facts, Notice, Proposal, Quorum, RefusedWrite, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Phase, Tally};
-use crate::sim::{EventKind, MessageSummary, Record};
+use crate::sim::{EventKind, MessageSummary, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
+    roles: &[Role::Proposer, Role::Acceptor],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,
     reads_clock: false,

@@ -1,0 +1,287 @@
+//! Finds the members, parts and names of a story that no run of it ever shows.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::Story;
+use super::format::{Beat, Member, Part, Step};
+use super::moves::Move;
+use super::player::Player;
+use crate::lab::Problem;
+use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::scenario::build_simulation::judged;
+use crate::lab::scenario::script::validate::check_member;
+use crate::lab::scenario::validate::{Checked, require};
+use crate::sim::Address;
+
+const NODE_PARTS: &str = "`Role`, `Term`, `Log`, `Memory`, `Disk`, `Vote`, `Queue`, `Lease`, \
+    `Timer`, `Zone`, `Version`, `Suspects`, `Health`, `Fault`, `Column`, `Columns` or `State`";
+const GROUP_PARTS: &str = "`Memory`, `Queue`, `Applied`, `Leader`, `Elections`, `Served`, \
+    `Failed`, `Slow`, `Slowest`, `Alarms` or `Count`";
+
+/// What the runs of one step had to show.
+#[derive(Clone, Debug, Default)]
+struct Seen {
+    actors: BTreeSet<String>,
+    /// The ids of the actors' parts.
+    parts: BTreeSet<String>,
+    headings: BTreeSet<String>,
+    properties: BTreeSet<&'static str>,
+    has_curve: bool,
+    /// For each node or client of the cast, whether some run has it.
+    members: Vec<(Address, Checked)>,
+}
+
+/// What a story has shown so far.
+#[derive(Debug)]
+pub(crate) struct Usage {
+    story: Arc<Story>,
+    steps: Vec<Seen>,
+    labels: BTreeSet<String>,
+}
+
+impl Member {
+    fn addresses(&self) -> impl Iterator<Item = Address> {
+        let ids = match self {
+            Member::Client(id, _) | Member::Node(id, _) | Member::Unseen(id) => {
+                std::slice::from_ref(id)
+            }
+            Member::Nodes(ids, _) => &ids[..],
+            _ => &[],
+        };
+        ids.iter().filter_map(|id| id.parse().ok())
+    }
+
+    fn parts(&self) -> &[Part] {
+        match self {
+            Member::Client(_, parts)
+            | Member::Node(_, parts)
+            | Member::Nodes(_, parts)
+            | Member::All(parts)
+            | Member::Store(parts)
+            | Member::Clients(parts) => parts,
+            _ => &[],
+        }
+    }
+}
+
+fn check_owner(member: &Member, part: &Part) -> Checked {
+    use Part as P;
+    let is_of_group = matches!(
+        part,
+        P::Applied
+            | P::Leader
+            | P::Elections
+            | P::Served
+            | P::Failed
+            | P::Slow
+            | P::Slowest
+            | P::Alarms
+            | P::Count(..)
+    );
+    let (fits, owner, expected) = match member {
+        Member::Client(..) => (*part == P::Result, "a client", "`Result`"),
+        Member::Store(_) | Member::Clients(_) => {
+            (is_of_group || matches!(part, P::Memory | P::Queue), "a group", GROUP_PARTS)
+        }
+        _ => (!is_of_group && *part != P::Result, "a node", NODE_PARTS),
+    };
+    require(fits, &[], format!("{owner} has no part `{part:?}`"), expected)
+}
+
+/// Checks what the place of a member in its cast decides.
+fn check_place(cast: &[Member], index: usize) -> Checked {
+    let (before, member, after) = (&cast[..index], &cast[index], &cast[index + 1..]);
+    let is_empty = match member {
+        Member::Nodes(names, _) | Member::Messages(names) => names.is_empty(),
+        Member::Chart { of, .. } => of.is_empty(),
+        Member::Dashboard { shows, .. } => shows.is_empty(),
+        _ => false,
+    };
+    require(!is_empty, &[], "this list is empty, so nothing is drawn", "at least one item")?;
+    let is_single =
+        matches!(member, Member::Chart { .. } | Member::Chain { .. } | Member::Dashboard { .. });
+    let is_alike = |it: &Member| std::mem::discriminant(it) == std::mem::discriminant(member);
+    require(
+        !is_single || !before.iter().any(is_alike),
+        &[],
+        "the cast already has one of these, and only one is drawn",
+        "a step for each",
+    )?;
+    let has_place = |side: &[Member]| side.iter().any(|it| matches!(it, Member::Place(..)));
+    let is_loose = matches!(member, Member::Link(..)) && !(has_place(before) && has_place(after));
+    require(!is_loose, &[], "this link connects nothing", "a `Place` before it and one after it")
+}
+
+impl Seen {
+    fn join(mut self, other: &Seen) -> Seen {
+        self.actors.extend(other.actors.iter().cloned());
+        self.parts.extend(other.parts.iter().cloned());
+        self.headings.extend(other.headings.iter().cloned());
+        self.properties.extend(&other.properties);
+        self.members.extend(other.members.iter().cloned());
+        Seen { has_curve: self.has_curve || other.has_curve, ..self }
+    }
+
+    fn check_property(&self, name: &str) -> Checked {
+        let known = self.properties.iter().copied();
+        let wrong = || unknown_name_error(&[], name, "a property that this run checks", known);
+        self.properties.contains(name).then_some(()).ok_or_else(wrong)
+    }
+
+    fn check(&self, member: &Member) -> Checked {
+        for who in member.addresses() {
+            let results = self.members.iter().filter(|it| it.0 == who).map(|it| it.1.clone());
+            results.reduce(Result::or).unwrap_or(Ok(()))?;
+        }
+        for part in member.parts() {
+            check_owner(member, part)?;
+            match part {
+                Part::Column(heading) if !self.headings.contains(heading) => {
+                    let known = self.headings.iter().map(String::as_str);
+                    let what = "a column of this protocol's table";
+                    return Err(unknown_name_error(&[], heading, what, known));
+                }
+                Part::Count(_, property) => self.check_property(property)?,
+                _ => {}
+            }
+        }
+        match member {
+            Member::Chain { error, failure } => {
+                self.check_property(error).and(self.check_property(failure))
+            }
+            Member::Curve => {
+                require(self.has_curve, &[], "this run has no curve", "a phi accrual detector")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether the protocol lacks a part that only some protocols have.
+    fn lacks(&self, part: &Part) -> bool {
+        let id = match part {
+            Part::Columns => return self.headings.is_empty(),
+            Part::Disk => "disk",
+            Part::Lease => "lease",
+            Part::Log => "log",
+            Part::Vote => "vote",
+            _ => return false,
+        };
+        !self.parts.contains(id)
+    }
+}
+
+impl Usage {
+    pub fn new(story: Arc<Story>) -> Usage {
+        Usage { steps: vec![Seen::default(); story.steps.len()], story, labels: BTreeSet::new() }
+    }
+
+    /// Plays a whole story.
+    pub fn of(story: Arc<Story>) -> Usage {
+        let mut usage = Usage::new(story.clone());
+        Player::visit_all(story, &mut |open, outcomes| usage.observe(open, outcomes));
+        usage
+    }
+
+    /// Takes in a beat and the outcomes of its choices.
+    pub fn observe(&mut self, open: &Player, outcomes: &[Player]) {
+        let (seen, cast) = (&mut self.steps[open.turn().place.0], &open.step().cast);
+        for turn in [open].into_iter().chain(outcomes).map(Player::turn) {
+            for scene in turn.frames.iter().flat_map(|it| &it.scenes) {
+                seen.actors.extend(scene.actors.iter().map(|it| it.id.clone()));
+                seen.parts
+                    .extend(scene.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
+                seen.has_curve |= scene.curve.is_some();
+            }
+            for run in turn.runs() {
+                let scenario = run.session.scenario();
+                let members = cast.iter().flat_map(Member::addresses);
+                seen.members.extend(members.map(|it| (it, check_member(scenario, it))));
+                seen.properties.extend(judged(scenario));
+                seen.headings.extend(run.camera.headings(&run.session));
+                self.labels.extend(run.camera.labels.iter().cloned());
+            }
+        }
+    }
+
+    /// Lists the first of each series of steps that `share` something, with all that they showed. A
+    /// slide inherits the cast and the names of the one before it.
+    fn series(&self, share: fn(&Step, &Step) -> bool) -> Vec<(usize, &Step, Seen)> {
+        let (mut first, mut all) = (0, Vec::new());
+        for steps in self.story.steps.chunk_by(share) {
+            let seen = self.steps[first..][..steps.len()].iter().fold(Seen::default(), Seen::join);
+            all.push((first, &steps[0], seen));
+            first += steps.len();
+        }
+        all
+    }
+
+    /// Lists the names that refer to nothing in the cast or in the run.
+    pub fn errors(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
+            for (index, member) in step.cast.iter().enumerate() {
+                let wrong = check_place(&step.cast, index).and_then(|()| seen.check(member)).err();
+                let path = [Field("steps"), Item(first), Field("cast"), Item(index)];
+                problems.extend(wrong.map(|it| it.under(&path)));
+            }
+        }
+        for (first, step, mut seen) in self.series(|a, b| a.names == b.names) {
+            let steps = self.story.steps[first..].iter().take_while(|it| it.names == step.names);
+            for member in steps.flat_map(|it| &it.cast) {
+                if let Member::Chain { error, failure } = member {
+                    seen.actors.extend([error.clone(), failure.clone()]);
+                }
+            }
+            for key in step.names.keys().filter(|it| !seen.actors.contains(*it)) {
+                let path = [Field("steps"), Item(first), Field("names")];
+                let known = seen.actors.iter().map(String::as_str);
+                problems.push(unknown_name_error(&path, key, "in the step's cast", known));
+            }
+        }
+        problems
+    }
+
+    /// Lists what is left out because of the protocol or of how we label its messages, and the faults
+    /// that no move injects.
+    pub fn warnings(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
+            for (index, member) in step.cast.iter().enumerate() {
+                let path = [Field("steps"), Item(first), Field("cast"), Item(index)];
+                problems.extend(member.parts().iter().filter(|it| seen.lacks(it)).map(|part| {
+                    let message = format!("this protocol has no `{part:?}`, so it is left out");
+                    Problem::at(&path, message, "a part that the protocol has")
+                }));
+                let Member::Messages(words) = member else { continue };
+                for word in words.iter().filter(|it| !self.labels.iter().any(|l| l.contains(*it))) {
+                    let known = self.labels.iter().map(String::as_str);
+                    let what = "in the label of any message or event of these runs";
+                    problems.push(unknown_name_error(&path, word, what, known));
+                }
+            }
+        }
+        let injected = self.injected();
+        problems.extend(self.story.faults.keys().filter(|it| !injected.contains(*it)).map(
+            |name| {
+                let message = format!("no move injects the fault `{name}`");
+                Problem::at(&[Field("faults")], message, format!("`inject {name}`"))
+            },
+        ));
+        problems
+    }
+
+    fn injected(&self) -> BTreeSet<String> {
+        let played = self.story.beats().flat_map(|(_, beat)| match beat {
+            Beat::Say { play, .. } | Beat::Ask { play, .. } => vec![play],
+            Beat::Try { actions, .. } => actions.iter().map(|it| &it.play).collect(),
+        });
+        let lines = self.story.steps.iter().flat_map(|it| &it.setup).chain(played).flatten();
+        let fault = |line: &String| match Move::read(line, &self.story) {
+            Ok((_, Move::Inject(name, _))) => Some(name),
+            _ => None,
+        };
+        lines.filter_map(fault).collect()
+    }
+}

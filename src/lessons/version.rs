@@ -1,0 +1,43 @@
+//! Tells which format a lesson file has, and explains a `version` that does not match it.
+
+use crate::lab::Problem;
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::source_map::{has_field, locate};
+
+/// Returns the value of `version` as it is written.
+fn written(text: &str) -> Option<&str> {
+    has_field(text, "version").then(|| &text[locate(text, &[Field("version")])])
+}
+
+pub(super) fn is_story(text: &str) -> bool {
+    written(text) == Some("3")
+}
+
+/// Returns whether the first step has the field, which tells the formats apart.
+fn first_step_has(text: &str, field: &'static str) -> bool {
+    let step = [Field("beats"), Item(0)];
+    locate(text, &[step[0], step[1], Field(field)]) != locate(text, &step)
+}
+
+/// Returns what is wrong with the version of a lesson that cannot be read, if that is the cause.
+pub(super) fn mismatch(text: &str) -> Option<Problem> {
+    let has_new_steps = first_step_has(text, "beats") || first_step_has(text, "cast");
+    let (message, expected) = match written(text) {
+        None if has_new_steps => (
+            "this lesson has steps of format version 3, but no `version`".to_owned(),
+            "`version: 3` as its first field",
+        ),
+        Some(version @ ("1" | "2")) if has_new_steps => {
+            (format!("this lesson has steps of format version 3, not {version}"), "3")
+        }
+        Some("3") if first_step_has(text, "name") && !has_new_steps => {
+            ("this lesson has steps of format version 2, not 3".to_owned(), "2")
+        }
+        None | Some("1" | "2" | "3" | "None") => return None,
+        Some(version) => (
+            format!("this program cannot read version {version} of the lesson format"),
+            "1, 2 or 3",
+        ),
+    };
+    Some(Problem::at(&[Field("version")], message, expected))
+}
