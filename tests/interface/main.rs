@@ -4,6 +4,7 @@ mod architecture;
 mod common;
 #[cfg(unix)]
 mod pty;
+mod scratch;
 #[path = "../support/share.rs"]
 mod share;
 mod smoke;
@@ -14,12 +15,14 @@ mod cli {
     mod design;
     mod glossary;
     mod grade;
+    mod grade_folders;
     mod incident;
     mod limits;
     mod oncall;
     mod output_width;
     mod render;
     mod report;
+    mod saved_seed;
     mod service_levels;
     mod silent_passes;
     mod talks;
@@ -34,12 +37,15 @@ mod cli {
 mod formats {
     mod aliases;
     mod backward_compatibility;
+    mod directives;
     mod mutations;
     mod scenario_files;
+    mod script_spelling;
     mod user_files;
 }
 
 mod lessons {
+    mod claims;
     mod comparisons;
     mod course;
     mod pictures;

@@ -46,7 +46,7 @@ fn grade(list: impl AsRef<[u8]>, options: &[&str]) -> Graded {
 
 /// Returns the command that injects a fault into the leader, given the fault's key sequence in the
 /// lab: a digit for the class and a letter for the variant.
-fn keys(digit: char, letter: char) -> RunCommand {
+pub(super) fn keys(digit: char, letter: char) -> RunCommand {
     let class = FAULTS.iter().find(|class| class.digit == digit).unwrap();
     let variant = class.variants.iter().find(|variant| variant.letter == letter);
     let fault = (variant.unwrap_or(&class.variants[0]).make)(&Target::Leader, 5);
@@ -55,7 +55,7 @@ fn keys(digit: char, letter: char) -> RunCommand {
 
 /// Runs a built-in scenario for `millis` milliseconds, applying `commands` at 1 s, and returns the
 /// replay.
-fn play(scenario: &str, seed: u64, commands: &[RunCommand], millis: u64) -> Replay {
+pub(super) fn play(scenario: &str, seed: u64, commands: &[RunCommand], millis: u64) -> Replay {
     let scenario = read_scenario(scenario, builtin::find(scenario).unwrap()).unwrap();
     let mut session = Session::new(scenario, seed);
     session.advance_to(Instant(1_000_000), u64::MAX);
@@ -267,7 +267,7 @@ fn the_columns_are_reported_and_can_be_chosen() {
     assert_eq!(grade(&list, &["--name-column", "Pupil"]).code, Some(2));
 }
 
-fn stale_read() -> Replay {
+pub(super) fn stale_read() -> Replay {
     let switch = RunCommand::Set { switch: "read_index".to_owned(), on: false };
     // It depends on the seed whether a client is still reading at the old leader.
     let mut runs =

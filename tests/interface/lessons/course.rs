@@ -14,11 +14,14 @@ use crate::common::former_lesson as built_in;
 
 const SMALL: &str = include_str!("../../lessons/small.ron");
 
-/// Inserts `step` into the small test lesson, sets the lesson's format version to 2, and returns
-/// the linter's errors.
-fn errors_with(step: &str) -> Vec<String> {
+/// Inserts `step` into the small test lesson, and sets the lesson's format version to 2.
+fn with_step(step: &str) -> String {
     let text = SMALL.replacen("Lesson(", "Lesson(version: 2,", 1);
-    let text = text.replacen("Predict(", &format!("{step}, Predict("), 1);
+    text.replacen("Predict(", &format!("{step}, Predict("), 1)
+}
+
+fn errors_with(step: &str) -> Vec<String> {
+    let text = with_step(step);
     let errors = [lint("mine.ron", &text), app::lint_lesson("mine.ron", &text).0].concat();
     errors.iter().map(|report| report.message.to_string()).collect()
 }
@@ -50,7 +53,7 @@ fn the_linter_rejects_literals_that_the_run_contradicts() {
 
 #[test]
 #[ignore = "slow"]
-fn the_linter_rejects_steps_that_do_not_fit_the_screen() {
+fn the_linter_only_warns_of_steps_that_do_not_fit_the_screen() {
     let long_name = "a-run-whose-name-is-far-too-long-to-fit";
     for (step, error) in [
         (format!("Say(name: \"a\", text: \"{}\")", "- item\\n".repeat(30)), "off the screen"),
@@ -64,8 +67,9 @@ fn the_linter_rejects_steps_that_do_not_fit_the_screen() {
             "is clipped",
         ),
     ] {
-        let errors = errors_with(&step);
-        assert!(errors.iter().any(|found| found.contains(error)), "{error}: {errors:?}");
+        let (errors, warnings) = app::lint_lesson("mine.ron", &with_step(&step));
+        assert_eq!(errors, []);
+        assert!(warnings.iter().any(|it| it.message.contains(error)), "{error}: {warnings:?}");
     }
 }
 
