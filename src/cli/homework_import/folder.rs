@@ -15,7 +15,7 @@ const EXTENSIONS: [&str; 20] = [
 /// The names that operating systems and teachers give to files that no student handed in.
 const CLUTTER: [&str; 4] = ["__macosx", "thumbs.db", "desktop.ini", "readme"];
 
-/// Whose a file is, if it is not a list.
+/// The student who handed in a file, if it is not a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Student {
     pub name: String,
