@@ -55,9 +55,8 @@ impl Animation {
                 (0, ["hidden", "visible"])
             };
             let later = changes[first..].iter().filter(|it| **it < self.now);
-            let times = later.clone().fold("0".to_owned(), |all, at| {
-                format!("{all};{:.5}", *at as f64 / self.now as f64)
-            });
+            let mut times = "0".to_owned();
+            times.extend(later.clone().map(|at| format!(";{:.5}", *at as f64 / self.now as f64)));
             let values: Vec<_> = states.into_iter().cycle().take(later.count() + 1).collect();
             let _ = writeln!(
                 out,

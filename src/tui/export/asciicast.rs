@@ -14,10 +14,14 @@ pub(crate) struct Asciicast {
     shown: Option<Buffer>,
     events: Vec<String>,
     now: u64,
+    last_output: u64,
+    longest_pause: u64,
 }
 
 impl Asciicast {
     fn output(&mut self, text: &str) {
+        self.longest_pause = self.longest_pause.max(self.now - self.last_output);
+        self.last_output = self.now;
         self.events.push(json!([self.now as f64 / 1e6, "o", text]).to_string());
     }
 
@@ -41,7 +45,9 @@ impl Asciicast {
         self.output(&format!("\x1b[{height};1H\x1b[?25h"));
         let colour = |it: u32| format!("#{it:06x}");
         let theme = json!({"fg": colour(palette.foreground), "bg": colour(palette.background), "palette": palette.palette.map(colour).join(":")});
-        let header = json!({"version": 2, "width": width, "height": height, "theme": theme});
+        // Players shorten longer pauses to this, and `agg` to 5 s if it is missing.
+        let idle = self.longest_pause.div_ceil(1_000_000) as f64;
+        let header = json!({"version": 2, "width": width, "height": height, "idle_time_limit": idle, "theme": theme});
         format!("{header}\n{}\n", self.events.join("\n"))
     }
 }

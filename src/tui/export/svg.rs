@@ -7,6 +7,7 @@ use std::fmt::Write;
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
+use unicode_width::UnicodeWidthStr;
 
 use super::svg_glyphs;
 #[doc(hidden)]
@@ -180,6 +181,21 @@ fn write_line(out: &mut String, text: std::fmt::Arguments<'_>) {
     writeln!(out, "{text}").expect("writing to a string never fails");
 }
 
+/// Lists the cells of a row that can be seen, each with its width. A wide glyph hides those after it.
+pub(crate) fn glyphs(mut cells: &[Cell]) -> Vec<(&Cell, usize)> {
+    let mut all = Vec::with_capacity(cells.len());
+    while let Some(cell) = cells.first() {
+        let width = cell.symbol().width().clamp(1, cells.len());
+        all.push((cell, width));
+        cells = &cells[width..];
+    }
+    all
+}
+
+fn columns(glyphs: &[(&Cell, usize)]) -> usize {
+    glyphs.iter().map(|(_, width)| width).sum()
+}
+
 /// Draws a row's non-default backgrounds, merging adjacent cells of the same colour.
 pub(super) fn draw_backgrounds(
     out: &mut String,
@@ -190,10 +206,10 @@ pub(super) fn draw_backgrounds(
     let y = line_number * CELL_HEIGHT;
     let mut start = 0;
     let print = |cell: &Cell| CellStyle::resolve(cell, palette).background;
-    for run in cells.chunk_by(|a, b| print(a) == print(b)) {
-        let background = print(&run[0]);
+    for run in glyphs(cells).chunk_by(|a, b| print(a.0) == print(b.0)) {
+        let background = print(run[0].0);
         if background != palette.background {
-            let (x, width) = (start * CELL_WIDTH, run.len() * CELL_WIDTH);
+            let (x, width) = (start * CELL_WIDTH, columns(run) * CELL_WIDTH);
             write_line(
                 out,
                 format_args!(
@@ -202,7 +218,7 @@ pub(super) fn draw_backgrounds(
                 ),
             );
         }
-        start += run.len();
+        start += columns(run);
     }
 }
 
@@ -221,27 +237,20 @@ pub(super) fn draw_text_runs(
         let plain = a.symbol().is_ascii() && b.symbol().is_ascii();
         CellStyle::resolve(a, palette) == CellStyle::resolve(b, palette) && (plain || same)
     };
-    for run in cells.chunk_by(joins) {
-        let glyph = run[0].symbol().chars().next().unwrap_or(' ');
+    for run in glyphs(cells).chunk_by(|a, b| joins(a.0, b.0)) {
+        let (x, style) = (start * CELL_WIDTH, CellStyle::resolve(run[0].0, palette));
+        start += columns(run);
+        let glyph = run[0].0.symbol().chars().next().unwrap_or(' ');
         if svg_glyphs::is_shape(glyph) {
-            let style = CellStyle::resolve(&run[0], palette).foreground;
-            svg_glyphs::draw(
-                out,
-                glyph,
-                (start * CELL_WIDTH, line_number * CELL_HEIGHT),
-                run.len(),
-                style,
-            );
-            start += run.len();
+            let place = (x, line_number * CELL_HEIGHT);
+            svg_glyphs::draw(out, glyph, place, run.len(), style.foreground);
             continue;
         }
-        let text: String = run.iter().map(Cell::symbol).collect();
-        let trimmed = text.trim_end_matches(' ');
-        if !trimmed.trim_start().is_empty() {
-            let (x, columns) = (start * CELL_WIDTH, trimmed.chars().count());
-            let attributes = CellStyle::resolve(&run[0], palette).attributes();
-            let length = columns * CELL_WIDTH;
-            let text = escaped(trimmed);
+        let end = run.iter().rposition(|it| it.0.symbol() != " ").map_or(0, |last| last + 1);
+        let text: String = run[..end].iter().map(|it| it.0.symbol()).collect();
+        if !text.trim_start().is_empty() {
+            let (attributes, length) = (style.attributes(), columns(&run[..end]) * CELL_WIDTH);
+            let text = escaped(&text);
             write_line(
                 out,
                 format_args!(
@@ -251,7 +260,6 @@ pub(super) fn draw_text_runs(
                 ),
             );
         }
-        start += run.len();
     }
 }
 
