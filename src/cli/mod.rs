@@ -16,6 +16,7 @@ pub mod files;
 mod grouped_help;
 mod help_epilogue;
 mod homework_import;
+mod idle_lines;
 mod launch_tui;
 mod output;
 mod progress_file;

@@ -94,7 +94,7 @@ fn require_story_fit(name: &str, story: &Story) -> Result<()> {
 
 /// Applies [`require_fit`] to each run and variant of a talk, as far as its steps play it.
 pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
-    if let Some(story) = talk.deck().as_ref().and_then(|deck| deck.story()) {
+    if let Some(story) = talk.story_deck().as_ref().and_then(|deck| deck.story()) {
         return require_story_fit(name, story);
     }
     for (index, step) in talk.beats.iter().enumerate() {
@@ -107,8 +107,10 @@ pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
     }
     talk.runs.iter().try_for_each(|run| {
         let steps = talk.beats.iter().filter(|step| step.run == run.name);
-        let until = steps.map(|step| step.until.unwrap_or(step.at)).max().unwrap_or_default();
-        require_fit(name, run.scenario(), run.seed, until)
+        // A script is played to its end, to learn whether each line does something.
+        let script = run.scenario().script().next().map(|_| run.scenario().until);
+        let until = steps.map(|step| step.until.unwrap_or(step.at)).chain(script).max();
+        require_fit(name, run.scenario(), run.seed, until.unwrap_or_default())
     })
 }
 

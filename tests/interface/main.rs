@@ -18,6 +18,7 @@ mod cli {
     mod limits;
     mod oncall;
     mod output_width;
+    mod rehearsals;
     mod render;
     mod report;
     mod service_levels;
@@ -65,4 +66,5 @@ mod tui {
     mod sequence_diagram;
     mod service_graph;
     mod slides;
+    mod unsaved;
 }

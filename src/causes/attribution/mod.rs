@@ -25,6 +25,11 @@ use crate::sim::{FaultId, Instant, TimedInput};
 /// The number of questions that are asked about one run. The newest are kept.
 const QUESTIONS_MAX: usize = 64;
 
+/// The most events that the reruns for a picture or a recording simulate. Each starts at time zero,
+/// so a long run with many faults would otherwise take hours.
+#[cfg(any(test, feature = "terminal"))]
+pub(crate) const EXPORT_EVENTS_MAX: u64 = 10_000_000;
+
 /// What reruns have shown about a fault. Of several results, the greatest applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Blame {
@@ -52,10 +57,11 @@ impl Attribution {
     /// Makes all the reruns at once, for a still picture.
     #[cfg(any(test, feature = "terminal"))]
     pub fn complete(session: &Session) -> Attribution {
+        const SLICE: u64 = 1_000;
         let mut attribution = Attribution::default();
         attribution.follow(&Assessment::of(session));
-        while attribution.is_busy() {
-            attribution.work(session, u64::MAX);
+        for _ in 0..EXPORT_EVENTS_MAX / SLICE {
+            attribution.work(session, SLICE);
         }
         attribution
     }

@@ -106,7 +106,11 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     if is_talk(&text) {
         let talk = read_talk(name, &text)?;
         require_talk_fit(name, &talk)?;
-        return Ok(talk_rehearsal::rehearse(&talk, seed).1);
+        return Ok(super::present::errors(name, &talk_rehearsal::rehearsal(&talk, seed).1));
+    }
+    if crate::lab::parse::source_map::has_field(&text, "digest") {
+        let parted = crate::lab::Replay::from_ron(name, &text)?.reopen()?.parted;
+        return Ok(parted.iter().map(ToString::to_string).collect());
     }
     let file = read_described(name, &text)?;
     let known = warnings(&file.scenario, &text);

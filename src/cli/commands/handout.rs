@@ -7,7 +7,7 @@ use super::present;
 use crate::cli::files;
 use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
-use crate::cli::{Result, print, print_error};
+use crate::cli::{Result, idle_lines, print, print_error};
 use crate::talks::Phase;
 use crate::tui::app::talk_rehearsal::KeyTiming;
 use crate::tui::app::{recording, talk_rehearsal};
@@ -45,6 +45,7 @@ pub struct Args {
 /// Prints the requested sheets, or writes them and their images to the `--pictures` directory.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let (name, talk) = present::talk(&args.talk)?;
+    idle_lines::warn_of_talk(&args.talk, &talk, usize::MAX);
     let name = if name == args.talk { &name } else { "FILE" };
     let needs_screens = !args.questions || args.pictures.is_some();
     let screens = needs_screens.then(|| talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {}));

@@ -9,7 +9,7 @@ use crate::cli::files::ReadResult as Read;
 use crate::cli::output::text_layout::{count, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
-use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
+use crate::cli::{CliError, NOT_AS_EXPECTED, Result, idle_lines, launch_tui, print, print_error};
 use crate::lab::parse::source_map::locate_field;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
@@ -19,6 +19,7 @@ use crate::lab::{Replay, RunSource, decode, incidents, read_ron, write_ron};
 use crate::lessons::read_lesson;
 use crate::sim::Span;
 use crate::talks;
+use crate::talks::deck::Surprise;
 use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen_context::startup_options::Start;
@@ -49,10 +50,9 @@ pub struct Args {
 /// Loads a talk and returns it with a name that can be used to load it again.
 pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     if token::is_meant(wanted) {
-        return require_steps(
-            wanted.to_owned(),
-            from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?,
-        );
+        let talk = from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?;
+        require_talk_fit("token", &talk)?;
+        return require_steps(wanted.to_owned(), talk);
     }
     let names = talks::presentable().chain(
         incidents::INCIDENTS
@@ -209,10 +209,28 @@ pub fn minutes(span: Span) -> String {
     format!("{}:{:02}", seconds / 60, seconds % 60)
 }
 
+/// Returns the errors of a rehearsal. Prints its warnings, and the lines of the file that do nothing.
+pub(super) fn errors(name: &str, surprises: &[Surprise]) -> Vec<String> {
+    let mut errors = Vec::new();
+    for surprise in surprises {
+        match surprise {
+            Surprise::Layout(text) => print_error(&format_args!("warning: {name}: {text}\n")),
+            Surprise::Error(text) => errors.push(text.clone()),
+            Surprise::Idle(line) => {
+                if let Some(text) = idle_lines::source_of(line, name) {
+                    print_error(&line.problem.clone().report(name, &text));
+                }
+                errors.push(surprise.to_string());
+            }
+        }
+    }
+    errors
+}
+
 /// Does a dry run of a talk, and prints its outline and any problems.
 fn check(wanted: &str) -> Result<ExitCode> {
     let (name, talk) = talk(wanted)?;
-    let (shown, problems) = talk_rehearsal::rehearse(&talk, 1);
+    let (shown, surprises) = talk_rehearsal::rehearsal(&talk, 1);
     let (beats, takes) = (count(talk.beats.len() as u64, "step"), minutes(talk.takes()));
     print(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
     let mut begins = Span::ZERO;
@@ -226,8 +244,13 @@ fn check(wanted: &str) -> Result<ExitCode> {
         }
         begins = begins + beat.takes;
     }
+    let problems = errors(wanted, &surprises);
     if problems.is_empty() {
-        print(format_args!("\n{name}: no problems found\n"))?;
+        let rest = match surprises.len() as u64 {
+            0 => String::new(),
+            warnings => format!(", apart from {}", count(warnings, "warning")),
+        };
+        print(format_args!("\n{name}: no problems found{rest}\n"))?;
         return Ok(ExitCode::SUCCESS);
     }
     for problem in problems {

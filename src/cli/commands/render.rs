@@ -12,7 +12,7 @@ use super::{present, run};
 use crate::causes::attribution::Attribution;
 use crate::cli::files;
 use crate::cli::resolve_run_argument::Position;
-use crate::cli::{CliError, Result, explain_run, resolve_run_argument};
+use crate::cli::{CliError, Result, explain_run, idle_lines, print_error, resolve_run_argument};
 use crate::lab::run_source::{is_lesson, is_talk};
 use crate::lab::{Names, RunSource, Seek, Session};
 use crate::sim::Instant;
@@ -37,6 +37,8 @@ use crate::tui::widgets::theme::{THEMES, Theme};
 const SIZE_MAX: (u16, u16) = (500, 300);
 /// How long a recording shows a still.
 const STILL_US: u64 = 3_000_000;
+/// A still is drawn without cause analysis if that would simulate more events than this.
+const EXPLANATION_EVENTS_MAX: u64 = 60_000_000;
 const BACKWARDS: &str = "--to is before --from; expected the same position or a later one";
 
 /// The arguments of `render`.
@@ -83,7 +85,8 @@ pub struct Args {
     cast: Option<PathBuf>,
 }
 
-/// Refuses a file name that promises another format.
+/// Refuses a file name that promises another format. Any other name will do, such as that of a
+/// temporary file.
 fn require_extension(path: &Path, own: &str) -> Result<()> {
     let Some(found) =
         path.extension().map(|it| it.to_string_lossy().to_lowercase()).filter(|it| it != own)
@@ -102,7 +105,11 @@ fn require_extension(path: &Path, own: &str) -> Result<()> {
         "png" | "pdf" => format!(
             "write a still with --at and --svg run.svg, and convert it with `rsvg-convert -f {found} run.svg -o run.{found}`"
         ),
-        _ => "convert a still with `rsvg-convert`, or a recording with `agg`".to_owned(),
+        "jpg" | "jpeg" | "webp" | "avif" | "heic" | "apng" | "bmp" | "tif" | "tiff" | "ico"
+        | "eps" | "ps" | "mkv" | "avi" | "m4v" | "mpg" | "mpeg" => {
+            "convert a still with `rsvg-convert`, or a recording with `agg`".to_owned()
+        }
+        _ => return Ok(()),
     };
     Err(format!("--{own}: `{}` ends in .{found}; expected .{own}\nhelp: {way}", path.display())
         .into())
@@ -164,6 +171,7 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     if to < from {
         return Err(BACKWARDS.to_owned().into());
     }
+    idle_lines::warn_of_talk(&args.what, &talk, to.beat);
     args.camera().record_talk(
         &mut args.open(Start::Talk(Box::new(Presenter::new(name, talk)))),
         (from, to),
@@ -186,6 +194,7 @@ fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
     if to < from {
         return Err(BACKWARDS.to_owned().into());
     }
+    idle_lines::warn_of_source(&args.what, &source, seed);
     // Running to the end first refuses a run that is too long, and gives a replay its later actions.
     let run::FinishedRun { mut session, limit_error, .. } =
         run::run_to_end(source, seed, Some(to))?;
@@ -271,8 +280,12 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 fn draw_screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
     let (width, height) = args.size;
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
-    let chains: Vec<_> =
-        explain_run::chains(session).into_iter().map(|explained| explained.chain).collect();
+    let chains = if run::explanation_events(session) <= EXPLANATION_EVENTS_MAX {
+        explain_run::chains(session).into_iter().map(|explained| explained.chain).collect()
+    } else {
+        print_error(&"note: the run is too long to explain, so the picture may lack its causes\n");
+        Vec::new()
+    };
     let run =
         RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &chains };
     let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));

@@ -15,8 +15,8 @@ use crate::cli::protective_defaults::{self, ProtectiveDefault};
 use crate::cli::report::{Report, Source};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, explain_run, print, print_error, print_json_line,
-    resolve_run_argument, run_seeds, run_within_event_limit,
+    CliError, NOT_AS_EXPECTED, Result, explain_run, idle_lines, print, print_error,
+    print_json_line, resolve_run_argument, run_seeds, run_within_event_limit,
 };
 use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
@@ -125,6 +125,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let (run_source, incident) = resolve_run_argument::resolve_with_incident(&args.what)?;
     let (seed, run_source) = (run_source.seed(args.seed, incident), run_source.set(&args.set)?);
     print_warnings(&args.what, &args.set, &run_source);
+    idle_lines::warn_of_source(&args.what, &run_source, seed);
     let until = args.until.as_ref().map(|until| until.resolve(incident)).transpose()?;
     if let Some(count) = args.seeds {
         return run_with_seeds(
@@ -274,12 +275,16 @@ fn print_json(
     })
 }
 
+/// Estimates the number of events that cause analysis simulates.
+pub(super) fn explanation_events(session: &Session) -> u64 {
+    session.position().moves * (session.faults().len() as u64 + RERUNS_MIN)
+}
+
 /// Prints the text report. If cause analysis will be slow, prints the verdict first, without its
 /// cause.
 fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let session = unexplained.session;
-    let reruns = session.faults().len() as u64 + RERUNS_MIN;
-    let is_slow = !args.no_explain && session.position().moves * reruns > QUICK_EVENTS_MAX;
+    let is_slow = !args.no_explain && explanation_events(session) > QUICK_EVENTS_MAX;
     if is_slow {
         print(Report::new(unexplained).verdict())?;
     }

@@ -10,7 +10,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::cli::output::text_layout::{join_with_and, paragraph, wrap_hanging};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::run_within_event_limit::require_fit;
-use crate::cli::{CliError, Result, print, print_json_line, resolve_run_argument};
+use crate::cli::{CliError, Result, idle_lines, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::parameter_sweep::{Point, Sweep, SweepResults};
 use crate::oracles::display_names;
@@ -53,6 +53,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     });
     let sweep = sweep.map_err(|wrong| CliError::from(format!("--set: {wrong}")))?;
     sweep.scenarios().try_for_each(|it| require_fit(&name, &it, args.seed, it.until))?;
+    idle_lines::warn_of_runs(&args.what, sweep.scenarios().map(|it| (it, args.seed)));
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let swept = sweep.run(&Trials { count: args.seeds, seed: args.seed, threads });
     if args.json {

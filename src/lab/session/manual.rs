@@ -3,8 +3,8 @@
 use super::Session;
 use super::command::{Fault, Origin, RunCommand};
 use crate::lab::parse::Problem;
-use crate::lab::scenario::script::SEED_COMMENT;
 use crate::lab::scenario::script::validate::{self, LINES_MAX};
+use crate::lab::scenario::script::{SEED_COMMENT, idle};
 use crate::lab::scenario::validate::{RUN_MAX, require};
 use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::sim::Address;
@@ -90,6 +90,7 @@ impl Session {
         }
         scenario.until =
             scenario.until.max(Span(self.clock.0) + scenario.bounds.progress_within).min(RUN_MAX);
+        idle::comment_out(&mut scenario, self.seed);
         scenario
     }
 

@@ -63,6 +63,11 @@ impl Camera {
         (self.rows, self.shown) = Default::default();
     }
 
+    /// Passes over the records so far, and forgets the rows.
+    pub fn skip(&mut self, session: &Session) {
+        (self.next, self.rows) = (session.next_record(), Vec::new());
+    }
+
     pub fn age_rows(&mut self) {
         self.rows.iter_mut().for_each(|row| row.is_new = false);
     }

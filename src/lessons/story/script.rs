@@ -1,4 +1,7 @@
 //! Films a scenario's own script, with one take for each thing that it does.
+//!
+//! Pictures cost far more than the run. So the takes are listed first, and each is filmed when it is
+//! shown.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +9,7 @@ use super::camera::Camera;
 use super::format::{Member, Part, Step, View};
 use super::picture::{Picture, Row, Scene};
 use super::stage;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{Scenario, Session};
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::directive::Cue;
@@ -18,6 +22,10 @@ const MEMBERS_MAX: usize = 7;
 const SLICES: u64 = 20;
 /// A take that has not come to rest after this many events is no longer filmed.
 const EVENTS_MAX: usize = 2_000;
+/// Filming ends this many events after the scenario's `until`, up to which the run is known to fit.
+const OVERTIME_EVENTS: u64 = 200_000;
+/// The number of actions between two saved states, from which an earlier take is filmed again.
+const CHECKPOINT_ACTIONS: usize = 16;
 
 /// What a take is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,10 +40,35 @@ pub(crate) struct Take {
     pub subject: Subject,
     /// The script's own words for it, if it has any.
     pub caption: String,
-    /// Never empty.
-    pub frames: Vec<Picture>,
-    /// The run at its end.
-    pub session: Session,
+    /// What the fault that it injects or heals has done by then.
+    pub effect: String,
+    /// The index of its action, which the takes of that action's rules share.
+    action: usize,
+    still: Option<Still>,
+}
+
+/// A take that only shows the last picture of its action.
+#[derive(Clone, Debug)]
+enum Still {
+    Whole,
+    EffectOf(Sentence),
+}
+
+impl Take {
+    /// Returns a take that stays on the end of this one.
+    pub fn end(&self) -> Take {
+        Take { still: self.still.clone().or(Some(Still::Whole)), ..self.clone() }
+    }
+}
+
+/// An action that has been played.
+#[derive(Debug)]
+struct Action {
+    subject: Subject,
+    caption: String,
+    rules: Vec<Cue>,
+    /// Empty only if the action has no rules, and nothing else was filmed.
+    frames: Vec<Picture>,
 }
 
 fn named(sentence: &Sentence) -> Vec<Address> {
@@ -86,18 +119,100 @@ fn is_effect(rule: &Sentence, row: &Row, scene: &Scene) -> bool {
     }
 }
 
+/// Marks what a rule did as all that is new in a picture. Returns whether there is any.
+fn mark_effect(rule: &Sentence, picture: &mut Picture) -> bool {
+    let whole = picture.scenes[0].clone();
+    let rows = picture.scenes[0].rows.get_or_insert_default();
+    rows.iter_mut().for_each(|row| row.is_new &= is_effect(rule, row, &whole));
+    rows.iter().any(|it| it.is_new)
+}
+
+const fn is_start(subject: &Subject) -> bool {
+    matches!(subject, Subject::Line(Sentence::Start { .. }))
+}
+
+/// How much of an action is filmed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Detail {
+    /// Only the effects of rules, which decide what takes there are.
+    Rules,
+    /// Its end, because later pictures still have its rows.
+    End,
+    Motion,
+}
+
+#[derive(Clone, Debug)]
 struct Crew {
     session: Session,
     camera: Camera,
     step: Step,
     film: Vec<Scene>,
-    takes: Vec<Take>,
+    /// The number of actions so far.
+    played: usize,
+    detail: Detail,
+    /// The times of the first and the last line that have one.
+    timed: Option<(Instant, Instant)>,
+    /// What is left of `OVERTIME_EVENTS`.
+    overtime: u64,
 }
 
 impl Crew {
+    fn new(scenario: &Scenario, seed: u64) -> Crew {
+        let timed =
+            scenario.cues().filter(|it| it.0 > Instant::ZERO && it.1.sentence != Sentence::Resume);
+        let times: Vec<_> = timed.map(|it| it.0).collect();
+        let mut crew = Crew {
+            session: Session::new(scenario.clone(), seed),
+            camera: Camera::default(),
+            step: cast(scenario),
+            film: Vec::new(),
+            played: 0,
+            detail: Detail::End,
+            timed: times.iter().min().copied().zip(times.iter().max().copied()),
+            overtime: OVERTIME_EVENTS,
+        };
+        if scenario.is_scripted() {
+            crew.session.advance_to(Instant::ZERO, u64::MAX);
+            crew.shoot();
+        } else {
+            crew.skip_to_first_input();
+        }
+        crew
+    }
+
+    /// Leaves out what happened before the user first stopped the clock.
+    fn skip_to_first_input(&mut self) {
+        let start = self.timed.map(|(first, _)| Instant(first.0 - 1));
+        if let Some(start) = start.filter(|it| *it >= self.session.clock()) {
+            self.run_to(start);
+            self.shoot();
+            self.camera.recast(&self.session);
+            self.film.clear();
+        }
+    }
+
     fn shoot(&mut self) {
         let scene = self.camera.shoot(&self.session, &self.step, None);
         self.film.extend((self.film.last() != Some(&scene)).then_some(scene));
+    }
+
+    fn until(&self) -> Instant {
+        Instant(self.session.scenario().until.0)
+    }
+
+    /// Takes one step. Returns whether there was one, and time for it.
+    fn step(&mut self) -> bool {
+        self.overtime = self.overtime.saturating_sub((self.session.clock() > self.until()).into());
+        self.overtime > 0 && self.session.step()
+    }
+
+    /// Returns whether there was time to get to `target`.
+    fn run_to(&mut self, target: Instant) -> bool {
+        self.session.advance_to(target.min(self.until()), u64::MAX);
+        let before = self.session.position().moves;
+        let is_there = self.session.advance_to(target, self.overtime);
+        self.overtime = self.overtime.saturating_sub(self.session.position().moves - before);
+        is_there
     }
 
     /// Takes one step, or a slice of the time until `end` if the timers run.
@@ -109,27 +224,25 @@ impl Crew {
             _ => end,
         };
         if now >= end {
-            return self.session.step();
+            return self.step();
         }
         let slice = Span(end.since(start).0.div_ceil(SLICES));
-        self.session.advance_to(end.min(now + slice), u64::MAX)
+        self.run_to(end.min(now + slice))
     }
 
-    /// Films one step, and then on until `is_over`.
+    /// Plays one step, and then on until `is_over`.
     fn play(&mut self, is_over: impl Fn(&Session) -> bool) {
         let start = self.session.clock();
-        self.session.step();
+        self.step();
         for event in 0.. {
-            if event < EVENTS_MAX {
+            if self.detail == Detail::Motion && event < EVENTS_MAX {
                 self.shoot();
             }
             // The clock must not pass the time of the next input, which is another take.
-            let end =
-                self.session.next_input().map_or(Instant(self.session.scenario().until.0), |it| {
-                    Instant(it.at.0.saturating_sub(1))
-                });
+            let next = self.session.next_input();
+            let end = next.map_or(self.until(), |it| Instant(it.at.0.saturating_sub(1)));
             if is_over(&self.session) || !self.advance(start, end) {
-                return self.shoot();
+                return;
             }
         }
     }
@@ -138,95 +251,69 @@ impl Crew {
         self.session.scenario().script().nth(cue.line).map_or("", |it| it.caption).to_owned()
     }
 
-    fn cut(&mut self, subject: Subject, caption: String) {
+    fn effect(&self, subject: &Subject) -> Option<String> {
+        let (Subject::Fault(id) | Subject::Line(Sentence::Heal(id))) = subject else { return None };
+        let (fault, _) = self.session.faults().into_iter().find(|it| it.0.id == *id)?;
+        Some(fault_descriptions::broke(&self.session, &fault))
+    }
+
+    fn cut(&mut self, subject: Subject, caption: String, rules: Vec<Cue>) -> Action {
+        self.played += 1;
+        if self.detail == Detail::Rules && rules.is_empty() {
+            self.camera.skip(&self.session);
+            return Action { subject, caption, rules, frames: Vec::new() };
+        }
+        self.shoot();
         let frames = stage::frames(&self.step, &[std::mem::take(&mut self.film)]);
-        self.takes.push(Take { subject, caption, frames, session: self.session.clone() });
         self.camera.age_rows();
         self.shoot();
+        Action { subject, caption, rules, frames }
     }
 
-    /// Gives a rule with a caption a take of its own, which marks its effect. If none is to be seen, its
-    /// caption joins that of the action.
-    fn add_rule(&mut self, action: usize, rule: &Cue) {
-        let (caption, take) = (self.caption(rule), &mut self.takes[action]);
-        let mut picture = take.frames[take.frames.len() - 1].clone();
-        let whole = picture.scenes[0].clone();
-        let rows = picture.scenes[0].rows.get_or_insert_default();
-        rows.iter_mut().for_each(|row| row.is_new &= is_effect(&rule.sentence, row, &whole));
-        if rows.iter().any(|it| it.is_new) && !caption.is_empty() {
-            let take = Take {
-                subject: Subject::Line(rule.sentence.clone()),
-                caption,
-                frames: vec![picture],
-                session: take.session.clone(),
-            };
-            self.takes.push(take);
-        } else {
-            format!("{} {caption}", take.caption).trim().clone_into(&mut take.caption);
-        }
+    fn next_action(&mut self) -> Option<Action> {
+        self.next_line().or_else(|| self.next_input())
     }
 
-    /// Films the lines that have no time, each of which waits for the messages before it.
-    fn film_actions(&mut self) {
+    /// Plays the next line that has no time, which waits for the messages before it.
+    fn next_line(&mut self) -> Option<Action> {
         let is_quiet = |it: &Session| it.director().is_none_or(Director::is_quiet);
         let is_taken_over = |it: &Session| {
             it.next_input()
                 .is_some_and(|next| Cue::of(&next.input).is_some() && next.at.0 <= it.clock().0 + 1)
         };
-        while let Some(director) = self
-            .session
-            .director()
-            .filter(|it| !it.cues.is_empty() && !is_taken_over(&self.session))
-        {
+        loop {
+            let director = self.session.director();
+            let director =
+                director.filter(|it| !it.cues.is_empty() && !is_taken_over(&self.session))?;
             let (first, position) = (director.begun.len(), self.session.position());
             self.play(|it| is_quiet(it) || is_taken_over(it));
             let begun = self.session.director().map_or(Vec::new(), |it| it.begun[first..].to_vec());
-            let mut cues =
-                begun.iter().map(|it| &it.0).filter(|it| it.sentence != Sentence::Settle);
-            let Some(action) = cues.next() else {
-                if self.session.position() == position {
-                    return;
-                }
-                // What the nodes send as they start is no part of the first line.
-                if self.takes.is_empty() {
-                    self.camera.recast(&self.session);
-                    self.film.clear();
-                    self.shoot();
-                }
-                continue;
-            };
-            let is_start = |it: &Subject| matches!(it, Subject::Line(Sentence::Start { .. }));
-            let (subject, mut caption) =
-                (Subject::Line(action.sentence.clone()), self.caption(action));
-            // The lines that set the nodes up make one slide.
-            if let Some(earlier) =
-                self.takes.pop_if(|it| is_start(&it.subject) && is_start(&subject))
-            {
-                format!("{} {caption}", earlier.caption).trim().clone_into(&mut caption);
+            let mut cues = begun.into_iter().map(|it| it.0);
+            if let Some(action) = cues.next() {
+                let caption = self.caption(&action);
+                return Some(self.cut(Subject::Line(action.sentence), caption, cues.collect()));
             }
-            self.cut(subject, caption);
-            let index = self.takes.len() - 1;
-            cues.for_each(|rule| self.add_rule(index, rule));
+            if self.session.position() == position {
+                return None;
+            }
+            // What the nodes send as they start is no part of the first line.
+            if self.played == 0 {
+                self.shoot();
+                self.camera.recast(&self.session);
+                self.film.clear();
+                self.shoot();
+            }
         }
     }
 
-    /// Films what a user did at set times, from the moment at which they first stopped the clock.
-    fn film_inputs(&mut self) {
-        let scenario = self.session.scenario().clone();
-        let times = || {
-            scenario
-                .cues()
-                .filter(|it| it.0 > Instant::ZERO && it.1.sentence != Sentence::Resume)
-                .map(|it| it.0)
-        };
-        let (Some(first), Some(last)) = (times().min(), times().max()) else { return };
-        if self.takes.is_empty() {
-            self.session.advance_to(Instant(first.0 - 1), u64::MAX);
-            self.shoot();
-            self.camera.recast(&self.session);
-            self.film.clear();
+    /// Plays the next thing that a user did at a set time.
+    fn next_input(&mut self) -> Option<Action> {
+        let (_, last) = self.timed?;
+        if self.played == 0 && self.session.scenario().is_scripted() {
+            self.skip_to_first_input();
         }
-        while let Some(next) = self.session.next_input().cloned() {
+        while self.overtime > 0 {
+            let next = self.session.next_input()?.clone();
             let cue = Cue::of(&next.input);
             let subject = match (&cue, next.input) {
                 (Some(cue), _) => Subject::Line(cue.sentence.clone()),
@@ -234,12 +321,12 @@ impl Crew {
                 (_, Input::Heal(fault)) => Subject::Line(Sentence::Heal(fault)),
                 (_, Input::Set { switch, on }) => Subject::Switch(switch, on),
             };
-            if next.at > last
-                && (subject == Subject::Line(Sentence::Resume) || !self.session.is_directed())
-            {
-                return;
+            let is_over = next.at > last
+                && (subject == Subject::Line(Sentence::Resume) || !self.session.is_directed());
+            let eve = Instant(next.at.0.saturating_sub(1)).max(self.session.clock());
+            if is_over || !self.run_to(eve) {
+                break;
             }
-            self.session.advance_to(Instant(next.at.0 - 1).max(self.session.clock()), u64::MAX);
             // A crash after a message is two lines: the rule, and then the delivery.
             let is_due = |it: &Session| it.is_next_step_an_input();
             self.play(is_due);
@@ -253,21 +340,91 @@ impl Crew {
                 self.play(is_due);
             }
             if !matches!(subject, Subject::Line(Sentence::Stop | Sentence::Settle)) {
-                self.cut(subject, cue.map(|it| self.caption(&it)).unwrap_or_default());
+                let caption = cue.map(|it| self.caption(&it)).unwrap_or_default();
+                return Some(self.cut(subject, caption, Vec::new()));
             }
         }
+        None
     }
 }
 
-pub(crate) fn film(scenario: &Scenario, seed: u64) -> Vec<Take> {
-    let (session, step) = (Session::new(scenario.clone(), seed), cast(scenario));
-    let mut crew =
-        Crew { session, camera: Camera::default(), step, film: Vec::new(), takes: Vec::new() };
-    if scenario.is_scripted() {
-        crew.session.advance_to(Instant::ZERO, u64::MAX);
-        crew.shoot();
-        crew.film_actions();
+/// The run of a script, from which any take can be filmed.
+#[derive(Debug)]
+pub(crate) struct Film {
+    /// The state before every `CHECKPOINT_ACTIONS`th action, as far as it is known. Never empty.
+    checkpoints: Vec<Crew>,
+    /// The state after the action that was filmed last, and its frames.
+    latest: Option<(Crew, Vec<Picture>)>,
+}
+
+impl Film {
+    pub fn new(scenario: &Scenario, seed: u64) -> Film {
+        Film { checkpoints: vec![Crew::new(scenario, seed)], latest: None }
     }
-    crew.film_inputs();
-    crew.takes
+
+    /// Lists the takes. Also returns the run at their end.
+    pub fn takes(&self) -> (Vec<Take>, Session) {
+        let (mut crew, mut takes) = (self.checkpoints[0].clone(), Vec::<Take>::new());
+        crew.detail = Detail::Rules;
+        while let Some(Action { subject, mut caption, rules, frames }) = crew.next_action() {
+            // The lines that set the nodes up make one slide.
+            if let Some(earlier) = takes.pop_if(|it| is_start(&it.subject) && is_start(&subject)) {
+                format!("{} {caption}", earlier.caption).trim().clone_into(&mut caption);
+            }
+            let (action, index) = (crew.played - 1, takes.len());
+            let effect = crew.effect(&subject).unwrap_or_default();
+            takes.push(Take { subject, caption, effect, action, still: None });
+            // A rule with a caption gets a take of its own, which marks its effect. If none is to be
+            // seen, its caption joins that of the action.
+            for rule in rules {
+                let (caption, mut picture) =
+                    (crew.caption(&rule), frames[frames.len() - 1].clone());
+                if mark_effect(&rule.sentence, &mut picture) && !caption.is_empty() {
+                    let still = Some(Still::EffectOf(rule.sentence.clone()));
+                    takes.push(Take {
+                        subject: Subject::Line(rule.sentence),
+                        caption,
+                        effect: String::new(),
+                        action,
+                        still,
+                    });
+                } else {
+                    let own = &mut takes[index].caption;
+                    format!("{own} {caption}").trim().clone_into(own);
+                }
+            }
+        }
+        (takes, crew.session)
+    }
+
+    fn film_action(&mut self, action: usize) -> (Crew, Vec<Picture>) {
+        let known = (action / CHECKPOINT_ACTIONS).min(self.checkpoints.len() - 1);
+        let checkpoint = &self.checkpoints[known];
+        let mut crew = match self.latest.take() {
+            Some(latest) if latest.0.played == action + 1 => return latest,
+            Some((crew, _)) if (checkpoint.played..=action).contains(&crew.played) => crew,
+            _ => checkpoint.clone(),
+        };
+        loop {
+            if crew.played == self.checkpoints.len() * CHECKPOINT_ACTIONS {
+                self.checkpoints.push(crew.clone());
+            }
+            crew.detail = if crew.played == action { Detail::Motion } else { Detail::End };
+            let played = crew.next_action().expect("the same run has listed this take");
+            if crew.detail == Detail::Motion {
+                return (crew, played.frames);
+            }
+        }
+    }
+
+    /// Films one of the `takes`. Returns at least one frame, and the run at its end.
+    pub fn shoot(&mut self, take: &Take) -> (Vec<Picture>, Session) {
+        let filmed = self.film_action(take.action);
+        let (crew, frames) = self.latest.insert(filmed);
+        let mut frames = frames[take.still.as_ref().map_or(0, |_| frames.len() - 1)..].to_vec();
+        if let Some(Still::EffectOf(rule)) = &take.still {
+            mark_effect(rule, &mut frames[0]);
+        }
+        (frames, crew.session.clone())
+    }
 }

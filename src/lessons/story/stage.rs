@@ -50,7 +50,7 @@ impl Story {
     /// Lists the scenario and seed of every run that a learner can start, with how long it can get.
     pub(crate) fn runs(&self) -> Vec<(Scenario, u64, Span)> {
         let length = |line: &String| match Move::read(line, self) {
-            Ok((_, Move::Run(span))) => span.0,
+            Ok((_, Move::Run(span) | Move::Say(Sentence::Wait(span)))) => span.0,
             _ => 0,
         };
         let mut all = Vec::new();

@@ -141,7 +141,7 @@ impl Written {
 }
 
 /// Moves a problem from a step of the story, or of the released talk, to its slide.
-fn at_slide(mut problem: Problem, story: &Story) -> Problem {
+pub(super) fn at_slide(mut problem: Problem, story: &Story) -> Problem {
     let first = |step: usize| story.steps[..step].iter().map(|it| it.beats.len()).sum::<usize>();
     let (slide, inside) = match &problem.path[..] {
         [Field("steps"), Item(step), Field("beats"), Item(beat), inside @ ..] => {

@@ -2,13 +2,12 @@
 
 use super::{Deck, Slide, Source};
 use crate::lab::assessment::Assessment;
-use crate::lab::text::fault_descriptions;
 use crate::lab::{Names, Scenario};
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::story::script::{self, Subject, Take};
+use crate::lessons::story::script::{Film, Subject, Take};
 use crate::oracles::display_names;
+use crate::sim::Span;
 use crate::sim::script::{Fate, Pattern, Sentence, directive};
-use crate::sim::{FaultId, Span};
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::talks::{Run, Talk, TalkStep};
 
@@ -27,13 +26,10 @@ fn message(pattern: &Pattern) -> String {
 
 /// Returns a headline for a take, and a sentence in case the script has none.
 fn describe(take: &Take) -> (&'static str, String) {
-    let effect = |id: FaultId| {
-        let fault = take.session.faults().into_iter().find(|it| it.0.id == id);
-        fault.map(|it| fault_descriptions::broke(&take.session, &it.0)).unwrap_or_default()
-    };
+    let effect = &take.effect;
     let sentence = match &take.subject {
         Subject::Line(sentence) => sentence,
-        Subject::Fault(id) => return ("FAULT", format!("A fault is injected: {}.", effect(*id))),
+        Subject::Fault(_) => return ("FAULT", format!("A fault is injected: {effect}.")),
         Subject::Switch(name, on) => {
             return (
                 "SWITCH",
@@ -57,7 +53,7 @@ fn describe(take: &Take) -> (&'static str, String) {
             ("CRASH", format!("{node} crashes just after it receives {name}."))
         }
         Sentence::Restart(node) => ("RESTART", format!("{node} restarts.")),
-        Sentence::Heal(id) => ("HEALED", format!("This fault is healed: {}.", effect(*id))),
+        Sentence::Heal(_) => ("HEALED", format!("This fault is healed: {effect}.")),
         Sentence::Wait(span) => ("WAIT", format!("The timers run for {span}.")),
         Sentence::Deliver(it) => ("ARRIVES", format!("{} arrives.", message(it))),
         Sentence::Intercept(Fate::Drop, it) => ("LOST", format!("{} is lost.", message(it))),
@@ -73,7 +69,8 @@ fn describe(take: &Take) -> (&'static str, String) {
 }
 
 pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
-    let (mut takes, names) = (script::film(scenario, seed), Names::of(scenario));
+    let (film, names) = (Box::new(Film::new(scenario, seed)), Names::of(scenario));
+    let (mut takes, end) = film.takes();
     let slide = |index: usize, headline: &str, caption| Slide {
         name: format!("slide {}", index + 1),
         headline: headline.to_owned(),
@@ -90,21 +87,18 @@ pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
         )
     };
     let mut slides: Vec<_> = takes.iter().enumerate().map(told).collect();
-    if let Some(mut last) = takes.last().cloned() {
-        let violated = Assessment::with_scene(&last.session, &last.session.scene())
-            .violation()
-            .map(|it| it.property);
+    if let Some(last) = takes.last().map(Take::end) {
+        let violated = Assessment::with_scene(&end, &end.scene()).violation().map(|it| it.property);
         if let Some(names) = violated.map(display_names::for_property) {
             slides.push(slide(
                 takes.len(),
                 "VIOLATED",
                 format!("The run has violated {}: {}.", names.guarantee, names.violation),
             ));
-            last.frames.drain(..last.frames.len() - 1);
             takes.push(last);
         }
     }
-    Deck { slides, source: Source::Script(takes), is_authored: false }
+    Deck { slides, source: Source::Script(film, takes), is_authored: false }
 }
 
 /// Makes a talk of a scenario's script. It has no steps if the script does nothing.

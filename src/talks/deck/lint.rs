@@ -1,8 +1,10 @@
 //! What a slide says that its run does not bear out, and polls that their slides spoil.
 
-use super::Deck;
+use std::fmt;
+
+use super::{Deck, IdleLine, Shown};
 use crate::lessons::story::markup::{self, Phrase};
-use crate::lessons::story::picture::Picture;
+use crate::lessons::story::picture::{Actor, Picture, Scene};
 use crate::lessons::story::{WORDS_MAX, untrue};
 use crate::talks::{Phase, TalkPosition};
 
@@ -17,30 +19,77 @@ fn holds(answer: &str, picture: &Picture) -> Option<bool> {
     (!claims.is_empty()).then(|| claims.iter().all(|it| it.holds(picture)))
 }
 
+/// Something in a talk that does not go as written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Surprise {
+    /// A mistake in the talk, or something that its run does not bear out.
+    Error(String),
+    /// An error that has a place in the file.
+    Idle(IdleLine),
+    /// Something that depends on how this release draws its screens. It never fails a talk, because
+    /// the next release may draw them differently.
+    Layout(String),
+}
+
+impl Surprise {
+    /// Adds the name of the step.
+    pub fn at(self, step: &str) -> Surprise {
+        match self {
+            Surprise::Error(text) => Surprise::Error(format!("{step}: {text}")),
+            Surprise::Layout(text) => Surprise::Layout(format!("{step}: {text}")),
+            Surprise::Idle(_) => self,
+        }
+    }
+}
+
+impl fmt::Display for Surprise {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Surprise::Error(text) | Surprise::Layout(text) => f.write_str(text),
+            Surprise::Idle(line) => write!(f, "{}: {}", line.place, line.problem.message),
+        }
+    }
+}
+
+/// Returns whether a pointer's target is a part of the picture, or words that a screen may have.
+fn is_in(picture: &Picture, target: &str) -> bool {
+    let has = |scene: &Scene, id: &str| {
+        let is_part = |it: &Actor| it.id == id || it.lines.iter().any(|line| line.id == id);
+        id.starts_with('\'') || scene.value(id).is_some() || scene.actors.iter().any(is_part)
+    };
+    let mut found =
+        picture.scenes.iter().filter_map(|it| Some(has(it, it.own(target)?))).peekable();
+    found.peek().is_some() && found.all(|it| it)
+}
+
+impl Shown {
+    /// Explains why a pointer's target was not marked on the screen.
+    pub fn unmarked(&self, target: &str) -> Surprise {
+        let text = format!("it points at `{target}`, which is not on the screen");
+        if is_in(self.picture(), target) { Surprise::Layout(text) } else { Surprise::Error(text) }
+    }
+}
+
 impl Deck {
     /// Lists what is wrong at a stop. `screen` is the text that the audience sees above the poll.
-    pub fn lint(&mut self, stop: TalkPosition, screen: &str) -> Vec<String> {
-        let shown = self.show(stop);
+    pub fn lint(&self, stop: TalkPosition, shown: &Shown, screen: &str) -> Vec<Surprise> {
         let (slide, picture) = (&self.slides[stop.beat], shown.picture());
         let mut found = Vec::new();
         if stop.phase == Phase::Begins {
-            found.extend(
-                shown.question.iter().find_map(|it| untrue(it, picture, &[])).map(|it| it.message),
-            );
+            let wrong = shown.question.iter().find_map(|it| untrue(it, picture, &[]));
+            found.extend(wrong.map(|it| Surprise::Error(it.message)));
             let screen = words(screen);
             let mut visible =
                 slide.answers.iter().filter(|it| screen.contains(&words(&markup::plain(&it.0))));
             if let (Some((answer, true)), None) = (visible.next(), visible.next()) {
-                found.push(format!(
+                found.push(Surprise::Layout(format!(
                     "the slide gives the answer away: it shows \"{}\"",
                     markup::plain(answer)
-                ));
+                )));
             }
             return found;
         }
-        found.extend(
-            shown.problem.clone().or(untrue(&shown.sentence, picture, &[])).map(|it| it.message),
-        );
+        found.extend(untrue(&shown.sentence, picture, &[]).map(|it| Surprise::Error(it.message)));
         for (answer, is_right) in
             slide.answers.iter().filter(|it| holds(&it.0, picture) == Some(!it.1))
         {
@@ -49,17 +98,19 @@ impl Deck {
                 if *is_right { "right" } else { "wrong" },
                 if *is_right { "false" } else { "true" },
             );
-            found.push(format!(
+            found.push(Surprise::Error(format!(
                 "\"{answer}\" is marked {mark}, but the picture shows that it is {is}"
-            ));
+            )));
         }
         let (count, highlights) =
             (shown.sentence.plain().split_whitespace().count(), shown.sentence.pointers.len());
         if self.is_authored && count > WORDS_MAX {
-            found.push(format!("the caption has {count} words; expected at most {WORDS_MAX}"));
+            found.push(Surprise::Error(format!(
+                "the caption has {count} words; expected at most {WORDS_MAX}"
+            )));
         }
         if self.is_authored && highlights > 1 {
-            found.push(format!("the caption has {highlights} highlights; expected one, which may have several targets"));
+            found.push(Surprise::Error(format!("the caption has {highlights} highlights; expected one, which may have several targets")));
         }
         found
     }

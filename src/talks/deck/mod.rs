@@ -6,6 +6,7 @@
 mod file;
 mod from_lesson;
 mod from_script;
+mod idle_lines;
 mod lint;
 
 use std::sync::Arc;
@@ -13,14 +14,16 @@ use std::sync::Arc;
 pub(super) use self::file::{is_deck, read};
 pub(super) use self::from_lesson::of_story;
 pub(crate) use self::from_script::of_script;
+pub(crate) use self::idle_lines::IdleLine;
+pub(crate) use self::lint::Surprise;
 use super::{Phase, Talk, TalkPosition};
-use crate::lab::{Problem, Session};
+use crate::lab::Session;
 use crate::lessons::LessonProgress;
 use crate::lessons::story::format::Member;
 use crate::lessons::story::markup::Phrase;
 use crate::lessons::story::picture::Picture;
 use crate::lessons::story::player::Player;
-use crate::lessons::story::script::Take;
+use crate::lessons::story::script::{Film, Take};
 use crate::lessons::story::{self, Story};
 use crate::sim::script::directive::{self, Payload};
 
@@ -45,7 +48,7 @@ struct Slide {
 #[derive(Debug)]
 enum Source {
     Story(Box<Player>),
-    Script(Vec<Take>),
+    Script(Box<Film>, Vec<Take>),
 }
 
 #[derive(Debug)]
@@ -66,8 +69,6 @@ pub(crate) struct Shown {
     pub frames: Vec<Picture>,
     pub cast: Vec<Member>,
     pub session: Session,
-    /// A move that did not work.
-    pub problem: Option<Problem>,
 }
 
 impl Shown {
@@ -98,8 +99,8 @@ impl Deck {
         let slide = &self.slides[stop.beat];
         let player = match &mut self.source {
             Source::Story(player) => player,
-            Source::Script(takes) => {
-                let Take { frames, session, .. } = takes[slide.index].clone();
+            Source::Script(film, takes) => {
+                let (frames, session) = film.shoot(&takes[slide.index]);
                 let (headline, sentence) =
                     (slide.headline.clone(), Phrase::literal(&slide.caption));
                 return Shown {
@@ -109,7 +110,6 @@ impl Deck {
                     frames,
                     cast: Vec::new(),
                     session,
-                    problem: None,
                 };
             }
         };
@@ -122,7 +122,6 @@ impl Deck {
             frames: turn.frames.clone(),
             cast: story.steps[turn.place.0].cast.clone(),
             session: turn.session(is_asking).clone(),
-            problem: turn.problem.clone(),
         };
         if is_asking {
             // A question that points at something needs no sentence before it.
@@ -140,6 +139,12 @@ impl Deck {
 }
 
 impl Talk {
+    /// Like `deck`, but without the cost of playing a script, for which it returns `None`.
+    pub(crate) fn story_deck(&self) -> Option<Deck> {
+        let carried = self.runs.first()?.with.as_deref()?;
+        directive::unwrap(carried).is_none().then(|| self.deck())?
+    }
+
     /// Returns the slides that this talk carries, unless its steps have been changed since.
     pub(crate) fn deck(&self) -> Option<Deck> {
         let run = self.runs.first()?;

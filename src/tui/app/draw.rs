@@ -376,7 +376,11 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             let keys = [*action, Action::Share].map(|action| state.keymap.key(action));
             let does = if *action == Action::Quit { "quit" } else { "discard it and continue" };
             let of_talk = state.show.is_some() && *action == Action::Quit;
-            let asks = if of_talk { "End the talk?" } else { "This run isn't saved yet." };
+            let asks = match state.place {
+                _ if of_talk => "End the talk?",
+                OpenScreen::Home => "The open run isn't saved yet.",
+                OpenScreen::Lab => "This run isn't saved yet.",
+            };
             prose.add_paragraph(0, StyleRole::Accent, asks);
             let how = format!("{} {does} · {} save the run · Esc cancel", keys[0], keys[1]);
             prose.add_paragraph(0, StyleRole::Text, &how);

@@ -13,6 +13,7 @@ pub mod state;
 pub(crate) mod sweep;
 pub mod talk_rehearsal;
 pub mod touch_buttons;
+mod unsaved;
 
 use self::controllers::open_home_selection as home;
 #[cfg(feature = "terminal")]
@@ -183,10 +184,12 @@ fn dispatch(state: &mut State, action: Action) {
             change_display_setting(state, action);
         }
         Action::Share => share_run(state),
-        Action::Again if controllers::prompt_keys::confirm_if_unsaved(state, action) => {}
-        Action::Again => controllers::prompt_keys::restart(state, None),
-        Action::Remedy if controllers::prompt_keys::confirm_if_unsaved(state, action) => {}
-        Action::Remedy => controllers::open_explanation::rerun_with_fix(state),
+        Action::Again => {
+            state.discard_run_for(action.into(), |it| controllers::prompt_keys::restart(it, None));
+        }
+        Action::Remedy => {
+            state.discard_run_for(action.into(), controllers::open_explanation::rerun_with_fix);
+        }
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
         Action::Back => back(state),
@@ -240,10 +243,13 @@ fn change_display_setting(state: &mut State, action: Action) {
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
 pub fn ends(state: &mut State) -> bool {
-    let asks = state.quit
-        && !state.at_once
-        && controllers::prompt_keys::confirm_if_unsaved(state, Action::Quit);
-    state.quit &= !asks;
+    if state.quit && !state.at_once && (state.show.is_some() || state.has_unsaved_run()) {
+        state.quit = false;
+        unsaved::ask(state, Command::QUIT, |state| {
+            controllers::navigate_talk::leave(state);
+            (state.quit, state.at_once) = (true, true);
+        });
+    }
     state.quit
 }
 
@@ -252,7 +258,7 @@ fn share_run(state: &mut State) {
     let Some(lab) = &mut state.lab else { return };
     let shared = match (state.options.share)(lab.session()) {
         Ok(shared) => {
-            lab.kept = lab.session().commands().len();
+            lab.mark_saved();
             state.home.listed = None;
             shared
         }
@@ -315,6 +321,8 @@ fn back(state: &mut State) {
         }
         if state.lab.is_some() || state.app().top().is_some() {
             state.place = OpenScreen::Lab;
+        } else if state.show.is_some() {
+            controllers::navigate_talk::resume(state);
         } else {
             state.say("This is the home screen. Press q to quit.");
         }
@@ -340,7 +348,7 @@ fn back(state: &mut State) {
     } else if state.show.is_some() {
         controllers::navigate_talk::resume(state);
     } else if state.app().top().is_some() {
-        state.reveal_screen();
+        state.discard_run(State::reveal_screen);
     } else {
         state.place = OpenScreen::Home;
         state.home.selected = 0;

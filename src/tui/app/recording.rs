@@ -6,9 +6,10 @@ use ratatui::layout::Rect;
 use super::controllers::navigate_talk;
 use super::state::State;
 use super::{draw, talk_rehearsal};
+use crate::causes::attribution::EXPORT_EVENTS_MAX;
 use crate::lab::incidents::reading_us;
 use crate::lab::session::service_samples::PERIOD;
-use crate::sim::Instant;
+use crate::sim::{Instant, Span};
 use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::input::action::TalkAction;
 use crate::tui::overview::side_by_side;
@@ -19,6 +20,10 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{app, incident, slide};
 
 const FRAME_US: u64 = 100_000;
+/// A run that is too long for any speed of the lab is shown in this many frames.
+const FRAMES_OF_LONG_RUN: u64 = 150;
+/// The simulated time of a frame at the lab's highest speed short of full speed.
+const STRIDE_MIN: Span = Span::secs(1);
 /// How long the last frame of a run stays, and that of an incident, which has the conclusions.
 const END_US: u64 = 3_000_000;
 const ENDING_US: u64 = 12_000_000;
@@ -92,7 +97,7 @@ impl Camera {
         if !is_story {
             lab.pace.take_at_most(to.since(from));
         }
-        lab.running = from < to;
+        (lab.running, lab.attribution_events) = (from < to, EXPORT_EVENTS_MAX);
         let has_ended = |state: &State| {
             let Some(lab) = state.lab.as_deref() else { return true };
             let is_there = if is_story {
@@ -102,17 +107,22 @@ impl Camera {
             };
             is_there || !lab.running
         };
+        let stride = Span(to.since(from).0.div_ceil(FRAMES_OF_LONG_RUN)).max(STRIDE_MIN);
         let mut frame = self.frame(state);
         while !has_ended(state) {
             sink(&frame, FRAME_US);
+            // Full speed goes on until the frame is due, and here it never is.
+            if let Some(lab) = &mut state.lab {
+                lab.horizon = Some(to.min(lab.session().clock() + stride));
+            }
             app::tick(state, FRAME_US, &mut || false);
             if !is_story || !has_ended(state) {
                 frame = self.frame(state);
             }
         }
         let is_ending = is_story && state.lab.as_ref().is_some_and(|lab| !lab.running);
-        // The reruns that mark the causes may still be under way.
-        while state.lab.as_ref().is_some_and(|lab| lab.attribution.is_busy()) {
+        // The reruns that mark the causes of a still have not begun.
+        if state.lab.as_ref().is_some_and(|lab| lab.attribution.is_busy()) {
             app::tick(state, 0, &mut || false);
         }
         if is_story && !is_ending {

@@ -8,6 +8,7 @@ use std::any::Any;
 
 use super::controllers::drive_lesson;
 use super::state::{OpenScreen, Overlay, State};
+use super::unsaved::Pending;
 use crate::lessons::Input;
 use crate::tui::lab::Lab;
 use crate::tui::lesson::GlossaryOverlay;
@@ -19,6 +20,8 @@ pub(crate) struct App {
     screens: Vec<Layer>,
     /// The overlays beneath the open help or palette, lowest first.
     overlays: Vec<Overlay>,
+    /// What the open question about an unsaved run is for.
+    pub(super) pending: Option<Pending>,
 }
 
 #[derive(Debug)]
@@ -44,7 +47,7 @@ impl App {
 
 impl State {
     pub(crate) fn app(&self) -> &App {
-        static EMPTY: App = App { screens: Vec::new(), overlays: Vec::new() };
+        static EMPTY: App = App { screens: Vec::new(), overlays: Vec::new(), pending: None };
         self.keymap.attachment.get().unwrap_or(&EMPTY)
     }
 
@@ -60,9 +63,13 @@ impl State {
 
     /// Shows `screen` in place of every open screen and run.
     pub(crate) fn open_screen(&mut self, screen: impl Screen) {
-        super::controllers::navigate_talk::leave(self);
-        (self.lab, *self.app_mut()) = (None, App::default());
+        self.lab = None;
+        self.close_screens();
         self.push_screen(screen);
+    }
+
+    pub(super) fn close_screens(&mut self) {
+        *self.app_mut() = App::default();
     }
 
     /// Shows `screen` until it closes.
@@ -103,11 +110,19 @@ impl State {
 
     /// Carries out what the screen that is shown has asked for.
     pub(super) fn serve(&mut self, requests: Vec<Request>) {
+        if requests.iter().any(|it| matches!(it, Request::Open(_) | Request::Run(_))) {
+            self.discard_run(|state| state.serve_all(requests));
+        } else {
+            self.serve_all(requests);
+        }
+    }
+
+    fn serve_all(&mut self, requests: Vec<Request>) {
         for request in requests {
             match request {
                 Request::Say(text) => self.say(text),
                 Request::Open(start) => self.open(start),
-                Request::Run(lab) => self.open_run(*lab),
+                Request::Run(lab) | Request::RunAsAgreed(lab) => self.open_run(*lab),
                 Request::Glossary(text) => {
                     self.over = Some(Overlay::Glossary(GlossaryOverlay::of_text(&text)));
                 }

@@ -210,10 +210,10 @@ impl State {
         }
     }
 
-    /// Opens a run, or shows why it cannot be opened.
+    /// Opens a run that the user has chosen, or shows why it cannot be opened.
     pub(crate) fn open_or_report(&mut self, start: Result<Start, String>) {
         match start {
-            Ok(start) => self.open(start),
+            Ok(start) => self.discard_run(|state| state.open(start)),
             Err(reason) => self.say(reason),
         }
     }

@@ -5,7 +5,7 @@
 //! the talk's text. No terminal is used, but the application state and key handling are the real
 //! ones.
 
-use ratatui::buffer::{Buffer, Cell};
+use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::state::State;
@@ -13,8 +13,9 @@ use super::{controllers, draw};
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::sim::rng::mix;
-use crate::talks::deck::Deck;
-use crate::talks::{Phase, Talk, TalkPosition};
+use crate::talks::deck::Surprise;
+use crate::talks::{Phase, Talk, TalkPosition, TalkStep};
+use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::overview::headline::{Headline, legacy_headline_aliases};
@@ -38,6 +39,9 @@ const RANDOM_KEY_PRESSES: u64 = 12;
 /// The keys from which random presses are drawn: most of the keys that control a run, but not the
 /// two that quit.
 const RANDOM_KEYS: &str = " .,][=+-0123456789wcdvtMfr:/?bjkhl\nxaeHn\t";
+/// The most presses that lead to the next pause: to unblank, to leave a prompt, to go on, and to skip
+/// the playback.
+const PRESSES_PER_STOP_MAX: usize = 8;
 /// Number of frames to run after each random key press.
 const FRAMES_PER_KEY: usize = 3;
 /// Duration of a frame, in microseconds.
@@ -65,7 +69,7 @@ impl RehearsedScreen {
 /// Returns the text in a buffer, without trailing spaces.
 pub(crate) fn text_of(screen: &Buffer) -> String {
     let rows = screen.content.chunks(usize::from(screen.area.width));
-    let rows = rows.map(|row| row.iter().map(Cell::symbol).collect::<String>());
+    let rows = rows.map(|row| glyphs(row).iter().map(|it| it.0.symbol()).collect::<String>());
     rows.map(|row| row.trim_end().to_owned() + "\n").collect()
 }
 
@@ -89,17 +93,17 @@ fn headline_matches(headline: &str, expected: &str) -> bool {
 
 /// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
 /// status headline differs from the one that the talk expects.
-fn check_variant_headlines(talk: &Talk) -> Vec<String> {
+fn check_variant_headlines(talk: &Talk) -> Vec<Surprise> {
     let mut found = Vec::new();
     for (k, step) in talk.beats.iter().enumerate() {
         let sessions = VariantRuns::default().at(talk, TalkPosition::stands(k), false);
         for (variant, (name, session)) in step.beside.iter().zip(sessions) {
             let (headline, expected) = (verdict(&Lab::new(session, String::new())), &variant.shows);
             if !expected.is_empty() && !headline_matches(&headline, expected) {
-                found.push(format!(
+                found.push(Surprise::Error(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
                     step.name
-                ));
+                )));
             }
         }
     }
@@ -130,24 +134,35 @@ pub fn give(
     pace: KeyTiming,
     mut between: impl FnMut(&mut State, TalkPosition),
 ) -> Vec<RehearsedScreen> {
-    let mut state = open(talk);
     let mut shown = Vec::new();
+    visit_stops(talk, pace, &mut |state, stop| {
+        shown.push(look(state, stop));
+        between(state, stop);
+    });
+    shown
+}
+
+/// Presents a talk with Page Down, and calls `visit` at each pause.
+fn visit_stops(talk: &Talk, pace: KeyTiming, visit: &mut dyn FnMut(&mut State, TalkPosition)) {
+    let mut state = open(talk);
     for stop in talk.stops() {
-        while !is_paused_at(&state, stop) {
+        // If the key does not lead there, the screen that `visit` sees gives that away.
+        for _ in 0..PRESSES_PER_STOP_MAX {
+            if is_paused_at(&state, stop) {
+                break;
+            }
             press(&mut state, Code::PageDown);
             if let KeyTiming::Patient(frame_us) = pace {
                 // Play until the talk's next scripted pause. Playback stops earlier if an
                 // incident's replay ends first. The next Page Down then skips to the pause.
                 let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
                 while controllers::navigate_talk::is_playing_to_stop(&state) && plays(&state) {
-                    app::tick(&mut state, frame_us, &mut || true);
+                    app::tick(&mut state, frame_us, &mut || false);
                 }
             }
         }
-        shown.push(look(&state, stop));
-        between(&mut state, stop);
+        visit(&mut state, stop);
     }
-    shown
 }
 
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
@@ -180,7 +195,9 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
 pub fn try_things(state: &mut State, salt: u64) {
-    let votes = state.show.as_ref().map(|show| show.votes.clone());
+    let before =
+        state.show.as_ref().map(|it| (it.name.clone(), it.talk.clone(), it.stop, it.votes.clone()));
+    let (options, theme) = (state.options.clone(), state.theme.clone());
     for number in 0..RANDOM_KEY_PRESSES {
         let place = (mix(mix(salt) ^ number) % RANDOM_KEYS.len() as u64) as usize;
         let key = match RANDOM_KEYS.as_bytes()[place] {
@@ -198,7 +215,15 @@ pub fn try_things(state: &mut State, salt: u64) {
     if controllers::navigate_talk::is_vote_prompt_open(state) {
         state.over = None;
     }
-    if let Some((show, votes)) = state.show.as_mut().zip(votes) {
+    // Choosing a theme, ending the talk and starting another are meant to last, so undo them too.
+    (state.options, state.theme) = (options, theme);
+    let Some((name, talk, stop, votes)) = before else { return };
+    if state.show.as_ref().is_none_or(|show| show.name != name) {
+        let mut show = Presenter::new(name, talk);
+        show.stop = stop;
+        state.open(Start::Talk(Box::new(show)));
+    }
+    if let Some(show) = &mut state.show {
         (show.votes, show.is_blank) = (votes, false);
     }
 }
@@ -225,102 +250,115 @@ fn numbers_not_on_screen<'a>(
     numbers(text).into_iter().filter(|number| !seen.contains(number)).collect()
 }
 
-/// Lists what the slides of a deck get wrong or cannot show. Only an author can make them fit.
-fn check_slides(talk: &Talk, mut deck: Deck) -> Vec<String> {
-    let (mut state, mut found) = (open(talk), Vec::new());
-    for stop in talk.stops().filter(|it| it.phase != Phase::Opens) {
-        controllers::navigate_talk::stand(&mut state, stop);
-        let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
-        let shown = slide::draw(&state.context(), screen.area, &mut screen);
-        let text = text_of(&screen);
-        let above: Vec<_> =
-            text.lines().skip(shown.picture.y.into()).take(shown.picture.height.into()).collect();
-        let mut problems =
-            deck.lint(stop, &format!("{} {}", look(&state, stop).verdict, above.join(" ")));
-        problems.extend(
-            shown
-                .missing
-                .iter()
-                .map(|it| format!("it points at `{it}`, which is not on the screen")),
-        );
-        if deck.is_authored {
-            let (width, height) = SCREEN;
-            problems.extend(
-                (shown.overflows || text.contains('…'))
-                    .then(|| format!("it does not fit {width}x{height}")),
-            );
-            problems.extend(shown.has_hidden_message.then(|| {
-                "a message passes between boxes that are not neighbours; use `view: Sequence`"
-                    .to_owned()
-            }));
-            let is_silent =
-                stop.phase == Phase::Stands && talk.beats[stop.beat].notes.trim().is_empty();
-            problems.extend(is_silent.then(|| "no speaker notes".to_owned()));
+/// Lists what the slide on the screen gets wrong or cannot show. Only an author can make it fit.
+fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
+    let (show, slide) = slide::shown(&state.context())?;
+    let deck = show.deck.as_ref()?;
+    let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
+    let drawn = slide::draw(&state.context(), screen.area, &mut screen);
+    let text = text_of(&screen);
+    let above: Vec<_> =
+        text.lines().skip(drawn.picture.y.into()).take(drawn.picture.height.into()).collect();
+    let mut found = deck.lint(stop, slide, &format!("{} {}", slide.headline, above.join(" ")));
+    found.extend(drawn.missing.iter().map(|target| slide.unmarked(target)));
+    if deck.is_authored {
+        if drawn.overflows || text.contains('…') {
+            found.push(Surprise::Layout(format!("it does not fit {}x{}", SCREEN.0, SCREEN.1)));
         }
-        found
-            .extend(problems.into_iter().map(|it| format!("{}: {it}", talk.beats[stop.beat].name)));
+        if drawn.has_hidden_message {
+            let text =
+                "a message passes between boxes that are not neighbours; use `view: Sequence`";
+            found.push(Surprise::Layout(text.to_owned()));
+        }
+        if stop.phase == Phase::Stands && show.talk.beats[stop.beat].notes.trim().is_empty() {
+            found.push(Surprise::Error("no speaker notes".to_owned()));
+        }
     }
-    found.dedup();
+    Some(found)
+}
+
+/// Lists what a step of an older talk gets wrong or cannot show.
+fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<Surprise> {
+    let mut found = Vec::new();
+    let has_expectation = shown.stop.phase == Phase::Stands && !step.shows.is_empty();
+    if has_expectation && !headline_matches(&shown.verdict, &step.shows) {
+        let (headline, expected) = (&shown.verdict, &step.shows);
+        found.push(Surprise::Error(format!(
+            "the headline is {headline}; the talk expects {expected}"
+        )));
+    }
+    let mut warn = |text| found.push(Surprise::Layout(text));
+    // The talk's caption must fit between the one-column margins on each side of the screen.
+    let width = usize::from(SCREEN.0) - 2;
+    let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
+    if shown.stop.phase == Phase::Stands {
+        for number in numbers_not_on_screen(&step.says, shown, &rows) {
+            warn(format!("the text mentions {number}, which is not on the screen"));
+        }
+    }
+    let most = caption::ROWS_MAX;
+    if rows.len() > most {
+        warn(format!("the text takes {} lines; at most {most} fit", rows.len()));
+    }
+    for row in rows {
+        let text: String = row.into_iter().map(|(_, text)| text).collect();
+        let wide = unicode_width::UnicodeWidthStr::width(text.trim_end());
+        if wide > width {
+            warn(format!("a line takes {wide} columns; at most {width} fit: {}", text.trim()));
+        }
+    }
     found
 }
 
-/// Lists the problems in a talk: unexpected status headlines, caption numbers that are not on
-/// screen, text that does not fit, and missing speaker notes.
-pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
-    if let Some(deck) = talk.deck() {
-        return check_slides(talk, deck);
+fn check(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<Surprise> {
+    let mut found: Vec<_> = talk.idle_lines(usize::MAX).into_iter().map(Surprise::Idle).collect();
+    let mut add = |stop: TalkPosition, surprises: Vec<Surprise>| {
+        found.extend(surprises.into_iter().map(|it| it.at(&talk.beats[stop.beat].name)));
+    };
+    let mut state = open(talk);
+    if state.show.as_ref().is_some_and(|show| show.deck.is_some()) {
+        for stop in talk.stops() {
+            controllers::navigate_talk::stand(&mut state, stop);
+            add(stop, check_slide(&state, stop).unwrap_or_default());
+        }
+        found.dedup();
+        return found;
     }
-    let mut found = Vec::new();
     for shown in shown {
-        let step = &talk.beats[shown.stop.beat];
-        let name = &step.name;
-        let has_expectation = shown.stop.phase == Phase::Stands && !step.shows.is_empty();
-        if has_expectation && !headline_matches(&shown.verdict, &step.shows) {
-            let (headline, expected) = (&shown.verdict, &step.shows);
-            found.push(format!("{name}: the headline is {headline}; the talk expects {expected}"));
-        }
-        // The talk's caption must fit between the one-column margins on each side of the screen.
-        let width = usize::from(SCREEN.0) - 2;
-        let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
-        if shown.stop.phase == Phase::Stands {
-            found.extend(numbers_not_on_screen(&step.says, shown, &rows).into_iter().map(
-                |number| format!("{name}: the text mentions {number}, which is not on the screen"),
-            ));
-        }
-        let most = caption::ROWS_MAX;
-        if rows.len() > most {
-            found.push(format!("{name}: the text takes {} lines; at most {most} fit", rows.len()));
-        }
-        for row in rows {
-            let text: String = row.into_iter().map(|(_, text)| text).collect();
-            let wide = unicode_width::UnicodeWidthStr::width(text.trim_end());
-            if wide > width {
-                found.push(format!(
-                    "{name}: a line takes {wide} columns; at most {width} fit: {}",
-                    text.trim()
-                ));
-            }
-        }
+        add(shown.stop, check_step(&talk.beats[shown.stop.beat], shown));
     }
     found.extend(check_variant_headlines(talk));
     for step in talk.beats.iter().filter(|step| step.notes.trim().is_empty()) {
-        found.push(format!("{}: no speaker notes", step.name));
+        found.push(Surprise::Error("no speaker notes".to_owned()).at(&step.name));
     }
     found
 }
 
+/// Lists the errors and warnings in a talk: unexpected status headlines, lines that do nothing,
+/// caption numbers that are not on screen, text that does not fit, and missing speaker notes.
+pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
+    check(talk, shown).iter().map(ToString::to_string).collect()
+}
+
 /// Rehearses a talk twice, with `salt` as the seed for the random keys. Returns the screens shown
-/// and the problems found.
+/// and the errors and warnings found.
 pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<String>) {
+    let (shown, surprises) = rehearsal(talk, salt);
+    (shown, surprises.iter().map(ToString::to_string).collect())
+}
+
+/// Like `rehearse`, but tells errors from warnings.
+pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Surprise>) {
     let shown = give(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
-    let mut surprises = surprises(talk, &shown);
-    let tries =
-        |state: &mut State, stop: TalkPosition| try_things(state, mix(salt ^ stop.beat as u64));
-    let again = give(talk, KeyTiming::Hurried, tries);
-    for (first, second) in shown.iter().zip(&again).filter(|(first, second)| first != second) {
-        let name = &talk.beats[first.stop.beat].name;
-        let problem = "the screen differs after random key presses";
-        surprises.push(format!("{name}: {problem}; it shows {}", second.verdict));
-    }
+    let (mut surprises, mut first) = (check(talk, &shown), shown.iter());
+    visit_stops(talk, KeyTiming::Hurried, &mut |state, stop| {
+        let second = look(state, stop);
+        if first.next() != Some(&second) {
+            let text =
+                format!("the screen differs after random key presses; it shows {}", second.verdict);
+            surprises.push(Surprise::Layout(text).at(&talk.beats[stop.beat].name));
+        }
+        try_things(state, mix(salt ^ stop.beat as u64));
+    });
     (shown, surprises)
 }

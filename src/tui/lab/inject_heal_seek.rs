@@ -42,6 +42,7 @@ impl Lab {
         }
         let from = self.session.next_record();
         let in_past = self.session.in_past();
+        let saved = in_past.then(|| self.saved_commands());
         if let Some(other) = &mut self.other {
             other.apply(&self.session, command.clone());
         }
@@ -51,7 +52,8 @@ impl Lab {
                 self.session.apply(command);
             }
         }
-        if in_past {
+        if let Some(saved) = saved {
+            self.keep_only_shared(&saved);
             // A command issued after rewinding starts a new branch of the run. Resume logging from
             // this point, and discard the explanations of later events, which belong to the old
             // branch.
@@ -186,7 +188,9 @@ impl Lab {
     /// simulated event. Returns the branch's name.
     pub fn go_over(&mut self, place: usize) -> &str {
         self.running = false;
+        let saved = self.saved_commands();
         self.session.switch_branch(place);
+        self.keep_only_shared(&saved);
         self.event = None;
         self.chains.clear();
         (self.inquiry, self.helps) = (None, None);

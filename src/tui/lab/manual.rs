@@ -98,9 +98,20 @@ impl Lab {
         Ok(())
     }
 
+    /// Carries out a rule and the action that triggers it, which `undo` takes back together.
+    pub(in crate::tui) fn say_both(&mut self, rule: &str, action: &str) -> Result<(), String> {
+        self.say(rule)?;
+        let actions = self.manual.history.len();
+        let said = self.say(action);
+        self.manual.history.truncate(actions);
+        said
+    }
+
     /// Makes the current position one that `undo` returns to, and discards what was undone.
     pub(in crate::tui) fn begin_action(&mut self) {
+        let saved = self.saved_commands();
         self.session.forget_undone();
+        self.keep_only_shared(&saved);
         let next = self.session.next_record();
         self.chains.retain(|chain| chain.finding.event < next);
         self.manual.history.push((self.session.position().moves, self.manual.selected));

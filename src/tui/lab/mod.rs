@@ -15,6 +15,7 @@ pub(crate) mod lesson_ending;
 mod manual;
 pub mod playback_speed;
 pub mod remedy_search;
+mod saved;
 pub mod status_line;
 mod time_travel;
 
@@ -89,9 +90,11 @@ pub struct Lab {
     /// The node hit by the last fault that the user injected without selecting a target. It remains
     /// the default target while it runs, even after a failover.
     pub mark: Option<Address>,
-    /// Number of user commands that are already saved, or that the user has agreed to discard. If
-    /// the run has more commands than this, leaving it requires confirmation.
+    /// Number of user commands, from the first, that are already saved. If the run has more
+    /// commands than this, leaving it requires confirmation.
     pub kept: usize,
+    /// Number of simulation steps that are already saved. Delivering a message is no command.
+    kept_moves: u64,
     /// The selected trace record, if any.
     pub event: Option<EventId>,
     /// How far the focused pane is scrolled, in rows.
@@ -103,6 +106,8 @@ pub struct Lab {
     pub(crate) explained: Vec<Explained>,
     /// The reruns that mark the causes on the overview.
     pub(super) attribution: Attribution,
+    /// How many more events those reruns may simulate.
+    pub(super) attribution_events: u64,
     /// The simulated time of the user's latest injection, and the wall-clock microseconds for which
     /// the run has played since.
     last_injection: Option<(Instant, u64)>,
@@ -146,6 +151,8 @@ pub struct Lab {
     pub(super) earlier_classes: BTreeSet<char>,
     /// The time that a jump into the future has yet to reach.
     pub(super) jump: Option<Instant>,
+    /// The time that playback does not pass.
+    pub(super) horizon: Option<Instant>,
     /// Whether the inspector was opened from the overview, to which Esc then returns.
     pub(super) is_inspecting: bool,
     /// The selected item in the menu of fault variants.
@@ -166,6 +173,7 @@ impl Lab {
             why: Cursor::default(),
             jump_origin: None,
             kept: session.commands().len(),
+            kept_moves: session.frontier().moves,
             session,
             name,
             running: true,
@@ -181,6 +189,7 @@ impl Lab {
             chains: Vec::new(),
             explained: Vec::new(),
             attribution: Attribution::default(),
+            attribution_events: u64::MAX,
             last_injection: None,
             inquiry: None,
             helps: None,
@@ -196,6 +205,7 @@ impl Lab {
             incident: None,
             earlier_classes: BTreeSet::new(),
             jump: None,
+            horizon: None,
             is_inspecting: false,
             variant_index: 0,
             manual: manual::Manual::default(),
@@ -289,7 +299,8 @@ impl Lab {
     pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.play(real_us, out_of_time);
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
-        while self.attribution.is_busy() {
+        while self.attribution.is_busy() && self.attribution_events >= ATTRIBUTION_SLICE {
+            self.attribution_events -= ATTRIBUTION_SLICE;
             self.attribution.work(&self.session, ATTRIBUTION_SLICE);
             if out_of_time() {
                 break;
@@ -326,7 +337,8 @@ impl Lab {
         if let Some(lesson) = self.guide.as_mut().filter(|_| !self.pace.is_by_hand()) {
             target = lesson.hurry(from, target, real_us);
         }
-        let target = self.cue.and_then(|cue| cue.until).map_or(target, |until| until.min(target));
+        let limits = self.cue.and_then(|cue| cue.until).into_iter().chain(self.horizon);
+        let target = limits.fold(target, Instant::min);
         // Do not run past a sentence, which stops the clock.
         let cue = self.session.next_input().filter(|it| Cue::of(&it.input).is_some());
         let target = cue.map_or(target, |it| it.at.max(from).min(target));

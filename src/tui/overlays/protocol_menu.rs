@@ -41,9 +41,14 @@ impl ProtocolMenu {
         let active = active.filter(|(fault, _)| fault.spec.sentence().is_none());
         let faults: Vec<&Variant> = active.map(|(fault, _)| faults::variant(&fault.spec)).collect();
         let seed = lab.map_or(1, |lab| lab.session().seed());
+        let has_script = lab.is_some_and(|lab| lab.session().has_sentences());
         let mut requests = match self.protocol {
-            Some(protocol) => start(protocol, seed, if item == 0 { &faults } else { &[] }),
-            None if faults.is_empty() => start(item, seed, &[]),
+            Some(protocol) => {
+                // The question about the faults does not cover a script.
+                let open = if has_script { Request::Run } else { Request::RunAsAgreed };
+                start(protocol, seed, if item == 0 { &faults } else { &[] }, open)
+            }
+            None if faults.is_empty() => start(item, seed, &[], Request::Run),
             None => {
                 let names: Vec<&str> = faults.iter().map(|variant| variant.title()).collect();
                 let keep = format!("Inject the same kinds of fault: {}", names.join(", "));
@@ -52,7 +57,7 @@ impl ProtocolMenu {
                 Vec::new()
             }
         };
-        if !requests.is_empty() && lab.is_some_and(|lab| lab.session().has_sentences()) {
+        if !requests.is_empty() && has_script {
             requests.push(Request::Say(
                 "The script stays behind: it names the old protocol's messages.".to_owned(),
             ));
@@ -61,7 +66,12 @@ impl ProtocolMenu {
     }
 }
 
-fn start(protocol: usize, seed: u64, faults: &[&'static Variant]) -> Vec<Request> {
+fn start(
+    protocol: usize,
+    seed: u64,
+    faults: &[&'static Variant],
+    open: fn(Box<Lab>) -> Request,
+) -> Vec<Request> {
     let Some(name) = builtin::clusters().nth(protocol).map(builtin::steady) else {
         return Vec::new();
     };
@@ -76,7 +86,7 @@ fn start(protocol: usize, seed: u64, faults: &[&'static Variant]) -> Vec<Request
         requests.extend(lab.inject(variant).map(Request::Say));
         lab.refresh();
     }
-    requests.insert(0, Request::Run(lab));
+    requests.insert(0, open(lab));
     requests
 }
 

@@ -113,8 +113,10 @@ pub(crate) enum Request {
     Say(String),
     /// Open a run or a lesson, from which Esc returns to this screen.
     Open(Start),
-    /// Replace the open run.
+    /// Replace the open run, after a question if it is not saved.
     Run(Box<Lab>),
+    /// Like `Run`, when the screen has already asked what becomes of the user's work.
+    RunAsAgreed(Box<Lab>),
     /// Open the glossary at the terms that this text uses.
     Glossary(String),
     /// Go to the home screen, which offers to resume this one.

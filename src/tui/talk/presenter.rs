@@ -38,6 +38,10 @@ const CHAIN_DEFINITIONS: [(&str, &str); 3] = [
     ("FAILURE", "the effect on clients: a late response, a wrong one, or none"),
 ];
 
+/// The states of the run are kept for this many steps before and after the current one. That covers
+/// a talk file, but a script or a saved run can have thousands of steps.
+const CACHED_STEPS: usize = 60;
+
 /// The state of a talk being presented.
 #[derive(Debug)]
 pub struct Presenter {
@@ -54,7 +58,7 @@ pub struct Presenter {
     /// Whether the votes on the current question fill the screen.
     pub(crate) shows_votes: bool,
     pub(crate) votes: BTreeMap<String, Votes>,
-    /// Cached state of the scripted run at each position in the talk that has been reached so far.
+    /// Cached state of the scripted run at the nearby positions that have been reached so far.
     session_cache: SmallMap<TalkPosition, Session>,
     /// Rows of the table that compares several runs in the talk's current step.
     comparison_rows: Vec<Row>,
@@ -126,6 +130,7 @@ impl Presenter {
             Some(deck) => deck.show(stop).session,
             None => self.talk.reach(stop, before.map(|(_, session)| session.clone())),
         };
+        self.session_cache.retain(|known, _| known.beat.abs_diff(stop.beat) <= CACHED_STEPS);
         self.session_cache.insert(stop, session.clone());
         session
     }

@@ -20,6 +20,8 @@ impl VariantRuns {
         stop: TalkPosition,
         plays: bool,
     ) -> Vec<(String, Session)> {
+        // Each of these runs has a trace of its own.
+        self.0.retain(|(known, _), _| known.beat.abs_diff(stop.beat) <= 1);
         let variants = talk.beats[stop.beat].beside.iter().enumerate();
         let runs = variants.filter_map(|(k, variant)| {
             let varied = talk.with_variant(stop.beat, variant).ok()?;

@@ -15,7 +15,7 @@ use faultlab::lessons::LESSONS;
 use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
 use faultlab::talks::{Answer, Phase, TALKS, Talk, TalkPosition, from_replay_or_lesson, read_talk};
-use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, surprises, try_things};
+use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, try_things};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
@@ -52,7 +52,9 @@ fn every_talk_can_be_presented_with_one_key() {
         let talk = talk(name);
         let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
         assert_eq!(shown.len(), talk.stops().count(), "{name}");
-        assert_eq!(surprises(&talk, &shown), Vec::<String>::new(), "{name}");
+        // A change to the screens may cause warnings in these talks, which stand for users' own.
+        let path = crate::common::former_talk_file(name);
+        super::commands::ends(&["present", &path, "--check"], 0);
     }
 }
 

@@ -1,5 +1,6 @@
 //! The `script` of a scenario, and the sentences that a user adds by hand.
 
+pub(crate) mod idle;
 pub(crate) mod moments;
 #[cfg(test)]
 mod tests;

@@ -37,7 +37,6 @@ pub fn open(state: &mut State, name: &str) {
         let mut screen = LessonScreen::new(name.to_owned(), Player::resume(story, kept));
         screen.file_error = wrong;
         // Like a run, it keeps the screen that it was opened from.
-        controllers::navigate_talk::leave(state);
         state.make_way_for_run();
         state.lab = None;
         return state.push_screen(screen);

@@ -2,9 +2,9 @@
 
 use crate::lab::assessment::Assessment;
 use crate::lab::scenario::script::moments;
-use crate::sim::Address;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::script::{Fate, Sentence};
+use crate::sim::{Address, ProcessState};
 use crate::tui::app::{self, state::State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
@@ -51,11 +51,10 @@ pub(crate) fn open_moment(state: &mut State) {
     else {
         return state.say("A service graph has no textbook moment.");
     };
-    if lab.session().commands().len() > lab.kept {
-        lab.kept = lab.session().commands().len();
-        return state.say("This run isn't saved yet. Press the key again to discard it.");
+    match builtin_content::named(next) {
+        Ok(start) => state.discard_run_for(Command::Moment, |state| state.open(start)),
+        Err(reason) => state.say(reason),
     }
-    state.open_or_report(builtin_content::named(next));
 }
 
 /// Returns whether manual mode has dealt with the command.
@@ -159,16 +158,21 @@ fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
         Command::CrashAfter if !message.to.is_node() => {
             return Err("Only a node can crash.".to_owned());
         }
+        Command::CrashAfter if is_down(lab, message.to) => {
+            return Err(format!("{} has crashed already.", message.to));
+        }
         Command::CrashAfter => {
-            lab.say(
-                &Sentence::CrashAfter { node: message.to, count: 1, name: pattern.name.clone() }
-                    .to_string(),
-            )?;
-            Sentence::Deliver(pattern)
+            let rule =
+                Sentence::CrashAfter { node: message.to, count: 1, name: pattern.name.clone() };
+            return lab.say_both(&rule.to_string(), &Sentence::Deliver(pattern).to_string());
         }
         _ => Sentence::Deliver(pattern),
     };
     lab.say(&sentence.to_string())
+}
+
+fn is_down(lab: &Lab, node: Address) -> bool {
+    lab.scene.nodes.iter().any(|it| it.address == node && it.life == ProcessState::Down)
 }
 
 fn has_failed(lab: &Lab) -> bool {

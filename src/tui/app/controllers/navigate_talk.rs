@@ -169,9 +169,8 @@ fn back(state: &mut State) {
 /// Replays the talk's current step. If the speaker has changed or left the scripted run, restores
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
-    let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return };
-    let (stop, is_there) = (show.stop, state.place == OpenScreen::Lab && show.has_put(lab));
-    if is_there { play(state, stop) } else { stand(state, stop) }
+    let Some(stop) = state.show.as_ref().map(|show| show.stop) else { return };
+    if is_on_script(state) { play(state, stop) } else { stand(state, stop) }
 }
 
 /// Shows the run as it is at a position in the talk, without playing the events that lead there.
@@ -212,6 +211,8 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, cue: Playba
     let Some(show) = &mut state.show else { return };
     let lab = show.go_to(stop, session, cue);
     let kept = show.kept();
+    // Whatever the speaker has opened meanwhile is part of the experiment.
+    state.close_screens();
     state.open_run(lab);
     state.toast = None;
     save_progress(state, &kept);

@@ -118,10 +118,12 @@ const INJECT_AT: Instant = Instant(2_000_000);
 fn start_with_fault(state: &mut State, digit: char) {
     let Some(variant) = action::variants(digit).next() else { return };
     leave(state);
-    let mut session = Session::new(startup_options::first_run(), 1);
-    session.advance_to(INJECT_AT, u64::MAX);
-    state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
-    app::update(state, Action::Inject(digit, variant.letter));
+    state.discard_run(move |state| {
+        let mut session = Session::new(startup_options::first_run(), 1);
+        session.advance_to(INJECT_AT, u64::MAX);
+        state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
+        app::update(state, Action::Inject(digit, variant.letter));
+    });
 }
 
 /// Passes a command to the open full-screen page, and carries out the request that it returns.

@@ -34,7 +34,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
         Target::Page(_) if next.is_none() => state.say("This list is empty."),
         Target::Page(_) => {}
         Target::Choice(Choice::Return(_)) => state.place = OpenScreen::Lab,
-        Target::Choice(Choice::FirstRun) => state.open_running_cluster(),
+        Target::Choice(Choice::FirstRun) => state.discard_run(State::open_running_cluster),
         Target::Choice(Choice::Listed(listed)) => {
             let listed = listed.clone();
             open(state, &listed);
@@ -43,12 +43,12 @@ pub(crate) fn choose(state: &mut State, index: usize) {
         Target::Incident(name) => state.open_or_report(builtin_content::open_incident(name)),
         Target::Talk(name) => state.open_or_report(builtin_content::open_talk(name)),
         Target::Moment(name) => state.open_or_report(builtin_content::named(name)),
-        Target::OnCall => controllers::on_call::open(state, None, None),
-        Target::Design => controllers::design::open(state, None),
-        Target::EndTalk => {
+        Target::OnCall => state.discard_run(|it| controllers::on_call::open(it, None, None)),
+        Target::Design => state.discard_run(|it| controllers::design::open(it, None)),
+        Target::EndTalk => state.discard_run(|state| {
             controllers::navigate_talk::leave(state);
             state.lab = None;
-        }
+        }),
     }
     state.home.selected = next.unwrap_or(index);
 }

@@ -8,7 +8,6 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
-use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_run::ComparisonView;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::startup_options::Start;
@@ -91,22 +90,8 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
             app::perform(state, it);
         }
         Prompt::Leave(action) => {
-            let (wanted, asked) = (*action, state.keymap.action(key));
-            state.over = None;
-            if asked == Some(wanted)
-                || command == Some(Command::OPEN)
-                || key.code == Code::Char('y')
-            {
-                if let Some(lab) = &mut state.lab {
-                    lab.kept = lab.session().commands().len();
-                }
-                if wanted == Action::Quit {
-                    controllers::navigate_talk::leave(state);
-                }
-                app::update(state, wanted);
-            } else if asked == Some(Action::Share) {
-                app::update(state, Action::Share);
-            }
+            let action = *action;
+            app::unsaved::answer(state, action, key);
         }
     }
 }
@@ -159,8 +144,8 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
         Ask::Hands => controllers::navigate_talk::record_votes(state, answer),
         Ask::Seed => match answer.parse::<u64>() {
             Ok(seed) => {
-                restart(state, Some(seed));
-                Ok(())
+                state.over = None;
+                return state.discard_run(move |state| restart(state, Some(seed)));
             }
             Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
         },
@@ -170,18 +155,6 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
         (Err(message), Some(Overlay::Prompt(Prompt::Text { wrong, .. }))) => *wrong = Some(message),
         (Err(message), _) => state.say(message),
     }
-}
-
-/// Asks for confirmation if `action` would discard unsaved user commands or end a talk. Returns
-/// whether a prompt was opened.
-pub(crate) fn confirm_if_unsaved(state: &mut State, action: Action) -> bool {
-    let loses = |lab: &Lab| lab.guide.is_none() && lab.session().commands().len() > lab.kept;
-    let ends_talk = state.show.is_some() && action == Action::Quit;
-    let asks = ends_talk || state.lab.as_deref().is_some_and(loses);
-    if asks {
-        state.over = Some(Overlay::Prompt(Prompt::Leave(action)));
-    }
-    asks
 }
 
 /// Restarts the open run with `seed`, or with its current seed if `None`.

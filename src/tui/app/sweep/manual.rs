@@ -99,3 +99,66 @@ fn random_keys_give_a_run_that_can_be_saved() {
     }
     assert!(saved_runs > 50, "{saved_runs}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_saved_script_has_no_line_that_does_nothing() {
+    const KEYS: [&str; 24] = [
+        "W",
+        "W",
+        "E",
+        "!",
+        "D",
+        "z",
+        "u",
+        ".",
+        ".",
+        "j",
+        "l",
+        ",",
+        "X",
+        "X",
+        "1",
+        "0",
+        " ",
+        "m",
+        "\n",
+        "22",
+        "44",
+        ":drop * n1 -> n2\n",
+        ":crash n2 after 3 call\n",
+        ":wait 200ms\n",
+    ];
+    let (mut tally, mut comments) = (Tally::default(), 0);
+    for (seed, name) in (0..60).zip(SCENARIOS.iter().chain(&["mesh-steady"]).cycle()) {
+        let mut run = Run::open(name, 1, &mut tally);
+        run.press(if seed % 3 == 0 { "b" } else { "m" });
+        for step in 0..5 + seed % 40 {
+            for key in KEYS[(mix(seed * 100 + step) % KEYS.len() as u64) as usize].chars() {
+                input(&mut run.state, if key == '\n' { Code::Enter } else { Code::Char(key) });
+            }
+            tick(&mut run.state, 200_000, &mut || true);
+            run.state.over = None;
+        }
+        let text = run.lab().session().to_script_file();
+        comments += text.matches("This did nothing").count();
+        let scenario = read_scenario(name, &text).unwrap_or_else(|it| panic!("{seed}: {it}"));
+        let (end, mut saved) = (crate::sim::Instant(scenario.until.0), Session::new(scenario, 1));
+        saved.advance_to(end, u64::MAX);
+        assert_eq!(saved.idle_line(), None, "{seed}: {text}");
+    }
+    assert!(comments > 5, "{comments}");
+}
+
+#[test]
+fn a_heal_follows_its_fault_when_an_idle_rule_is_not_saved() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    run.press("m");
+    for text in ["crash n2 after 9 call", "crash n3", "crash n4", "heal F2"] {
+        run.press(&format!(":{text}"));
+        input(&mut run.state, Code::Enter);
+    }
+    let text = run.lab().session().to_script_file();
+    assert!(text.contains("// This did nothing: crash n2") && text.contains("heal F1"), "{text}");
+}

@@ -1,0 +1,77 @@
+//! Asks before a run that has not been saved is closed or replaced.
+
+use std::fmt;
+
+use super::state::{OpenScreen, Overlay, State};
+use crate::tui::input::action::Action;
+use crate::tui::input::command::{Command, Scope};
+use crate::tui::input::{Code, Key};
+use crate::tui::lab::Lab;
+use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::screen_context::screen::{Request, Screen};
+
+/// What happens if the user agrees to discard the run.
+pub(super) struct Pending {
+    /// Repeating this command also agrees.
+    command: Command,
+    then: Box<dyn FnOnce(&mut State) + Send + Sync>,
+}
+
+impl fmt::Debug for Pending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pending").field("command", &self.command).finish_non_exhaustive()
+    }
+}
+
+impl State {
+    /// Returns whether the open run has work of the user's that is not saved.
+    pub fn has_unsaved_run(&self) -> bool {
+        self.lab.as_deref().is_some_and(Lab::is_unsaved)
+    }
+
+    /// Calls `then`, which closes or replaces the open run. If that is not saved, asks first.
+    pub fn discard_run(&mut self, then: impl FnOnce(&mut State) + Send + Sync + 'static) {
+        self.discard_run_for(Command::OPEN, then);
+    }
+
+    /// Like `discard_run`, for a command whose key answers the question.
+    pub(super) fn discard_run_for(
+        &mut self,
+        command: Command,
+        then: impl FnOnce(&mut State) + Send + Sync + 'static,
+    ) {
+        if self.has_unsaved_run() { ask(self, command, then) } else { then(self) }
+    }
+}
+
+pub(super) fn ask(
+    state: &mut State,
+    command: Command,
+    then: impl FnOnce(&mut State) + Send + Sync + 'static,
+) {
+    state.app_mut().pending = Some(Pending { command, then: Box::new(then) });
+    let action = command.as_released().unwrap_or(Action::Open);
+    state.over = Some(Overlay::Prompt(Prompt::Leave(action)));
+}
+
+/// Takes a key as the answer to the open question about `action`.
+pub(super) fn answer(state: &mut State, action: Action, key: Key) {
+    let (pending, command) =
+        (state.app_mut().pending.take(), state.keymap.dialog_command(Scope::Lab, key));
+    let asked = pending.as_ref().map_or(action.into(), |it| it.command);
+    state.over = None;
+    if command == Some(asked) || command == Some(Command::OPEN) || key.code == Code::Char('y') {
+        match pending {
+            Some(pending) => (pending.then)(state),
+            // Another program has opened the prompt.
+            None => super::update(state, action),
+        }
+    } else if command == Some(Action::Share.into()) {
+        // Only the run's own screen can save it.
+        state.place = OpenScreen::Lab;
+        if state.screen().is_some_and(Screen::is_dialog) {
+            state.serve(vec![Request::Close]);
+        }
+        super::update(state, Action::Share);
+    }
+}

@@ -1,0 +1,35 @@
+//! Tracks how much of a run has been saved.
+
+use super::Lab;
+use crate::lab::RunCommand;
+use crate::sim::Instant;
+
+impl Lab {
+    /// Returns whether the user has done something to the run since it was opened or saved.
+    pub(in crate::tui) fn is_unsaved(&self) -> bool {
+        let count = self.session.commands().len();
+        let has_delivered = count > 0
+            && self.session.director().is_some_and(|it| it.is_manual)
+            && self.session.frontier().moves > self.kept_moves;
+        // A lesson saves its own progress.
+        self.guide.is_none() && (count > self.kept || has_delivered)
+    }
+
+    pub(in crate::tui) fn mark_saved(&mut self) {
+        (self.kept, self.kept_moves) =
+            (self.session.commands().len(), self.session.frontier().moves);
+    }
+
+    /// Returns the commands that are saved, for `keep_only_shared` after a change of branch.
+    pub(super) fn saved_commands(&self) -> Vec<(Instant, RunCommand)> {
+        self.session.commands().iter().take(self.kept).cloned().collect()
+    }
+
+    /// Counts as saved only what the current branch has in common with the `saved` commands.
+    pub(super) fn keep_only_shared(&mut self, saved: &[(Instant, RunCommand)]) {
+        self.kept = saved.iter().zip(self.session.commands()).take_while(|(a, b)| a == b).count();
+        if self.kept < saved.len() {
+            self.kept_moves = 0;
+        }
+    }
+}
