@@ -115,6 +115,30 @@ async function manualMode(page, address) {
   await sees(page, "screen", /drop #1 call c1/);
 }
 
+// A reload or another link asks first if it would lose a run, and only then.
+async function unsavedRun(page, address) {
+  const other = await page.context().newPage();
+  let asked = 0;
+  other.on("dialog", (dialog) => { asked++; return dialog.accept(); });
+  const act = async () => {
+    await sees(other, "screen", /timers are stopped/);
+    await tap(other, "W");
+    await sees(other, "screen", /YOUR SCRIPT/);
+  };
+  await other.goto(`${address}?unsaved#paxos-adopts`);
+  await act();
+  await other.reload();
+  hold("a reload asks first", asked === 1);
+  await act();
+  await other.evaluate(() => { location.hash = "steady"; });
+  await sees(other, "screen", /isn't saved yet/);
+  await other.keyboard.press("s");
+  await sees(other, "screen", /FL4-|does not fit/);
+  await other.reload();
+  hold("a saved run is reloaded at once", asked === 1);
+  await other.close();
+}
+
 // Opens a talk at a poll and reveals the answer, then a textbook moment as slides, then a homework.
 async function aTalk(page, address) {
   await page.goto(`${address}?talk#talk/blocking/3`);
@@ -256,6 +280,7 @@ async function main() {
     await aLesson(page, address);
     await anOnCallCase(page, address);
     await manualMode(page, address);
+    await unsavedRun(page, address);
     await aTalk(page, address);
     await aDesign(page, address);
     await storedProgress(browser, page, address);

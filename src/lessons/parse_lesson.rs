@@ -3,6 +3,7 @@
 use super::format::Lesson;
 use super::{story, validate, version};
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::scenario::revisions;
 use crate::lab::{Problem, Report, read_ron};
 use crate::sim::script::directive;
 
@@ -12,11 +13,13 @@ use crate::sim::script::directive;
 /// Fails if the text is not a valid lesson, reporting the file, line, column, offending text and
 /// what was expected.
 pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
-    let (lesson, problems) = read_with_problems(name, text)?;
-    match problems.into_iter().next() {
-        Some(problem) => Err(problem.report(name, text)),
-        None => Ok(lesson),
-    }
+    revisions::read_current_or_former(text, |text| {
+        let (lesson, problems) = read_with_problems(name, text)?;
+        match problems.into_iter().next() {
+            Some(problem) => Err(problem.report(name, text)),
+            None => Ok(lesson),
+        }
+    })
 }
 
 /// Parses a lesson and lists all its validation errors, in file order.

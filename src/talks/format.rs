@@ -7,6 +7,7 @@ use super::{deck, validate};
 pub use crate::compat::types::talks_format::*;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::overrides;
+use crate::lab::scenario::revisions;
 use crate::lab::{Problem, Report, RunCommand, Scenario, read_ron};
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::progress::checkpoint::Done;
@@ -293,6 +294,10 @@ impl Talk {
 /// Fails if the text is malformed or invalid. The report gives the file, line, column, offending
 /// text and what was expected.
 pub fn read_talk(name: &str, text: &str) -> Result<Talk, Report> {
+    revisions::read_current_or_former(text, |text| read_as_written(name, text))
+}
+
+fn read_as_written(name: &str, text: &str) -> Result<Talk, Report> {
     if deck::is_deck(text) {
         return deck::read(name, text);
     }

@@ -20,6 +20,7 @@ mod cli {
     mod limits;
     mod oncall;
     mod output_width;
+    mod rehearsals;
     mod render;
     mod report;
     mod saved_seed;
@@ -38,6 +39,7 @@ mod formats {
     mod aliases;
     mod backward_compatibility;
     mod directives;
+    mod former_scenarios;
     mod mutations;
     mod release_0_4;
     mod scenario_files;
@@ -72,4 +74,5 @@ mod tui {
     mod sequence_diagram;
     mod service_graph;
     mod slides;
+    mod unsaved;
 }

@@ -219,6 +219,10 @@ function listen() {
   point();
   new ResizeObserver(() => tell({ Resize: size() })).observe(screen);
   addEventListener("hashchange", () => tell({ Word: word() }));
+  addEventListener("beforeunload", (event) => {
+    // This makes the browser ask before it closes or reloads the page.
+    if (lab && last.unsaved) event.preventDefault();
+  });
   addEventListener("storage", (event) => {
     if (event.key === PROGRESS && event.newValue) tell({ Kept: event.newValue });
   });

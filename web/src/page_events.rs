@@ -82,6 +82,7 @@ pub struct StartupOptions {
 
 /// The response to a request: what has changed since the last frame.
 #[derive(Default, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the page reads each on its own")]
 struct Changes {
     /// Changed rows as (0-based index, HTML).
     rows: Vec<(usize, String)>,
@@ -99,6 +100,8 @@ struct Changes {
     /// Whether a talk is being presented. If so, the page must not reload on F5, which presentation
     /// remotes send.
     talk: bool,
+    /// Whether leaving the page would lose a run that has not been saved.
+    unsaved: bool,
     says: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     buttons: Option<Vec<(String, String)>>,
@@ -235,7 +238,7 @@ impl Page {
     fn start(&mut self, start: Result<Start, String>, what: &str) {
         self.error = None;
         match start {
-            Ok(start) => self.state.open(start),
+            Ok(start) => self.state.discard_run(|state| state.open(start)),
             Err(why) => self.error = Some(format!("{what}: {why}")),
         }
     }
@@ -280,6 +283,7 @@ impl Page {
             panes: state.lab.as_ref().is_some_and(|lab| lab.details)
                 && state.place == OpenScreen::Lab,
             talk: state.show.is_some(),
+            unsaved: state.has_unsaved_run(),
             says: draw::aloud(state),
             buttons: are_new.then(|| {
                 buttons.iter().map(|button| (button.key.clone(), button.does.clone())).collect()

@@ -9,7 +9,9 @@ use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::run_within_event_limit::{
     require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
 };
-use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, resolve_run_argument};
+use crate::cli::{
+    BAD_INPUT, NOT_AS_EXPECTED, Result, former_scenarios, print, print_error, resolve_run_argument,
+};
 use crate::faults::FaultSpec;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::FILE_BYTES_MAX;
@@ -23,7 +25,6 @@ use crate::lab::text::service_levels;
 use crate::lab::{Origin, Problem, Scenario, decode, incidents, read_described};
 use crate::lab::{Session, scenario::script::moments::MOMENTS};
 use crate::lessons;
-use crate::lessons::story::usage::Usage;
 use crate::lessons::{LESSONS, Lesson, LessonStep};
 use crate::sim::Instant;
 use crate::talks::read_talk;
@@ -92,13 +93,15 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     let text = decode(name, bytes)?;
     let seed = chosen_seed.or_else(|| saved_seed(&text)).unwrap_or(resolve_run_argument::SEED);
     if is_incident(&text) {
-        let incident = incidents::read(name, &text)?;
-        let (scenario, seed) = (incident.scenario().clone(), chosen_seed.unwrap_or(incident.seed));
-        require_incident_fit(name, incident, seed)?;
-        let mut unmet = unmet_expectations(&finished(scenario, seed), &Spellings::read(""));
-        let run =
-            incidents::Rerun::new(incident, incident.scenario().clone(), incident.seed).finish();
-        for miss in run.source_mismatches() {
+        let (mut unmet, misses) = examine_incident(name, &text, chosen_seed)?;
+        let passes = |text: &str| {
+            let found = examine_incident(name, text, chosen_seed);
+            found.is_ok_and(|(unmet, misses)| unmet.is_empty() && misses.is_empty())
+        };
+        if unmet.len() + misses.len() > 0 && former_scenarios::rescue(name, &text, passes) {
+            return Ok(Vec::new());
+        }
+        for miss in misses {
             unmet.push(miss.message.clone());
             print_error(&miss.report(name, &text));
         }
@@ -110,10 +113,11 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     if is_talk(&text) {
         let talk = read_talk(name, &text)?;
         require_talk_fit(name, &talk)?;
-        for warning in talk.deck().iter().flat_map(|it| it.usage_problems(Usage::warnings)) {
-            print_error(&format_args!("warning: {name}: {warning}"));
-        }
-        return Ok(talk_rehearsal::rehearse(&talk, seed).1);
+        return Ok(super::present::errors(name, &talk_rehearsal::rehearsal(&talk, seed).1, seed));
+    }
+    if crate::lab::parse::source_map::has_field(&text, "digest") {
+        let parted = crate::lab::Replay::from_ron(name, &text)?.reopen()?.parted;
+        return Ok(parted.iter().map(ToString::to_string).collect());
     }
     let file = read_described(name, &text)?;
     let known = warnings(&file.scenario, &text);
@@ -131,6 +135,20 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     let what_ifs =
         file.what_if.iter().filter(|it| !it.is_met(seed)).map(|it| spellings.quote_what_if(it));
     Ok(unmet_expectations(&session, &spellings).into_iter().chain(what_ifs).collect())
+}
+
+/// Runs an incident. Returns its scenario's unmet expectations, and where it misses its sources.
+fn examine_incident(
+    name: &str,
+    text: &str,
+    chosen_seed: Option<u64>,
+) -> Result<(Vec<String>, Vec<Problem>)> {
+    let incident = incidents::read(name, text)?;
+    let (scenario, seed) = (incident.scenario().clone(), chosen_seed.unwrap_or(incident.seed));
+    require_incident_fit(name, incident, seed)?;
+    let unmet = unmet_expectations(&finished(scenario, seed), &Spellings::read(""));
+    let run = incidents::Rerun::new(incident, incident.scenario().clone(), incident.seed).finish();
+    Ok((unmet, run.source_mismatches()))
 }
 
 fn finished(scenario: Scenario, seed: u64) -> Session {
@@ -178,9 +196,14 @@ fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
             None => {}
         }
     }
-    reports.extend(lessons::lint(name, text));
-    let (errors, warnings) = crate::tui::app::lint_lesson(name, text);
-    reports.extend(errors);
+    let lint = |text: &str| {
+        let (errors, warnings) = crate::tui::app::lint_lesson(name, text);
+        ([lessons::lint(name, text), errors].concat(), warnings)
+    };
+    let (errors, warnings) = lint(text);
+    if !errors.is_empty() && !former_scenarios::rescue(name, text, |it| lint(it).0.is_empty()) {
+        reports.extend(errors);
+    }
     for advice in lessons::lint::text_style::advice(name, text).into_iter().chain(warnings) {
         print_error(&advice);
     }

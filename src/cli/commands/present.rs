@@ -9,7 +9,9 @@ use crate::cli::files::ReadResult as Read;
 use crate::cli::output::text_layout::{count, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
-use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
+use crate::cli::{
+    CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print, print_error,
+};
 use crate::lab::parse::source_map::locate_field;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
@@ -19,6 +21,7 @@ use crate::lab::{Replay, RunSource, decode, incidents, read_ron, write_ron};
 use crate::lessons::read_lesson;
 use crate::sim::Span;
 use crate::talks;
+use crate::talks::deck::Surprise;
 use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen_context::startup_options::Start;
@@ -49,10 +52,9 @@ pub struct Args {
 /// Loads a talk and returns it with a name that can be used to load it again.
 pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     if token::is_meant(wanted) {
-        return require_steps(
-            wanted.to_owned(),
-            from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?,
-        );
+        let talk = from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?;
+        require_talk_fit("token", &talk)?;
+        return require_steps(wanted.to_owned(), talk);
     }
     let names = talks::presentable().chain(
         incidents::INCIDENTS
@@ -71,23 +73,32 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
         let expected = "a file, a replay token, a textbook moment, or a name from `faultlab present` or `faultlab lessons`";
         return Err(CliError::from(name_lookup::unknown("talk", wanted, expected, &names)));
     }
-    let bytes = files::read_bytes(Path::new(wanted), FILE_BYTES_MAX as u64)?;
-    let text = decode(wanted, &bytes)?;
-    let talk = if is_lesson(&text) {
-        from_replay_or_lesson::of_lesson(&read_lesson(wanted, &text)?)
-    } else if is_incident(&text) {
-        let incident = incidents::read(wanted, &text)?;
-        require_incident_fit(wanted, incident, incident.seed)?;
-        talks::from_incident::build_talk(incident)
-    } else if let Some(talk) = of_saved_run(wanted, &text)? {
-        talk
-    } else {
-        require_kind(wanted, &text, "Talk")?;
-        read_talk(wanted, &text)?
-    };
-    require_talk_fit(wanted, &talk)?;
+    let talk = of_text(wanted, &read_text(wanted)?)?;
     let path = std::path::absolute(wanted).unwrap_or_else(|_| PathBuf::from(wanted));
     require_steps(path.display().to_string(), talk)
+}
+
+fn read_text(file: &str) -> Result<String> {
+    let bytes = files::read_bytes(Path::new(file), FILE_BYTES_MAX as u64)?;
+    Ok(decode(file, &bytes)?.to_string())
+}
+
+/// Makes a talk of a file of any kind that can be presented.
+fn of_text(file: &str, text: &str) -> Result<Talk> {
+    let talk = if is_lesson(text) {
+        from_replay_or_lesson::of_lesson(&read_lesson(file, text)?)
+    } else if is_incident(text) {
+        let incident = incidents::read(file, text)?;
+        require_incident_fit(file, incident, incident.seed)?;
+        talks::from_incident::build_talk(incident)
+    } else if let Some(talk) = of_saved_run(file, text)? {
+        talk
+    } else {
+        require_kind(file, text, "Talk")?;
+        read_talk(file, text)?
+    };
+    require_talk_fit(file, &talk)?;
+    Ok(talk)
 }
 
 /// Makes a talk of a replay file, or of a scenario that has a script.
@@ -209,10 +220,47 @@ pub fn minutes(span: Span) -> String {
     format!("{}:{:02}", seconds / 60, seconds % 60)
 }
 
+/// Returns the errors of a rehearsal. Prints its warnings, and the lines of the file that do nothing.
+pub(super) fn errors(name: &str, surprises: &[Surprise], seed: u64) -> Vec<String> {
+    let mut errors = Vec::new();
+    if has_errors(surprises) && passes_with_former_scenarios(name, seed) {
+        for surprise in surprises {
+            print_error(&format_args!("warning: {name}: {surprise}\n"));
+        }
+        return errors;
+    }
+    for surprise in surprises {
+        match surprise {
+            Surprise::Layout(text) => print_error(&format_args!("warning: {name}: {text}\n")),
+            Surprise::Error(text) => errors.push(text.clone()),
+            Surprise::Idle(line) => {
+                if let Some(text) = idle_lines::source_of(line, name) {
+                    print_error(&line.problem.clone().report(name, &text));
+                }
+                errors.push(surprise.to_string());
+            }
+        }
+    }
+    errors
+}
+
+fn has_errors(surprises: &[Surprise]) -> bool {
+    surprises.iter().any(|it| !matches!(it, Surprise::Layout(_)))
+}
+
+fn passes_with_former_scenarios(file: &str, seed: u64) -> bool {
+    let passes = |text: &str| {
+        of_text(file, text).is_ok_and(|talk| !has_errors(&talk_rehearsal::rehearsal(&talk, seed).1))
+    };
+    // A pipe cannot be read a second time.
+    Path::new(file).is_file()
+        && read_text(file).is_ok_and(|text| former_scenarios::rescue(file, &text, passes))
+}
+
 /// Does a dry run of a talk, and prints its outline and any problems.
 fn check(wanted: &str) -> Result<ExitCode> {
     let (name, talk) = talk(wanted)?;
-    let (shown, problems) = talk_rehearsal::rehearse(&talk, 1);
+    let (shown, surprises) = talk_rehearsal::rehearsal(&talk, 1);
     let (beats, takes) = (count(talk.beats.len() as u64, "step"), minutes(talk.takes()));
     print(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
     let mut begins = Span::ZERO;
@@ -226,8 +274,13 @@ fn check(wanted: &str) -> Result<ExitCode> {
         }
         begins = begins + beat.takes;
     }
+    let problems = errors(wanted, &surprises, 1);
     if problems.is_empty() {
-        print(format_args!("\n{name}: no problems found\n"))?;
+        let rest = match surprises.len() as u64 {
+            0 => String::new(),
+            warnings => format!(", apart from {}", count(warnings, "warning")),
+        };
+        print(format_args!("\n{name}: no problems found{rest}\n"))?;
         return Ok(ExitCode::SUCCESS);
     }
     for problem in problems {

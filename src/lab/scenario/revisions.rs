@@ -57,6 +57,7 @@ pub(crate) fn pin(text: &str, release: &str) -> String {
 
 /// A file as one release would have understood it.
 #[derive(Debug)]
+#[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only `check` reports it"))]
 pub(crate) struct Reading {
     pub release: &'static str,
     /// The changed scenarios that the file names.

@@ -15,7 +15,7 @@ pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>
         "" => Ok(None),
         rest => design::find(rest.strip_prefix('-')?).map(Some),
     };
-    Some(brief.map(|brief| open(state, brief)))
+    Some(brief.map(|brief| state.discard_run(move |state| open(state, brief))))
 }
 
 /// Opens a brief, or else the list of briefs.

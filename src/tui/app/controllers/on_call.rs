@@ -15,7 +15,7 @@ pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>
         "" => Ok(None),
         rest => rest.strip_prefix('-')?.parse().map(Some),
     };
-    Some(number.map(|number| open(state, number, None)))
+    Some(number.map(|number| state.discard_run(move |state| open(state, number, None))))
 }
 
 /// Opens the case `number`. Without one, chooses a new case at `level` or at the learner's own.
