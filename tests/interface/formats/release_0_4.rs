@@ -1,12 +1,12 @@
 //! Opens what release 0.4.0 wrote or came with, as users who kept or copied it would.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use faultlab::lab::replay::Digest;
 use faultlab::lab::{Replay, Session, read_described};
-use faultlab::lessons::{LessonProgress, Progress};
+use faultlab::lessons::{self, LessonProgress, Progress, Tutor};
 use faultlab::sim::Instant;
 use faultlab::tui::{Options, Start, State};
 
@@ -21,7 +21,7 @@ fn sample(name: &str) -> String {
     fs::read_to_string(path("3807767d").join(name)).expect("it is stored")
 }
 
-fn faultlab(arguments: &[&str], file: &PathBuf) -> Output {
+fn faultlab(arguments: &[&str], file: &Path) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_faultlab"));
     command.args(arguments).arg(file).output().expect("it starts")
 }
@@ -117,10 +117,9 @@ fn its_half_finished_lessons_go_on_without_a_notice() {
     assert_ne!(text(&mut lesson, 80, 24), text(&mut fresh, 80, 24));
     assert!(open_lesson("fault-error-failure", kept).toast.is_none(), "a second attempt");
 
-    let exam = open_lesson("exam", kept);
-    let guide = exam.lab.as_ref().and_then(|lab| lab.guide.as_ref()).expect("the exam is open");
-    assert_eq!(guide.tutor().step_index(), 2);
-    assert!(exam.toast.is_none());
+    let exam = lessons::find("exam").expect("it is built in").expect("it is valid");
+    assert_eq!(Tutor::resume(exam, kept("exam").expect("it is stored")).0.step_index(), 2);
+    assert!(open_lesson("exam", kept).toast.is_none());
 }
 
 #[test]
