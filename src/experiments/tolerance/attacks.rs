@@ -181,6 +181,10 @@ fn attacks(cluster: &Cluster, class: &Class, targets: &Targets) -> Vec<Attack> {
                 "SendOmission(node: EACH, rate: 1.0)",
                 500,
             ),
+            permanent(
+                "[starts|start] to drop all incoming messages",
+                "ReceiveOmission(node: EACH, rate: 1.0)",
+            ),
         ],
         "timing" => vec![
             temporary("[pauses|pause] for 6 s", "Pause(node: EACH)", 6_000),

@@ -91,7 +91,10 @@ const DETECTOR: Cluster = Cluster { settings: r#"bounds: (progress_within: "6s")
 
 /// The rows of the table.
 pub(super) static CLUSTERS: [Cluster; 14] = [
-    MAJORITY,
+    Cluster {
+        remark: "CheckQuorum is off. With it, a leader that receives nothing steps down.",
+        ..MAJORITY
+    },
     Cluster { entry: &paxos::multi::ENTRY, protocol: "MultiPaxos()", ..MAJORITY },
     Cluster {
         entry: &paxos::single::ENTRY,

@@ -23,6 +23,9 @@ const COUNTED: Range<Span> = Span(START.0 + 2_000_000)..END;
 /// The start of a second window, 2 s after the longest temporary fault has ended.
 const RECOVERED: Span = Span::secs(11);
 
+/// The percentage of a window's requests that must succeed within the SLO.
+const GOOD_PERCENT_MIN: usize = 99;
+
 /// The requests that clients sent during one period.
 #[derive(Debug)]
 pub(super) struct Window {
@@ -103,7 +106,8 @@ impl Observations {
         let no_writes = last.and_then(|last| last.first_miss);
         // A new transaction needs every node, so atomic commit blocks only if an open one is stuck.
         let stopped = no_writes.filter(|_| self.service != Service::Transactions);
-        let missed = self.windows.iter().find_map(|window| window.first_miss);
+        let mut short = self.windows.iter().filter(|window| !window.meets_objective());
+        let missed = short.find_map(|window| window.first_miss);
         let missed = missed.or(self.unpromised.as_ref().map(|finding| finding.at));
         [
             (Verdict::Unsafe, self.violation.as_ref().map(|finding| finding.at)),
@@ -130,6 +134,10 @@ fn is_unpromised(finding: &Finding) -> bool {
 }
 
 impl Window {
+    fn meets_objective(&self) -> bool {
+        self.in_time * 100 >= self.requests * GOOD_PERCENT_MIN
+    }
+
     fn of(period: Range<Span>, requests: &[&FinishedRequest]) -> Window {
         let sent = || requests.iter().filter(|request| period.contains(&Span(request.began().0)));
         let missed = || sent().filter(|it| !it.status.is_good());

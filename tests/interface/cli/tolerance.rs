@@ -101,14 +101,18 @@ const BEYOND_BOUND: &[(&str, &str, &str)] = &[
 
 /// The cells that differ from the expectation, as (protocol, class, verdict, reason).
 const DIFFERENCES: &[(&str, &str, &str, &str)] = &[
-    ("raft", "omission", "degraded", LOST_RESPONSES),
-    ("multi-paxos", "omission", "degraded", LOST_RESPONSES),
-    ("primary-backup", "omission", "degraded", LOST_RESPONSES),
+    ("raft", "omission", "blocks", NO_FAILOVER),
+    ("multi-paxos", "omission", "blocks", NO_FAILOVER),
+    ("primary-backup", "omission", "blocks", NO_FAILOVER),
+    ("generals", "omission", "blocks", "a commander that receives no request gives no order"),
+    ("gossip", "omission", "degraded", NOT_CONNECTED),
+    ("swim", "omission", "degraded", NOT_CONNECTED),
     ("swim", "gray", "not_applicable", NO_CLAIM),
     ("phi-accrual", "gray", "not_applicable", NO_CLAIM),
     ("phi-accrual", "byzantine", "not_applicable", NO_CLAIM),
 ];
-const LOST_RESPONSES: &str = "the leader also drops responses, so a few requests need many retries";
+const NO_FAILOVER: &str = "a leader that receives nothing can still send, so it is never replaced";
+const NOT_CONNECTED: &str = "a node that receives nothing is as good as partitioned";
 const NO_CLAIM: &str = "the fault goes undetected, but a crash detector does not claim to see it";
 
 fn stored() -> Vec<Value> {
@@ -192,6 +196,14 @@ fn a_coordinator_crash_blocks_2pc_and_only_fails_new_transactions_in_3pc() {
     assert!(text.contains("no new transaction committed") && !text.contains("in doubt"), "{text}");
     let is_read_only = |name| cell(&cells, "one_fault", name, "crash-stop")["read_only"] == true;
     assert!(is_read_only("three-phase-commit") && !is_read_only("two-phase-commit"));
+}
+
+#[test]
+fn the_mild_omissions_stay_within_the_slo_of_raft() {
+    let cells = stored();
+    let raft = cell(&cells, "one_fault", "raft", "omission");
+    assert_eq!(raft["runs"], serde_json::json!({"tolerated": 6, "blocks": 3}));
+    assert!(raft["worst"]["injected"].to_string().contains("incoming"), "{raft}");
 }
 
 #[test]
