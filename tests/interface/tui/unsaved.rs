@@ -57,7 +57,7 @@ fn each_way_to_discard_a_run_asks_every_time() {
         "b",
         "P down enter",
         "d :another_seed enter 7 enter",
-        "T 1",
+        "T 1 enter",
         "d :paxos-steady enter",
     ] {
         let mut state = manual_run();

@@ -4,12 +4,14 @@ use super::{Line, validate};
 use crate::lab::Driver;
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::Item;
-use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::{Scenario, build_simulation};
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::Sentence;
 use crate::sim::script::directive::{self, Cue, NO_FAULT};
 use crate::sim::{FaultId, Instant, Span, TraceLevel, TraceSink};
+
+/// The search gives up after this many events. No command accepts a longer run.
+const EVENTS_MAX: u64 = 20_000_000;
 
 /// Returns the index and the problem of the first line that does nothing. The run is simulated only
 /// as far as the script goes.
@@ -23,8 +25,7 @@ pub(crate) fn find(scenario: &Scenario, seed: u64) -> Option<(usize, Problem)> {
             && Director::of(driver.world()).is_none_or(|it| it.clock == Clock::Running)
     };
     while !is_over(&driver) && driver.step(Instant(scenario.until.0), &mut sink) {
-        // The caller refuses a run of this size.
-        (driver.position().moves < MOVES_MAX).then_some(())?;
+        (driver.position().moves < EVENTS_MAX).then_some(())?;
     }
     let problem = validate::idle_line(scenario, driver.world())?;
     let Some(&Item(index)) = problem.path.get(1) else { return None };

@@ -123,6 +123,8 @@ fn start_with_fault(state: &mut State, digit: char) {
         session.advance_to(INJECT_AT, u64::MAX);
         state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
         app::update(state, Action::Inject(digit, variant.letter));
+        // The same key brings this run back, so trying the next class loses nothing.
+        state.lab.iter_mut().for_each(|lab| lab.mark_saved());
     });
 }
 
