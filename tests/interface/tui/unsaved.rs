@@ -58,7 +58,7 @@ fn each_way_to_discard_a_run_asks_every_time() {
         "P down enter",
         "d :another_seed enter 7 enter",
         "T 1 enter",
-        "d :paxos-steady enter",
+        "d :split-brain enter",
     ] {
         let mut state = manual_run();
         let made = commands(&state);
