@@ -57,8 +57,8 @@ fn each_way_to_discard_a_run_asks_every_time() {
         "b",
         "P down enter",
         "d :another_seed enter 7 enter",
-        "T 1",
-        "d :paxos-steady enter",
+        "T 1 enter",
+        "d :split-brain enter",
     ] {
         let mut state = manual_run();
         let made = commands(&state);
