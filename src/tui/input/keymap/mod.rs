@@ -125,12 +125,6 @@ impl Keymap {
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
         let mut errors = Vec::new();
         let mut changes = file.changes(&mut errors);
-        // Some default bindings were added after users wrote their keymaps. If the user's file
-        // binds the same key as one of these, drop the default on the screens where both apply.
-        self.bindings.retain(|&default| {
-            let mut own = changes.iter().flat_map(BindingOverride::bindings);
-            !(is_newer(default.command) && own.any(|own| conflict(own, default)))
-        });
         // Report and remove conflicting keys one at a time. If an action loses all its new keys, it
         // keeps its old ones. Those may conflict too, so search again after each removal.
         while let Some((place, key, other)) = self.find_conflict(&changes) {
@@ -143,6 +137,12 @@ impl Keymap {
                 changes.remove(place);
             }
         }
+        // Some default bindings were added after users wrote their keymaps. If the user's file
+        // binds the same key as one of these, drop the default on the screens where both apply.
+        self.bindings.retain(|&default| {
+            let mut own = changes.iter().flat_map(BindingOverride::bindings);
+            !(is_newer(default.command) && own.any(|own| conflict(own, default)))
+        });
         self.bindings.retain(|binding| is_unchanged(binding.command, &changes));
         self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));
         self.give_way_to_screens();
@@ -173,7 +173,8 @@ impl Keymap {
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|binding| is_unchanged(binding.command, changes));
         let id = |command: Command| command.definition().map_or("", |it| it.id);
-        let mut taken: Vec<Binding> = kept.copied().collect();
+        // A newer default is displaced instead, but only by a key that is accepted.
+        let mut taken: Vec<Binding> = kept.filter(|it| !is_newer(it.command)).copied().collect();
         for (place, change) in changes.iter().enumerate() {
             for (index, binding) in change.bindings().enumerate() {
                 if let Some(other) = taken.iter().find(|other| conflict(**other, binding)) {
@@ -398,7 +399,9 @@ mod tests {
     #[test]
     fn a_key_that_gives_way_in_a_lesson_still_works_in_the_lab() {
         let mut keymap = Keymap::default();
-        keymap.change("my.ron", r#"{ "run": ["space", "g"], "quit": ["x"] }"#).expect("sound");
+        keymap
+            .change("my.ron", r#"{ "run": ["space", "g"], "go-to": [], "quit": ["x"] }"#)
+            .expect("sound");
         let command = |scope, c| keymap.command(scope, Code::Char(c).into());
         assert_eq!(command(Scope::Lab, 'g'), Some(Action::Run.into()));
         assert_eq!(command(Scope::Story, 'g'), Some(Command::Glossary));
@@ -407,8 +410,20 @@ mod tests {
         assert_eq!(command(Scope::Lab, 'q'), None);
 
         keymap = Keymap::default();
-        keymap.change("my.ron", r#"{ "run": ["g"], "glossary": ["G"] }"#).expect("sound");
+        keymap
+            .change("my.ron", r#"{ "run": ["g"], "go-to": [], "glossary": ["G"] }"#)
+            .expect("sound");
         assert_eq!(keymap.command(Scope::Story, Code::Char('g').into()), Some(Action::Run.into()));
+    }
+
+    #[test]
+    fn a_rejected_key_displaces_nothing() {
+        for text in [r#"{ "run": ["space", "g"] }"#, r#"{ "quit": ["q", "s"] }"#] {
+            let mut keymap = Keymap::default();
+            assert_eq!(keymap.take("my.ron", text).len(), 1, "{text}");
+            let own = DEFAULTS.iter().filter(|it| !matches!(it.command, Command::Action(_)));
+            assert!(own.into_iter().all(|it| keymap.bindings.contains(it)), "{text}");
+        }
     }
 
     #[test]
