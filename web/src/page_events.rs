@@ -1,7 +1,7 @@
 //! The web build's event handling: applies user input and returns the changes to the screen.
 
-use faultlab::lab::run_source::{is_lesson, is_talk};
 use faultlab::lab::decode;
+use faultlab::lab::run_source::{is_lesson, is_talk};
 use faultlab::lessons::{LESSONS, read_lesson};
 use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::touch_buttons::Button;

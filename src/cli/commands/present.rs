@@ -80,7 +80,7 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
 
 fn read_text(file: &str) -> Result<String> {
     let bytes = files::read_bytes(Path::new(file), FILE_BYTES_MAX as u64)?;
-    Ok(decode(file, &bytes)?.to_string())
+    Ok(decode(file, &bytes)?)
 }
 
 /// Makes a talk of a file of any kind that can be presented.

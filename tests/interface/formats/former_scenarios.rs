@@ -7,6 +7,9 @@ const INCIDENT: &str = include_str!("../../stored/incidents-0.3.0/facebook-2021.
 /// At 21:10, the routes are coming back. In release 0.3.0 they were still gone.
 const STEP: &str = r#"setup: ["run 340s"], cast: [Place("dns", [("routes", "routes")])]"#;
 
+/// Writes a file with a scenario and a claim.
+type Writer = fn(&str, &str) -> String;
+
 fn lesson(scenario: &str, claim: &str) -> String {
     format!(
         r#"Lesson(version: 3, title: "t", goal: "g", minutes: 2, sources: ["s"], seed: 2,
@@ -25,7 +28,7 @@ fn talk(scenario: &str, claim: &str) -> String {
 #[ignore = "slow"]
 fn a_claim_about_a_former_scenario_only_warns_and_a_false_one_fails() {
     let (gone, never) = ("dns.routes = 0 of 12", "dns.routes > 12");
-    let cases: [(fn(&str, &str) -> String, &[&str]); 3] = [
+    let cases: [(Writer, &[&str]); 3] = [
         (lesson, &["check", "mine.ron"]),
         (talk, &["check", "mine.ron"]),
         (talk, &["present", "mine.ron", "--check"]),

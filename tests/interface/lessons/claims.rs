@@ -18,7 +18,7 @@ fn lesson(step: &str, beat: &str) -> String {
 
 fn errors(text: &str) -> String {
     let all = lint("mine.ron", text).into_iter();
-    all.map(|it| format!("{}; expected {}\n", it.message, it.expected)).collect()
+    all.map(|it| format!("{}; expected {}\n", it.message, it.expected)).collect::<Vec<_>>().concat()
 }
 
 fn say(text: &str) -> String {
