@@ -79,7 +79,7 @@ fn its_pbft_tokens_verify_and_can_be_saved_again() {
 
 #[test]
 #[ignore = "slow"]
-fn its_lessons_talks_and_templates_pass_their_checks() {
+fn its_lessons_talks_and_templates_keep_their_results() {
     let mut files = Vec::new();
     for folder in ["3807767d/lessons", "3807767d/talks", "3807767d/templates", "talks-1"] {
         let entries = fs::read_dir(path(folder)).expect("it is stored");
@@ -89,7 +89,9 @@ fn its_lessons_talks_and_templates_pass_their_checks() {
     assert_eq!(files.len(), 47);
     for file in share(files) {
         let output = faultlab(&["check"], &file);
-        assert!(output.status.success(), "{}: {output:?}", file.display());
+        // That template misses its SLOs on purpose, as it did with the release.
+        let code = i32::from(file.ends_with("templates/mesh.ron"));
+        assert_eq!(output.status.code(), Some(code), "{}: {output:?}", file.display());
     }
 }
 
