@@ -379,6 +379,14 @@ fn latency(spec: &LatencySpec) -> Latency {
     }
 }
 
+impl NetworkSpec {
+    /// Returns the longest time that a message usually takes while there is no fault.
+    pub(crate) fn longest_latency(&self) -> crate::sim::Span {
+        let all = [Some(&self.latency), self.cross_zone.as_ref(), self.cross_region.as_ref()];
+        all.into_iter().flatten().map(|spec| latency(spec).longest()).max().unwrap_or_default()
+    }
+}
+
 fn network(spec: &NetworkSpec) -> Network {
     Network {
         latency: latency(&spec.latency),

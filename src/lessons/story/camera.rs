@@ -40,9 +40,9 @@ pub(super) struct Camera {
     shown: BTreeMap<String, String>,
 }
 
-fn actor(id: &str, column: usize, lines: Vec<Line>) -> Actor {
+fn actor(id: &str, lines: Vec<Line>) -> Actor {
     let (id, name) = (id.to_owned(), id.to_owned());
-    Actor { id, name, column, state: ProcessState::Up, is_walled: false, lines }
+    Actor { id, name, state: ProcessState::Up, is_walled: false, side: None, lines }
 }
 
 fn gauge(run: &IncidentRun, (label, name): &(String, String)) -> Line {
@@ -191,44 +191,44 @@ impl Camera {
     fn actors(&self, session: &Session, step: &Step, incident: Option<&IncidentRun>) -> Vec<Actor> {
         let (reader, mut actors) = (Reader::new(session, &self.tally, &self.faults), Vec::new());
         for member in &step.cast {
-            let column = actors.last().map_or(0, |it: &Actor| it.column + 1);
-            let one = |id: &str, column, parts| {
+            let one = |id: &str, parts| {
                 let who = id.parse().ok().filter(|it| reader.has(*it))?;
                 let lines = reader.lines(Some(who), parts);
-                Some(Actor { state: reader.state(who), ..actor(id, column, lines) })
+                Some(Actor { state: reader.state(who), ..actor(id, lines) })
             };
             match member {
                 Member::Client(id, parts) | Member::Node(id, parts) => {
-                    actors.extend(one(id, column, parts));
+                    actors.extend(one(id, parts));
                 }
                 Member::Nodes(ids, parts) => {
-                    actors.extend(ids.iter().filter_map(|id| one(id, column, parts)));
+                    actors.extend(ids.iter().filter_map(|id| one(id, parts)));
                 }
                 Member::All(parts) => {
                     let ids =
                         (1..=session.scenario().nodes).map(|it| Address::Node(it).to_string());
-                    actors.extend(
-                        ids.zip(column..).filter_map(|(id, column)| one(&id, column, parts)),
-                    );
+                    actors.extend(ids.filter_map(|id| one(&id, parts)));
                 }
-                Member::Unseen(id) => actors.push(actor(id, column, Vec::new())),
+                Member::Unseen(id) => actors.push(actor(id, Vec::new())),
                 Member::Store(parts) => {
-                    actors.push(actor("store", column, reader.lines(None, parts)));
+                    actors.push(actor("store", reader.lines(None, parts)));
                 }
                 Member::Clients(parts) => {
-                    actors.push(actor("clients", column, reader.lines(None, parts)));
+                    actors.push(actor("clients", reader.lines(None, parts)));
                 }
                 Member::Place(name, gauges) => {
                     let lines =
                         incident.iter().flat_map(|run| gauges.iter().map(|it| gauge(run, it)));
-                    actors.push(actor(name, column, lines.collect()));
+                    actors.push(actor(name, lines.collect()));
                 }
                 _ => {}
             }
         }
-        let mut before = None;
-        for actor in &mut actors {
-            let who = actor.id.parse().ok().filter(|it: &Address| it.is_node());
+        let node = |actor: &Actor| actor.id.parse().ok().filter(|it: &Address| it.is_node());
+        let (nodes, mut before) = (actors.iter().map(node).collect::<Vec<_>>(), None);
+        for (actor, &who) in actors.iter_mut().zip(&nodes) {
+            let is_near =
+                |own, other: &Option<Address>| other.is_some_and(|it| !reader.is_cut(own, it));
+            actor.side = who.and_then(|own| nodes.iter().position(|other| is_near(own, other)));
             actor.is_walled = before.zip(who).is_some_and(|(a, b)| reader.is_cut(a, b));
             before = who;
             step.names.get(&actor.id).inspect(|name| actor.name.clone_from(name));

@@ -62,11 +62,11 @@ impl Day {
 pub(crate) struct Actor {
     pub id: String,
     pub name: String,
-    /// Actors with the same number are drawn one above the other.
-    pub column: usize,
     pub state: ProcessState,
     /// Whether a partition separates it from the actor before it.
     pub is_walled: bool,
+    /// For a node, the first actor on its side of a partition.
+    pub side: Option<usize>,
     pub lines: Vec<Line>,
 }
 

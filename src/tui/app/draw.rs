@@ -13,7 +13,7 @@ use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::manual;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
-use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::overview::footer::{Button, failure_class_keys};
 use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::screen_context::{OpenScreen, key_hints, with_run_view};
@@ -91,7 +91,7 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
                 draw_status_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
                 draw_footer(state, bottom, buf);
                 if has_bar {
-                    draw_class_bar(state, area, buf);
+                    add_buttons(state, draw_class_bar(state, area, buf), &mut drawn);
                 }
             }
         },
@@ -182,10 +182,10 @@ fn shows_overview(lab: &Lab, area: Rect) -> bool {
 }
 
 fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let hits = &mut drawn.hits;
+    let (hits, mut buttons) = (&mut drawn.hits, Vec::new());
     with_run_view(&state.context(), lab, |moment, options| {
         if shows_overview(lab, area) {
-            choose_overview::draw(
+            buttons = choose_overview::draw(
                 lab,
                 moment,
                 options,
@@ -202,26 +202,28 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
             crate::tui::overview::details::draw(&moment, options, area, buf, hits);
         }
     });
+    add_buttons(state, buttons, drawn);
+}
+
+/// Makes keys clickable, unless a menu or a screen in front has its own rows to click.
+fn add_buttons(state: &State, buttons: Vec<Button>, drawn: &mut Drawn) {
+    if state.over.is_none() && state.screen().is_none() {
+        let row = |it: Button| Some((it.area, state.keymap.binding_named(&it.key)?));
+        drawn.rows.extend(buttons.into_iter().filter_map(row));
+    }
 }
 
 /// Draws the bar that lists the nine failure classes and their keys, leaving the last row of `area`
-/// free. Returns the part of `area` above the bar.
-fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
+/// free.
+fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Vec<Button> {
     let height = failure_class_keys::height(&state.keymap, area.width - 2);
-    let (above, below) = split_top(area, area.height.saturating_sub(height + 1));
+    let below = split_top(area, area.height.saturating_sub(height + 1)).1;
     let bar = split_top(below, height).0;
     clear_area(&state.theme, bar, buf);
     let faults = state.lab.as_ref().map_or(&[][..], |lab| &lab.faults);
     // Use the same one-column margin as the overview screen, so that the bar of failure classes
     // does not shift when the user switches views.
-    failure_class_keys::draw(
-        &state.keymap,
-        faults,
-        &state.theme,
-        bar.inner(Margin::new(1, 0)),
-        buf,
-    );
-    above
+    failure_class_keys::draw(&state.keymap, faults, &state.theme, bar.inner(Margin::new(1, 0)), buf)
 }
 
 /// Draws the toast or the run's latest status message. Leaves the last row to the footer if the

@@ -61,8 +61,16 @@ fn handle_click(state: &mut State, at: Position) {
             controllers::open_home_selection::choose(state, row);
         }
         (None, Some(row)) if state.shows_manual() => controllers::manual::click(state, row),
-        (None, _) => click_run_screen(state, at),
+        (None, Some(_)) => click_keys(state, at),
+        (None, None) => click_run_screen(state, at),
     }
+}
+
+/// Presses the keys that are shown at a position. A hint such as `8 8` has two.
+fn click_keys(state: &mut State, at: Position) {
+    let rows = state.drawn.rows.iter().filter(|(area, _)| area.contains(at));
+    let keys: Vec<_> = rows.filter_map(|(_, binding)| state.keymap.key_of(*binding)).collect();
+    keys.into_iter().for_each(|key| _ = app::input(state, key));
 }
 
 fn click_run_screen(state: &mut State, at: Position) {

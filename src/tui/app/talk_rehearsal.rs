@@ -267,8 +267,7 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
             found.push(Surprise::Layout(format!("it does not fit {}x{}", SCREEN.0, SCREEN.1)));
         }
         if drawn.has_hidden_message {
-            let text =
-                "a message passes between boxes that are not neighbours; use `view: Sequence`";
+            let text = "a message has no room for its label; use `view: Sequence`";
             found.push(Surprise::Layout(text.to_owned()));
         }
         if stop.phase == Phase::Stands && show.talk.beats[stop.beat].notes.trim().is_empty() {

@@ -1,151 +1,200 @@
-//! Actors as boxes in a row, with the latest messages between neighbours.
+//! Reads a cast into a `stage`: a card for each actor, and the latest messages as arrows.
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Constraint, Rect, Size};
 
-use super::{INDENT, Painter, value_width, width};
-use crate::lessons::story::picture::{Actor, Scene, state_word};
-use crate::sim::ProcessState;
+use super::{Painter, protocol_table, value_width, width};
+use crate::lessons::story::picture::{Actor, Line, Scene, state_word};
+use crate::sim::{Address, ProcessState};
 use crate::tui::widgets::canvas::BorderStyle;
+use crate::tui::widgets::stage::{
+    Card, Fate, Fence, FenceKind, Ink, Loss, Packet, Seating, Spans, Stage,
+};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The two walls, the blank before a line, and the room for a pointer after it.
-const FRAME: u16 = 5;
-const ARROWS: std::ops::RangeInclusive<u16> = 12..=24;
-const GAP: u16 = 3;
+/// The room after a line, for a pointer.
+const POINTER: u16 = 1;
+/// The columns that a message needs between two cards, and the most that it gets.
+const ARROWS: (u16, u16) = (12, 34);
+/// The rows between the top and the bottom of a ring, besides a card's: at least, and at most.
+const RING_ROWS: (u16, u16) = (2, 6);
 
 fn label_width(actor: &Actor) -> u16 {
-    actor
-        .lines
-        .iter()
-        .filter(|it| !it.label.is_empty())
-        .map(|it| width(&it.label) + 1)
-        .max()
-        .unwrap_or(0)
+    let labels = actor.lines.iter().filter(|it| !it.label.is_empty());
+    labels.map(|it| width(&it.label) + 1).max().unwrap_or(0)
 }
 
-fn column_width(column: &[Actor]) -> u16 {
-    let own = |actor: &Actor| {
-        let indent = |label: &str| if label.is_empty() { 0 } else { label_width(actor) };
-        let lines = actor.lines.iter().map(|it| indent(&it.label) + value_width(it));
-        lines.chain([width(&actor.name), width("paused")]).max().unwrap_or(0) + FRAME
+fn indent(actor: &Actor, line: &Line) -> u16 {
+    if line.label.is_empty() { 0 } else { label_width(actor) }
+}
+
+fn is_node(actor: &Actor) -> bool {
+    actor.id.parse().is_ok_and(|it: Address| it.is_node())
+}
+
+/// Returns the size of an actor's card. All nodes have the same.
+fn size(scene: &Scene, actor: &Actor) -> Size {
+    let alike =
+        || scene.actors.iter().filter(|it| it.id == actor.id || is_node(it) && is_node(actor));
+    let room = |it: &Actor| {
+        let lines = it.lines.iter().map(|line| indent(it, line) + value_width(line));
+        lines.chain([width(&it.name), width("paused")]).max().unwrap_or(0)
     };
-    column.iter().map(own).max().unwrap_or(0)
+    // Between two cards, each message has a row of its own.
+    let least = if scene.rows.is_some() && scene.actors.len() == 2 { 2 } else { 1 };
+    let lines = if least > 1 {
+        scene.actors.iter().map(|it| it.lines.len()).max()
+    } else {
+        alike().map(|it| it.lines.len()).max()
+    };
+    Card::size_for(
+        alike().map(room).max().unwrap_or(0) + POINTER,
+        lines.unwrap_or(0).max(least) as u16,
+    )
 }
 
-fn columns(scene: &Scene) -> impl Iterator<Item = &[Actor]> {
-    scene.actors.chunk_by(|a, b| a.column == b.column)
-}
-
-pub(super) fn least_width(scene: &Scene) -> u16 {
-    let gap = if scene.rows.is_some() { *ARROWS.start() } else { 1 };
-    columns(scene).map(|it| column_width(it) + gap).sum::<u16>().saturating_sub(gap)
-}
-
-fn draw_box(painter: &mut Painter<'_, '_>, actor: &Actor, at: Rect) {
-    let is_up = actor.state == ProcessState::Up;
-    painter.anchors.overflows |= at.intersection(painter.canvas.area) != at;
-    painter.canvas.draw_box(
-        at,
-        if is_up { BorderStyle::Round } else { BorderStyle::Dashed },
-        StyleRole::Border,
-    );
-    let name = painter.put((at.x + 1, at.y), &format!(" {} ", actor.name), StyleRole::Title);
-    painter.anchors.kept.push(name);
-    painter.anchors.add(painter.index, actor.id.clone(), name, at.right());
-    if !is_up {
-        let state = format!(" {} ", state_word(actor.state));
-        let state = painter.put((at.x + 1, at.bottom() - 1), &state, StyleRole::Down);
-        painter.anchors.add(painter.index, format!("{}.state", actor.id), state, at.right());
-    }
-    for (line, y) in actor.lines.iter().zip(at.y + 1 + u16::from(painter.is_roomy)..) {
+fn card(scene: &Scene, actor: &Actor) -> Card {
+    let line = |line: &Line| -> Spans {
         // A crashed node has no such part, and a follower may have no lease.
-        if !line.value().is_empty() {
-            painter.put((at.x + 2, y), &line.label, StyleRole::Muted);
+        let label = if line.value().is_empty() { "" } else { &line.label };
+        let label = format!("{label:0$}", usize::from(indent(actor, line)));
+        let mut value = protocol_table::line(&line.cell);
+        if line.id == "fault" {
+            value.iter_mut().for_each(|(style, _)| *style = StyleRole::Active);
         }
-        let indent = if line.label.is_empty() { 0 } else { label_width(actor) };
-        painter.put_value((at.x + 2 + indent, y), &actor.id, line, at.right());
+        [vec![(StyleRole::Muted, label)], value].concat()
+    };
+    let mut card = Card::new(actor.name.clone(), size(scene, actor));
+    card.lines = actor.lines.iter().map(line).collect();
+    if actor.state != ProcessState::Up {
+        card.border = (BorderStyle::Dashed, StyleRole::Down);
+        card.fault = vec![state_word(actor.state).to_owned()];
     }
+    card
 }
 
-fn draw_messages(painter: &mut Painter<'_, '_>, places: &[Rect]) {
-    let scene = painter.scene;
+/// Returns a wall around each side of a partition but the largest.
+fn walls(scene: &Scene) -> Vec<Fence> {
+    let members = |side: usize| -> Vec<usize> {
+        (0..scene.actors.len()).filter(|it| scene.actors[*it].side == Some(side)).collect()
+    };
+    let mut sides: Vec<_> =
+        (0..scene.actors.len()).map(members).filter(|it| !it.is_empty()).collect();
+    if let Some(largest) = (0..sides.len()).max_by_key(|side| sides[*side].len()) {
+        sides.remove(largest);
+    }
+    let wall = |members| Fence {
+        kind: FenceKind::Wall,
+        members,
+        labels: vec!["╳".to_owned()],
+        gates: Vec::new(),
+    };
+    sides.into_iter().map(wall).collect()
+}
+
+/// Lists the latest messages, of which the newest has covered `percent` of its way. Only the last
+/// `lanes` between two cards fit.
+fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> {
     let rows: Vec<_> = scene.rows.iter().flatten().filter(|it| it.is_new).collect();
-    let all = rows
-        .iter()
-        .enumerate()
-        .flat_map(|(index, row)| row.to.iter().map(move |to| (index, row, *to)));
-    let all: Vec<_> = all.collect();
-    for (at, (index, row, (to, is_lost))) in all.iter().enumerate() {
-        let (sender, receiver) = (places[row.from], places[*to]);
-        if scene.actors[row.from].column.abs_diff(scene.actors[*to].column) != 1
-            || sender.intersects(receiver)
-        {
-            painter.anchors.has_hidden_message = true;
-            continue;
-        }
-        let is_same_pair = |it: &&(usize, &&crate::lessons::story::picture::Row, (usize, bool))| {
-            [(row.from, *to), (*to, row.from)].contains(&(it.1.from, it.2.0))
-        };
-        let [earlier, later] =
-            [&all[..at], &all[at + 1..]].map(|it| it.iter().filter(is_same_pair).count() as u16);
-        let lane = if sender.height < receiver.height { sender } else { receiver };
-        let room = lane.height - 2;
-        // Only the latest messages fit beside a box.
-        if later < room {
-            let ends = if sender.x < receiver.x {
-                (sender.right() + 1, receiver.x.saturating_sub(2))
-            } else {
-                (sender.x.saturating_sub(2), receiver.right() + 1)
+    let mut packets: Vec<Packet> = Vec::new();
+    for (index, row) in rows.iter().enumerate() {
+        let progress = if index + 1 == rows.len() { f32::from(percent) / 100.0 } else { 1.0 };
+        for &(to, is_lost) in row.to.iter().filter(|(to, _)| *to != row.from) {
+            let sides = scene.actors[row.from].side.zip(scene.actors[to].side);
+            let fate = match scene.actors[to].state {
+                _ if !is_lost => Fate::Arrives,
+                _ if sides.is_some_and(|(one, other)| one != other) => Fate::Dies(Loss::AtWall),
+                ProcessState::Down => Fate::Dies(Loss::AtReceiver),
+                _ => Fate::Dies(Loss::OnTheWay),
             };
-            let percent = if index + 1 == rows.len() { painter.percent } else { 100 };
-            let top = lane.y + 1 + u16::from(painter.is_roomy && earlier + later < room - 1);
-            painter.put_arrow(
-                ends,
-                top + earlier.min(room - 1 - later),
-                Some(row),
-                (*is_lost, percent),
-            );
+            let is_beside =
+                |it: &Packet| [(row.from, to), (to, row.from)].contains(&(it.from, it.to));
+            if packets.iter().filter(|it| is_beside(it)).count() >= lanes {
+                packets.iter().position(is_beside).map(|oldest| packets.remove(oldest));
+            }
+            packets.push(Packet {
+                from: row.from,
+                to,
+                labels: [&row.label].into_iter().chain(&row.short).cloned().collect(),
+                names: Vec::new(),
+                mark: '●',
+                ink: Ink { line: StyleRole::Text, label: StyleRole::Title },
+                fate,
+                progress,
+                is_whole: progress >= 1.0,
+            });
         }
     }
+    packets
+}
+
+fn stage(scene: &Scene) -> Stage {
+    let has_nodes = scene.actors.iter().any(is_node);
+    let outsiders = scene.actors.iter().take_while(|it| has_nodes && !is_node(it)).count();
+    let cards = scene.actors.iter().map(|actor| card(scene, actor)).collect();
+    Stage { cards, outsiders, fences: walls(scene), ..Stage::default() }
+}
+
+/// Seats the cards on a ring that is no larger than they need, if one fits.
+fn ring(scene: &Scene, stage: &Stage, area: Rect, is_roomy: bool) -> Option<Seating> {
+    let sizes = || stage.cards.iter().map(|card| card.size);
+    let (count, tallest) = (stage.cards.len() as u16, sizes().map(|it| it.height).max()?);
+    let (widest, gap) =
+        (sizes().map(|it| it.width).max()?, if scene.rows.is_some() { ARROWS.1 } else { ARROWS.0 });
+    let (columns, height) = match count {
+        1 | 2 if stage.outsiders < 2 => (count, tallest),
+        _ => {
+            let between = if is_roomy || scene.rows.is_some() { RING_ROWS.1 } else { RING_ROWS.0 };
+            let levels = if count > 4 || count - stage.outsiders as u16 == 3 { 3 } else { 2 };
+            (count.div_ceil(2).max(2), levels * tallest + between - (levels - 2) * 2)
+        }
+    };
+    let width = (columns * (widest + gap) - gap).min(area.width);
+    let needed = if scene.rows.is_some() { 2 * widest + ARROWS.0 } else { 0 };
+    let area = Rect { height: height.min(area.height), ..area }
+        .centered_horizontally(Constraint::Length(width));
+    stage
+        .ring(area)
+        .filter(|_| width >= needed.min(sizes().map(|it| it.width).sum::<u16>() + ARROWS.0))
+}
+
+/// Returns whether a scene fits in an area, as a ring or as one row.
+pub(super) fn fits(scene: &Scene, area: Rect) -> bool {
+    let stage = stage(scene);
+    let tallest = stage.cards.iter().map(|card| card.size.height).max().unwrap_or(0);
+    let is_row = scene.rows.is_none() && stage.rows(area).height() <= tallest;
+    stage.cards.is_empty() || is_row || ring(scene, &stage, area, false).is_some()
 }
 
 /// Returns the number of rows used.
 pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
-    let (scene, padding) = (painter.scene, 2 * u16::from(painter.is_roomy));
-    let has_messages = scene.rows.is_some();
-    let height =
-        |actor: &Actor| (actor.lines.len() as u16).max(1 + u16::from(has_messages)) + 2 + padding;
-    let tallest = columns(scene).map(|it| it.iter().map(height).sum()).max().unwrap_or(0);
-    let (total, gaps) =
-        (columns(scene).map(column_width).sum::<u16>(), columns(scene).count().max(2) as u16 - 1);
-    let spare = area.width.saturating_sub(total);
-    let gap = if has_messages {
-        (spare.saturating_sub(4) / gaps).clamp(*ARROWS.start(), *ARROWS.end())
-    } else {
-        (spare / gaps).clamp(1, GAP)
-    };
-    let free = spare.saturating_sub(gap * gaps + 4);
-    let left = area.x + if painter.is_centred { free / 2 } else { free.min(INDENT) };
-    let (mut x, mut top, mut places) = (left, area.y, Vec::new());
-    for column in columns(scene) {
-        let (wide, mut y) = (column_width(column), top);
-        if x + wide > area.right() && x > left && !has_messages {
-            (x, top, y) = (left, top + tallest, top + tallest);
+    let (scene, mut stage) = (painter.scene, stage(painter.scene));
+    let on_ring = ring(scene, &stage, area, painter.is_roomy).filter(|_| !painter.is_stacked);
+    // In a row, a message passes beneath the cards between its ends.
+    let passes =
+        if on_ring.is_none() && scene.rows.is_some() && scene.actors.len() > 2 { 2 } else { 0 };
+    let seating = on_ring.unwrap_or_else(|| {
+        let height = (stage.rows(area).height() + passes).min(area.height);
+        stage.rows(Rect { height, ..area })
+    });
+    let lanes = if let [one, _] = &stage.cards[..] { one.size.height - 2 } else { 2 };
+    stage.packets = packets(scene, painter.percent, lanes.into());
+    let drawing = stage.draw(&seating, painter.canvas);
+    painter.anchors.overflows |= !seating.fits();
+    painter.anchors.has_hidden_message |= !drawing.unlabelled.is_empty();
+    painter.anchors.kept.extend(drawing.walls);
+    for (actor, places) in scene.actors.iter().zip(drawing.cards) {
+        let (anchors, edge) = (&mut *painter.anchors, places.frame.right());
+        let name = Rect { x: places.name.x - 1, width: places.name.width + 2, ..places.name };
+        anchors.kept.push(name);
+        anchors.add(painter.index, actor.id.clone(), name, edge);
+        if actor.state != ProcessState::Up {
+            anchors.add(painter.index, format!("{}.state", actor.id), places.fault, edge);
         }
-        if column[0].is_walled && x > left && !has_messages {
-            for y in top..top + tallest {
-                let at = painter.put((x - gap.div_ceil(2), y), "╳", StyleRole::Active);
-                painter.anchors.kept.push(at);
-            }
+        for (line, at) in actor.lines.iter().zip(places.lines) {
+            let drawn = protocol_table::line(&line.cell).iter().map(|it| width(&it.1)).sum();
+            let at = Rect { x: at.x + indent(actor, line), width: drawn, ..at };
+            anchors.add(painter.index, format!("{}.{}", actor.id, line.id), at, edge);
         }
-        for actor in column {
-            let at = Rect::new(x, y, wide, if column.len() == 1 { tallest } else { height(actor) });
-            draw_box(painter, actor, at);
-            places.push(at);
-            y = at.bottom();
-        }
-        x += wide + gap;
     }
-    draw_messages(painter, &places);
-    top + tallest - area.y
+    seating.height() + passes
 }

@@ -25,6 +25,7 @@ const GUTTER: u16 = 3;
 /// The free columns to the left of a picture that has room to spare.
 const INDENT: u16 = 6;
 const CURVE_ROWS: u16 = 7;
+const CHAIN_ROWS: u16 = 3;
 /// A lost message ends at most this far from its receiver, so that it is clear who missed it.
 const LOST_GAP: u16 = 6;
 /// A table is left out if fewer rows than this would remain for the messages above it.
@@ -51,6 +52,8 @@ struct Painter<'a, 'b> {
     percent: u16,
     is_roomy: bool,
     is_centred: bool,
+    /// Whether several runs share the height, which leaves none of them room for a ring.
+    is_stacked: bool,
     /// The colours of the next message's line and label.
     inks: (StyleRole, StyleRole),
 }
@@ -182,7 +185,7 @@ impl Painter<'_, '_> {
             curve::draw(curve, at, self.canvas);
             y += CURVE_ROWS;
         }
-        let chain = if scene.chain.is_some() { 3 } else { 0 };
+        let chain = if scene.chain.is_some() { CHAIN_ROWS } else { 0 };
         let room = Rect { height: below(y).height.saturating_sub(chain), ..below(y) };
         y += match view {
             _ if scene.actors.is_empty() => 0,
@@ -207,13 +210,25 @@ impl Painter<'_, '_> {
     }
 }
 
+/// Returns the least number of rows that a scene's title, charts and chain take.
+fn rows_besides_actors(scene: &Scene) -> u16 {
+    u16::from(!scene.title.is_empty())
+        + u16::from(scene.day.is_some())
+        + scene.chart.as_ref().map_or(0, |chart| chart.series.len() as u16 * 2)
+        + if scene.curve.is_some() { CURVE_ROWS } else { 0 }
+        + if scene.chain.is_some() { CHAIN_ROWS } else { 0 }
+}
+
 /// Draws the picture into the canvas's area. Several runs go side by side if they fit.
 pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_>) -> Anchors {
     let (area, mut anchors) = (canvas.area, Anchors::default());
     let count = picture.scenes.len().max(1) as u16;
     let column = (area.width + GUTTER) / count - GUTTER.min((area.width + GUTTER) / count);
     let fits = |scene: &Scene| match picture.view {
-        View::Boxes => boxes::least_width(scene) <= column,
+        View::Boxes => {
+            let height = area.height.saturating_sub(rows_besides_actors(scene));
+            boxes::fits(scene, Rect { width: column, height, ..area })
+        }
         View::Table => table::least_width(scene) <= column,
         View::Sequence | View::SequenceAndTable => true,
     };
@@ -234,6 +249,7 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
             percent: motion.percent,
             is_roomy,
             is_centred: motion.is_centred,
+            is_stacked: !is_beside && count > 1,
             inks: NEW,
         };
         let used = painter.draw(picture.view, rows_max, own);

@@ -28,7 +28,7 @@ pub(crate) struct Anchors {
     /// What is never dimmed, because it says what the rest is.
     pub(super) kept: Vec<Rect>,
     pub overflows: bool,
-    /// Whether there is a message between boxes that are not neighbours.
+    /// Whether there is a message that has no room for its label.
     pub has_hidden_message: bool,
 }
 

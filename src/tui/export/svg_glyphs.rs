@@ -42,7 +42,7 @@ const fn line_weights(glyph: char) -> Option<[u8; 4]> {
 pub(super) const fn is_shape(glyph: char) -> bool {
     line_weights(glyph).is_some()
         || matches!(glyph, '▁'..='█' | '▀' | '■' | '□' | '╭' | '╮' | '╰' | '╯')
-        || matches!(glyph, '►' | '◄' | '▲' | '▼' | '╳')
+        || matches!(glyph, '►' | '◄' | '▲' | '▼' | '╳' | '\u{2801}'..='\u{28ff}')
 }
 
 /// Draws a glyph `count` times, from `(x, y)` rightwards.
@@ -94,9 +94,26 @@ fn fill_path(out: &mut String, path_data: &str, colour: u32) {
     let _ = writeln!(out, "<path d=\"{path_data}\" fill=\"#{colour:06x}\"/>");
 }
 
+/// Draws the dots of a Braille pattern, evenly spaced so that they join up into lines. Few
+/// monospaced fonts have them.
+fn braille(out: &mut String, pattern: u32, (x, y): (usize, usize), colour: u32) {
+    /// The offset of each dot in its cell, by its bit.
+    const DOTS: [(usize, usize); 8] =
+        [(2, 2), (2, 7), (2, 12), (7, 2), (7, 7), (7, 12), (2, 17), (7, 17)];
+    let _ = write!(out, "<path d=\"");
+    for (_, (right, down)) in (0..).zip(DOTS).filter(|(bit, _)| pattern & 1 << bit != 0) {
+        let _ = write!(out, "M{} {}h0", x + right, y + down);
+    }
+    let _ = writeln!(
+        out,
+        "\" stroke=\"#{colour:06x}\" stroke-width=\"2.6\" stroke-linecap=\"round\"/>"
+    );
+}
+
 /// Draws one glyph in its cell. The centre of a cell is at offset (4.5, 9.5).
 fn draw_glyph(out: &mut String, glyph: char, (x, y): (usize, usize), colour: u32) {
     match glyph {
+        '\u{2801}'..='\u{28ff}' => braille(out, glyph as u32, (x, y), colour),
         '■' => fill_path(out, &format!("M{x}.5 {}.5h8v8h-8z", y + 5), colour),
         '□' => {
             stroke_path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), colour, "1.2");

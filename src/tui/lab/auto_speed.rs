@@ -31,11 +31,6 @@ pub enum RecommendedSpeed {
 /// The latest time at which a run counts as starting up.
 const STARTUP_END: Instant = Instant(1_000_000);
 
-/// For how long an injection plays at the usual speeds, in wall-clock microseconds. Then the rest of
-/// `VERDICT_PERIOD` plays in real time, so that no verdict takes over ten seconds to arrive.
-const WATCHED_US: u64 = 6_500_000;
-/// The time in which a fault shows its effect: a request's deadline, or three health checks.
-const VERDICT_PERIOD: Span = Span::secs(3);
 /// How long playback stays slow after a fault.
 const FAULT_PERIOD: Span = Span::millis(10);
 /// How long playback stays slow after an election or a safety violation.
@@ -83,13 +78,6 @@ fn is_starting_up(lab: &Lab) -> bool {
     let served = || lab.session.panel().truth().history().recent().next().is_some();
     let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
     is_early && lab.faults.is_empty() && lab.guide.is_none() && !served()
-}
-
-/// Returns whether the user has waited long enough to see what the latest injection does.
-pub(super) fn is_verdict_due(lab: &Lab) -> bool {
-    lab.last_injection.is_some_and(|(at, played_us)| {
-        played_us > WATCHED_US && lab.scene.now < at + VERDICT_PERIOD
-    })
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::oracles::Finding;
 use crate::sim::{Address, Span, WorldSnapshot};
 use crate::tui::overview;
+use crate::tui::overview::footer::Button;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
 use crate::tui::overview::summary::RunSummary;
@@ -87,7 +88,7 @@ impl<'a> RunSnapshot<'a> {
 }
 
 /// Draws the overview screen: a side-by-side comparison, one node's point of view, a talk's slide
-/// or the run alone.
+/// or the run alone. Returns the keys that can be clicked.
 pub(crate) fn draw(
     lab: &Lab,
     run: RunView<'_>,
@@ -96,13 +97,16 @@ pub(crate) fn draw(
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
-) {
+) -> Vec<Button> {
     match (&lab.other, lab.current_observer()) {
         (Some(other), _) => {
             let shared_history = side_by_side::shared(&run, &other.twin);
             let there = RunSnapshot::new(&other.name, &other.twin.session);
             let lanes = [Lane { name: "this run", moment: run }, there.lane()];
-            side_by_side::draw(&lanes, &shared_history, options, controls, area, buf, hits);
+            let text = &shared_history;
+            return side_by_side::draw_with_buttons(
+                &lanes, text, options, controls, area, buf, hits,
+            );
         }
         (None, Some(who)) => observer_view::whole(run, who, options, controls, area, buf, hits),
         _ if controls.card.as_ref().is_some_and(shows_run) && !lab.variants.is_empty() => {
@@ -119,10 +123,12 @@ pub(crate) fn draw(
             talk_slides::draw(&run, options, controls, area, buf, hits);
         }
         _ => {
-            let summary = RunSummary::read(&run).with_blames(lab.attribution.blames());
-            overview::draw_summary(&summary, options, controls, area, buf, hits);
+            let mut summary = RunSummary::read(&run).with_blames(lab.attribution.blames());
+            summary.playback = Some(&lab.playback);
+            return overview::draw_summary(&summary, options, controls, area, buf, hits);
         }
     }
+    Vec::new()
 }
 
 /// Returns whether the talk slide that `card` describes includes a diagram of the run, as opposed

@@ -38,7 +38,7 @@ impl Lab {
         if self.is_stopped() || command.sentence().is_some() {
             self.manual.history.push((self.session.position().moves, self.manual.selected));
         } else if is_free && matches!(command, RunCommand::Inject { .. }) {
-            self.last_injection = Some((self.session.clock(), 0));
+            self.last_injection = Some(self.session.clock());
         }
         let from = self.session.next_record();
         let in_past = self.session.in_past();
@@ -144,6 +144,7 @@ impl Lab {
         // A user who rewinds wants to see the slow motion again.
         self.last_injection = None;
         let moved = self.session.seek(to);
+        self.wait = super::Wait::from(self.session.next_record());
         self.select_newest();
         moved
     }

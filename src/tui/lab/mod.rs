@@ -18,6 +18,7 @@ pub mod remedy_search;
 mod saved;
 pub mod status_line;
 mod time_travel;
+mod waiting;
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -29,8 +30,10 @@ pub(super) use inject_heal_seek::new_branch_message;
 use playback_speed::PlaybackSpeed;
 use remedy_search::RemedySearch;
 use status_line::StatusLine;
+use waiting::Wait;
 
 use super::overview::Picture;
+use super::overview::cluster::playback::{CROSSING_US, Playback};
 use super::views::view_inputs::{GLOW, Pane, Selection};
 use crate::causes::attribution::Attribution;
 use crate::causes::{CauseAnalysis, Chain};
@@ -55,11 +58,9 @@ const ANALYSIS_SLICE: u64 = 2_048;
 const ATTRIBUTION_SLICE: u64 = 64;
 /// Playback stops after this many trace records, because record IDs have 32 bits.
 const RECORDS_MAX: u32 = 4_000_000_000;
-/// How long a user needs to read the label of a message in the diagram, in wall-clock microseconds.
-const LABEL_READ_TIME_US: u64 = 500_000;
-/// Maximum virtual time for which a delivered or dropped message stays on screen. Without this
-/// limit, message labels would fill the screen at high speeds.
-const MESSAGE_LINGER_MAX: Span = Span::millis(60);
+/// Maximum virtual time for which a message is on screen. Without this limit, each frame at a high
+/// speed would read much of the trace.
+const MESSAGE_LINGER_MAX: Span = Span::millis(600);
 /// Maximum number of explanations (causal chains from fault to failure) that are cached.
 const CACHED_CHAINS_MAX: usize = 64;
 
@@ -108,9 +109,10 @@ pub struct Lab {
     pub(super) attribution: Attribution,
     /// How many more events those reruns may simulate.
     pub(super) attribution_events: u64,
-    /// The simulated time of the user's latest injection, and the wall-clock microseconds for which
-    /// the run has played since.
-    last_injection: Option<(Instant, u64)>,
+    /// The simulated time of the user's latest injection.
+    last_injection: Option<Instant>,
+    wait: Wait,
+    playback: Playback,
     /// The cause analysis in progress.
     pub inquiry: Option<CauseAnalysis>,
     /// The search for a fix, which starts once the cause analysis has finished.
@@ -191,6 +193,8 @@ impl Lab {
             attribution: Attribution::default(),
             attribution_events: u64::MAX,
             last_injection: None,
+            wait: Wait::default(),
+            playback: Playback::default(),
             inquiry: None,
             helps: None,
             healed_just_now: false,
@@ -326,18 +330,20 @@ impl Lab {
             return self.play_messages(real_us);
         }
         let from = self.session.clock();
+        let is_led = self.guide.is_some() || self.cue.is_some() || self.pace.is_timed();
+        let mut awaited = None;
         match &self.incident {
             Some(player) => self.pace.follow_incident(player.event_proximity(&self.session)),
-            None if auto_speed::is_verdict_due(self) => self.pace.catch_up(),
-            None => self.pace.follow(auto_speed::read(self)),
+            None if is_led => self.pace.follow(auto_speed::read(self)),
+            None => awaited = self.pace_freely(real_us),
         }
-        self.last_injection.iter_mut().for_each(|(_, played_us)| *played_us += real_us);
         let end = self.incident.as_ref().map(|player| player.incident.end().max(from));
         let mut target = (from + self.pace.due(real_us)).min(end.unwrap_or(Instant(u64::MAX)));
         if let Some(lesson) = self.guide.as_mut().filter(|_| !self.pace.is_by_hand()) {
             target = lesson.hurry(from, target, real_us);
         }
-        let limits = self.cue.and_then(|cue| cue.until).into_iter().chain(self.horizon);
+        let limits =
+            self.cue.and_then(|cue| cue.until).into_iter().chain(self.horizon).chain(awaited);
         let target = limits.fold(target, Instant::min);
         // Do not run past a sentence, which stops the clock.
         let cue = self.session.next_input().filter(|it| Cue::of(&it.input).is_some());
@@ -349,6 +355,7 @@ impl Lab {
         if self.held_by_lesson() {
             self.running = false;
         }
+        self.playback.record((from, self.session.clock()), real_us);
         self.pace.made(self.session.clock().since(from), real_us, !reached);
         if self.is_over() {
             self.running = false;
@@ -439,14 +446,10 @@ impl Lab {
         self.explained.iter().rfind(|it| it.finding == chain.finding)
     }
 
-    /// Returns how long a message stays on screen after it is delivered or dropped, so that its
-    /// label can be read.
+    /// Returns the least simulated time for which a message is on screen, so that the eye can
+    /// follow it.
     pub fn glow(&self) -> Span {
-        if self.running {
-            self.pace.within(LABEL_READ_TIME_US).clamp(GLOW, MESSAGE_LINGER_MAX)
-        } else {
-            GLOW
-        }
+        if self.running { self.pace.within(CROSSING_US).min(MESSAGE_LINGER_MAX) } else { GLOW }
     }
 
     /// Returns whether the overview shows the sequence diagram.

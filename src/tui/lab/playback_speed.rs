@@ -27,6 +27,10 @@ const UNLIMITED_RATIO: u64 = 1_000_000;
 /// Index in `SPEEDS` of the default speed, 1/10 of real time, at which an election of 150 to 300 ms
 /// can be followed by eye.
 const DEFAULT_SPEED: usize = 3;
+/// Index in `SPEEDS` of the slowest speed at rest, at which a message of 5 ms can be followed.
+const REST_SPEED: usize = 1;
+/// The real time that the eye needs to follow a message, in microseconds.
+const FOLLOWED_US: u64 = 250_000;
 /// How many entries of `SPEEDS` automatic playback slows down by during important events. `FASTER`
 /// is how many it speeds up by during idle periods.
 const SLOWER: usize = 3;
@@ -124,11 +128,36 @@ impl PlaybackSpeed {
         };
     }
 
-    /// Plays in real time, unless the user set the speed.
-    pub(super) fn catch_up(&mut self) {
+    /// Plays so slowly that a message of this `latency` can be followed, unless the user set the
+    /// speed.
+    pub(super) fn rest(&mut self, latency: Span) {
+        let Some(usual) = self.auto_base else { return };
+        // The mean latency is about half of the longest.
+        let is_slow = |speed: &usize| latency.0 * SPEEDS[*speed].1 >= FOLLOWED_US * 2;
+        let speed = (REST_SPEED..=usual).rfind(is_slow).unwrap_or(REST_SPEED);
+        self.recommended = RecommendedSpeed::Steady;
+        self.chosen = if usual == DEFAULT_SPEED { speed } else { usual };
+    }
+
+    /// Plays in real time, or faster if `span` would otherwise take longer than `real_us`. Does
+    /// nothing if the user set the speed.
+    pub(super) fn catch_up(&mut self, span: Span, real_us: u64) {
         if self.auto_base.is_some() {
-            (self.chosen, self.recommended) = (REAL_TIME, RecommendedSpeed::Steady);
+            let fastest = SPEEDS.len() - 2;
+            let is_enough = |speed: &usize| span.0 <= real_us.saturating_mul(SPEEDS[*speed].0);
+            self.chosen = (REAL_TIME..fastest).find(is_enough).unwrap_or(fastest);
+            self.recommended = RecommendedSpeed::Hurry;
         }
+    }
+
+    /// Returns whether the protocol acts over seconds, and so plays in real time.
+    pub(super) fn is_usually_real_time(&self) -> bool {
+        self.auto_base == Some(REAL_TIME)
+    }
+
+    /// Returns whether a talk or a recording has given playback a limited time.
+    pub(super) const fn is_timed(&self) -> bool {
+        self.slow_motion_left_us.is_some()
     }
 
     /// Slows playback near the events of an incident and speeds it up between them, unless the user

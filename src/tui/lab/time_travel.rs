@@ -16,7 +16,7 @@ const PLAY_OUT: Span = Span::secs(1);
 impl Lab {
     /// Skips ahead if the run is playing a fault that is too new to have had its effect.
     pub(crate) fn play_out_injection(&mut self) {
-        let end = self.last_injection.map(|(at, _)| at + PLAY_OUT);
+        let end = self.last_injection.map(|at| at + PLAY_OUT);
         if let Some(end) = end.filter(|end| self.running && *end > self.session.clock()) {
             self.go_to(end);
         }

@@ -72,8 +72,13 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     (1..=summary.moment.scene.clients).map(Address::Client).map(status).collect()
 }
 
-/// Lists each monitor's status, with the nodes that it reports as unhealthy.
-pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
+/// Returns whether a monitor reports a node as unhealthy.
+pub(super) fn is_reported(summary: &RunSummary<'_>, node: Address) -> bool {
+    unhealthy(summary).iter().any(|(_, reported)| *reported == node)
+}
+
+/// Lists each monitor with each node that it reports as unhealthy.
+fn unhealthy(summary: &RunSummary<'_>) -> BTreeSet<(Address, Address)> {
     let session = summary.moment.session;
     let so_far = session.milestones().take_while(|m| m.record < session.next_record());
     let mut unhealthy: BTreeSet<(Address, Address)> = BTreeSet::new();
@@ -90,6 +95,12 @@ pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
             }
         }
     }
+    unhealthy
+}
+
+/// Lists each monitor's status, with the nodes that it reports as unhealthy.
+pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
+    let unhealthy = unhealthy(summary);
     // A monitor probes only at intervals, so it may not have noticed a stopped node yet. In that
     // case, show "no alert yet" instead of "all nodes pass".
     let stopped = summary.moment.scene.nodes.iter().filter(|node| node.life != ProcessState::Up);

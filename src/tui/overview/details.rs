@@ -17,8 +17,6 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The smallest area, as (columns, rows), in which the cluster is more than a list.
-const TOPOLOGY_MIN: (u16, u16) = (38, 7);
 /// The rows of the list of messages below the cluster, from which a link can be selected.
 const MESSAGE_ROWS: u16 = 3;
 
@@ -63,16 +61,13 @@ impl View for Grid {
         let messages = rows.bottom(spare.min(MESSAGE_ROWS));
         let target = if let Selection::Member(who) = options.target { Some(who) } else { None };
         let at = rows.remaining;
-        let is_tiny = at.width < TOPOLOGY_MIN.0 || at.height < TOPOLOGY_MIN.1;
         if at.is_empty() {
             return;
-        } else if cluster::has_list(run) && (is_tiny || cluster::needs_list(run, at)) {
-            cluster::draw_list(&summary, options, target, at, buf, hits);
-        } else if is_tiny {
-            cluster::draw_legend(&summary, options, at, buf);
-        } else {
-            draw_topology(&summary, options, target, at, buf, hits);
         }
+        let mut drawn = Vec::new();
+        draw_topology(&summary, options, target, at, buf, &mut drawn);
+        // The clients are selected in their own pane.
+        hits.extend(drawn.into_iter().filter(|hit| hit.pane == Pane::Grid));
         messages_in_flight::draw(run, options, messages, buf, hits);
     }
 }

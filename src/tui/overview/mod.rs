@@ -1,13 +1,12 @@
 //! The overview of a run, which is the lab's initial screen.
 //!
-//! From top to bottom: a header, the `headline`, the `clients` beside the `cluster` (or the
-//! `service_graph`), the `lane_chart`, and a `footer` with a suggestion, the class bar and the keys. All
-//! of them draw one assessment of the run, which `RunSummary` holds.
+//! From top to bottom: a header, the `headline`, the `cluster` or the `service_graph`, the
+//! `lane_chart`, and a `footer` with a suggestion, the class bar and the keys. All of them draw one
+//! assessment of the run, which `RunSummary` holds.
 //!
 //! Like every view, it handles no input and never changes the run.
 
 mod client_status;
-mod clients;
 pub mod cluster;
 pub(crate) mod details;
 pub(crate) mod fault_error_failure_strip;
@@ -26,6 +25,7 @@ pub mod talk_slides;
 #[cfg(test)]
 mod tests;
 
+use footer::Button;
 use footer::next_step_hint::Next;
 use headline::Headline;
 use ratatui::buffer::Buffer;
@@ -54,11 +54,13 @@ use crate::tui::widgets::paragraphs::wrapped;
 /// Minimum size of the overview, as (columns, rows). Smaller terminals show the multi-pane layout
 /// instead.
 pub const LEAST: (u16, u16) = (78, 22);
-/// Minimum screen size, as (columns, rows), for drawing the headline in `Size::Tall` block letters.
-const TALL_MIN_SIZE: (u16, u16) = (100, 28);
+/// Minimum screen size, as (columns, rows), for drawing the headline in block letters.
+const LETTERS_MIN_SIZE: (u16, u16) = (100, 28);
+/// The same for `Size::Tall` letters. On a lower screen, the cluster needs their extra row.
+const TALL_MIN_SIZE: (u16, u16) = (100, 40);
 /// Minimum screen size, as (columns, rows), for drawing the headline in the largest block letters.
 /// A long headline still uses smaller letters, to leave room for its explanation.
-const HUGE_MIN_SIZE: (u16, u16) = (150, 44);
+const HUGE_MIN_SIZE: (u16, u16) = (150, 50);
 /// Minimum number of free rows needed to show the footer bar that lists the failure classes. A
 /// lesson's text may leave fewer, in which case the bar is omitted.
 const CLASS_BAR_MIN_ROWS: u16 = 14;
@@ -126,7 +128,7 @@ pub fn draw(
     draw_summary(&RunSummary::read(run), options, controls, area, buf, hits);
 }
 
-/// Draws the overview of a run that is already summarised.
+/// Draws the overview of a run that is already summarised. Returns the keys that can be clicked.
 pub(crate) fn draw_summary(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -134,26 +136,29 @@ pub(crate) fn draw_summary(
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
-) {
+) -> Vec<Button> {
     let (run, area) = (summary.moment, area.intersection(buf.area));
     buf.set_style(area, options.ink(StyleRole::Text));
     let (verdict, size) = (Headline::read(summary), headline_size(area));
+    let has_letters = area.width >= LETTERS_MIN_SIZE.0 && area.height >= LETTERS_MIN_SIZE.1;
     // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let (gap, is_slide) = (u16::from(area.height >= SPACED_MIN_HEIGHT), controls.card.is_some());
     let mut rows = RowAllocator { remaining: area };
     draw_header(summary, options, controls, rows.top(1), buf);
-    match size {
+    match () {
         // The headline could give away the answer to a lesson's question.
-        _ if options.asks => {}
-        Size::Small if !is_slide => draw_plain_headline(&verdict, options, rows.top(2), buf),
-        _ => draw_headline(&verdict, size, options, rows.top(size.rows()), buf),
+        () if options.asks => {}
+        () if !has_letters && !is_slide => draw_plain_headline(&verdict, options, rows.top(2), buf),
+        () => draw_headline(&verdict, size, options, rows.top(size.rows()), buf),
     }
     if let Some(card) = &controls.card {
         talk_slides::caption::draw(card, options, &mut rows, buf);
     }
-    rows.top(u16::from(size != Size::Small));
-    draw_footer(summary, options, controls, &mut rows, buf);
+    rows.top(u16::from(has_letters));
+    let buttons = draw_footer(summary, options, controls, &mut rows, buf);
+    // A status message of two rows takes one from the lanes, so that the picture stays in place.
+    let borrowed = u16::from(is_long(controls, options, area.width));
     let levels =
         summary.assessment.levels.as_ref().filter(|_| controls.picture == Picture::ServiceLevels);
     // The service levels have a time axis of their own.
@@ -162,8 +167,8 @@ pub(crate) fn draw_summary(
             || controls.picture != Picture::Cluster
             || summary.flow.is_some() && size != Size::Huge;
         let height = if is_tight { lane_chart::HEIGHT_MIN + gap } else { lane_chart::height(area) };
-        lane_chart::draw(summary, run.session, options, rows.bottom(height), buf, hits);
-        rows.bottom(u16::from(!is_tight));
+        let at = rows.bottom((height - borrowed).max(lane_chart::HEIGHT_MIN));
+        lane_chart::draw(summary, run.session, options, at, buf, hits);
     }
     if let Picture::SpaceTime(opened) = controls.picture {
         hits.push(Hit { area: rows.remaining, pane: Pane::Grid, target: Selection::Nothing });
@@ -173,9 +178,15 @@ pub(crate) fn draw_summary(
     } else if summary.flow.is_some() {
         draw_services_body(summary, options, controls, rows.remaining, buf, hits);
     } else {
-        draw_body(summary, options, controls, rows.remaining, buf, hits);
+        draw_topology(summary, options, controls.target_node(), rows.remaining, buf, hits);
     }
     options.theme.finish(buf.area, buf);
+    buttons
+}
+
+/// Returns whether the status message needs two rows.
+fn is_long(controls: &Controls<'_>, options: &ViewOptions<'_>, width: u16) -> bool {
+    controls.said.as_ref().is_some_and(|said| options.theme.tell(said).width() > width.into())
 }
 
 /// Draws the footer: the keys, and above them a status message, the selected event or a suggestion.
@@ -185,21 +196,24 @@ fn draw_footer(
     controls: &Controls<'_>,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
-) {
-    draw_keys(summary.moment.faults, options, controls, rows, buf);
+) -> Vec<Button> {
+    let mut buttons = draw_keys(summary.moment.faults, options, controls, rows, buf);
     if controls.card.is_some() && controls.said.is_none() {
-        return;
+        return buttons;
     }
-    // The upper row is empty unless a message needs it, so that the rest never moves.
-    let both = rows.bottom(2);
-    let is_long = |said: &String| options.theme.tell(said).width() > both.width.into();
-    let height = if controls.said.as_ref().is_some_and(is_long) { 2 } else { 1 };
-    let at = RowAllocator { remaining: both }.bottom(height);
+    let at = rows.bottom(1 + u16::from(is_long(controls, options, rows.remaining.width)));
     if options.event.is_some() && controls.picture == Picture::Cluster && controls.said.is_none() {
-        return timeline::draw_sentence(summary.moment, options, at, buf);
+        timeline::draw_sentence(summary.moment, options, at, buf);
+        return buttons;
     }
     let next = footer::next_step_hint::read(summary, &controls.aim, &|it| controls.keymap.key(it));
     draw_prompt(controls.said.as_deref(), &next, options, at, buf);
+    if controls.said.is_none() {
+        let width = (next.key.width() + 3 + options.theme.tell(&next.asks).width()) as u16;
+        let area = Rect { width, ..at }.intersection(at);
+        buttons.extend(next.key.split_whitespace().map(|key| Button { area, key: key.to_owned() }));
+    }
+    buttons
 }
 
 /// Draws the class bar and the key hints. If the bar wraps, the main hints share its second row.
@@ -209,7 +223,7 @@ fn draw_keys(
     controls: &Controls<'_>,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
-) {
+) -> Vec<Button> {
     let (keymap, area) = (controls.keymap, rows.remaining);
     let named = |actions: &[Action]| -> Vec<(String, String)> {
         let is_wanted = |key: &String| actions.iter().any(|action| keymap.key(*action) == *key);
@@ -224,14 +238,15 @@ fn draw_keys(
     // Only the hint about the target may precede them. Any other is a way out of this screen.
     let is_plain = controls.keys.iter().take(2).any(|hint| keys.contains(hint));
     let used = footer::failure_class_keys::wrapped_width(keymap, area.width);
-    if let Some(used) = used.filter(|_| is_plain && controls.card.is_none()) {
+    let mut buttons = if let Some(used) = used.filter(|_| is_plain && controls.card.is_none()) {
         let x = area.x + used + 4;
         let at = Rect::new(x, area.bottom().saturating_sub(1), area.right().saturating_sub(x), 1);
-        draw_key_hints(&Controls { keys, ..controls.clone() }, options, at, buf);
+        draw_key_hints(&Controls { keys, ..controls.clone() }, options, at, buf)
     } else {
-        draw_key_hints(controls, options, rows.bottom(1), buf);
-    }
-    draw_class_bar(faults, options, controls, rows, buf);
+        draw_key_hints(controls, options, rows.bottom(1), buf)
+    };
+    buttons.extend(draw_class_bar(faults, options, controls, rows, buf));
+    buttons
 }
 
 /// Draws the bar of failure classes and their keys, unless a talk or a lesson question is handling
@@ -242,30 +257,14 @@ fn draw_class_bar(
     controls: &Controls<'_>,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
-) {
-    if controls.card.is_none()
-        && !controls.keys.is_empty()
-        && rows.remaining.height >= CLASS_BAR_MIN_ROWS
-    {
-        let area =
-            rows.bottom(footer::failure_class_keys::height(controls.keymap, rows.remaining.width));
-        footer::failure_class_keys::draw(controls.keymap, faults, options.theme, area, buf);
+) -> Vec<Button> {
+    let has_room = rows.remaining.height >= CLASS_BAR_MIN_ROWS;
+    if controls.card.is_some() || controls.keys.is_empty() || !has_room {
+        return Vec::new();
     }
-}
-
-/// Draws the main area of the overview: the clients and the cluster.
-fn draw_body(
-    summary: &RunSummary<'_>,
-    options: &ViewOptions<'_>,
-    controls: &Controls<'_>,
-    area: Rect,
-    buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
-) {
-    hits.push(Hit { area, pane: Pane::Grid, target: Selection::Nothing });
-    let taken = clients::draw(summary, options, area, buf, hits);
-    let area = Rect { x: area.x + taken, width: area.width - taken, ..area };
-    cluster::draw_alone(summary, options, controls, area, buf, hits);
+    let area =
+        rows.bottom(footer::failure_class_keys::height(controls.keymap, rows.remaining.width));
+    footer::failure_class_keys::draw(controls.keymap, faults, options.theme, area, buf)
 }
 
 /// Draws the main area for a service graph: the graph, and one row of service levels.
@@ -377,7 +376,7 @@ fn draw_header(
         || format!("t = {}", instant(now)),
         |incident| format!("{} UTC", incident.clock(now)),
     );
-    let is_implied = session.seed() == 1 && area.width < TALL_MIN_SIZE.0;
+    let is_implied = session.seed() == 1 && area.width < LETTERS_MIN_SIZE.0;
     let seed = if is_implied { String::new() } else { format!("seed {}", session.seed()) };
     let branch = if session.branch() == "main" { "" } else { session.branch() };
     let past = if session.in_past() { " PAST " } else { "" };
@@ -523,16 +522,18 @@ fn draw_key_hints(
     options: &ViewOptions<'_>,
     area: Rect,
     buf: &mut Buffer,
-) {
+) -> Vec<Button> {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut x = area.x;
+    let (mut x, mut buttons) = (area.x, Vec::new());
     for (key, word) in &controls.keys {
         let word = options.theme.tell(word);
         let wide = (key.width() + word.width() + 1) as u16;
         if x + wide > area.right() {
             break;
         }
+        buttons.extend(Button::of_hint(key, Rect { x, width: wide, ..area }));
         x = canvas.put(x, area.y, key, StyleRole::Title) + 1;
         x = canvas.put(x, area.y, &word, StyleRole::Muted) + 2;
     }
+    buttons
 }

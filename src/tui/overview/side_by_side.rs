@@ -7,13 +7,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::client_status;
-use super::footer::next_step_hint;
+use super::footer::{Button, next_step_hint};
 use super::headline::Headline;
 use super::summary::RunSummary;
 use super::talk_slides::{Page, caption};
 use super::{
-    Controls, Picture, RowAllocator, cluster, draw_header, draw_headline, draw_key_hints,
-    draw_prompt, draw_topology, wrap_explanation,
+    Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_prompt,
+    draw_topology, wrap_explanation,
 };
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::lab::{ComparisonRun, Incident, Session};
@@ -42,7 +42,7 @@ const CLIENT_ROW_MIN_HEIGHT: u16 = 8;
 /// Minimum height at which a single run gets its lanes.
 const LANES_MIN_HEIGHT: u16 = 24;
 /// Minimum height of a run's column for a headline in block letters.
-const COLUMN_LETTERS_MIN: u16 = 15;
+const COLUMN_LETTERS_MIN: u16 = 26;
 /// Rows per run in the compact layout, which has no diagrams.
 const SUMMARY_ROWS: u16 = 3;
 
@@ -94,16 +94,29 @@ pub fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
+    draw_with_buttons(lanes, text, options, controls, area, buf, hits);
+}
+
+/// Like `draw`, and returns the keys that can be clicked.
+pub(crate) fn draw_with_buttons(
+    lanes: &[Lane<'_>],
+    text: &str,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) -> Vec<Button> {
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let summaries: Vec<RunSummary<'_>> =
         lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
-    let Some(first) = summaries.first() else { return };
+    let Some(first) = summaries.first() else { return Vec::new() };
     let mut rows = RowAllocator { remaining: area };
     draw_header(first, options, controls, rows.top(1), buf);
-    draw_key_hints(controls, options, rows.bottom(1), buf);
-    super::draw_class_bar(first.moment.faults, options, controls, &mut rows, buf);
+    let mut buttons = draw_key_hints(controls, options, rows.bottom(1), buf);
+    buttons.extend(super::draw_class_bar(first.moment.faults, options, controls, &mut rows, buf));
     let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
     draw_prompt(Some(notice), &next_step_hint::Next::default(), options, rows.bottom(2), buf);
     let is_side_by_side = area.width / lanes.len() as u16 >= RUN_WIDTH_MIN;
@@ -111,11 +124,12 @@ pub fn draw(
         let height = if first.flow.is_some() {
             super::lane_chart::HEIGHT_MIN
         } else {
-            super::lane_chart::height(area) - 1
+            (super::lane_chart::height(area) - 1).max(super::lane_chart::HEIGHT_MIN)
         };
         draw_lanes(&summaries, options, rows.bottom(height), buf, hits);
     }
     draw_runs(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
+    buttons
 }
 
 /// Draws each run's faults, errors and failures, all on the time axis of the first run.
@@ -278,9 +292,6 @@ fn draw_column(
         let [word, says] = [rows.top(1), rows.top(1)];
         canvas.put(word.x, word.y, &verdict.word, verdict.ink);
         canvas.put_first_fit(says, &verdict.says, StyleRole::Text);
-        if picture == Picture::Cluster && cluster::has_list(summary.moment) {
-            return cluster::draw_list(summary, options, None, rows.remaining, buf, hits);
-        }
     } else if !options.asks {
         draw_run_headline(&verdict, options, rows.top(Size::Small.rows() + EXPLANATION_ROWS), buf);
     }

@@ -68,7 +68,7 @@ fn look(
             "a smaller cast, another view, or the text that the picture has",
         )
     } else if shown.has_hidden_message {
-        ("a message passes between boxes that are not neighbours".to_owned(), "`view: Sequence`")
+        ("a message has no room for its label".to_owned(), "`view: Sequence`")
     } else {
         let term = terms.find(|it| !known.contains(&*it.name))?;
         (

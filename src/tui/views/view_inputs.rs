@@ -128,9 +128,9 @@ pub struct ViewOptions<'a> {
     pub event: Option<EventId>,
     /// How far the focused pane is scrolled, in rows.
     pub scroll: usize,
-    /// Whether to draw messages in flight at a fixed position instead of animating them.
+    /// Whether to draw messages as whole arrows instead of animating them.
     pub reduced_motion: bool,
-    /// How long a message stays visible after it arrived or was lost, in simulated time.
+    /// The least simulated time for which a message is visible. A faster one is drawn more slowly.
     pub glow: Span,
     /// The current playback state.
     pub pace: PlaybackState,
@@ -172,7 +172,8 @@ pub trait View: Sync {
 pub struct Drawn {
     /// Clickable regions of the lab, topmost last.
     pub hits: Vec<Hit>,
-    /// The screen area and list index of each visible row in a menu or list, for mouse clicks.
+    /// The screen area and list index of each visible row in a menu or list, for mouse clicks. In
+    /// the lab, these are the keys in the footer.
     pub rows: Vec<(Rect, usize)>,
     /// The position of the text cursor.
     pub cursor: Option<Position>,

@@ -8,5 +8,6 @@ pub mod event_glyphs;
 pub(crate) mod menu;
 pub(crate) mod paragraphs;
 pub(crate) mod split_long_words;
+pub(crate) mod stage;
 pub mod styled_row;
 pub mod theme;

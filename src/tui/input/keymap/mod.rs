@@ -270,6 +270,15 @@ impl Keymap {
         self.hints(Scope::Lab)
     }
 
+    /// Returns the number of a binding whose key has this name on the screen.
+    pub(crate) fn binding_named(&self, name: &str) -> Option<usize> {
+        self.bindings.iter().position(|binding| self.display(binding.key) == name)
+    }
+
+    pub(crate) fn key_of(&self, binding: usize) -> Option<Key> {
+        self.bindings.get(binding).map(|binding| binding.key)
+    }
+
     fn display(&self, key: Key) -> String {
         let name = display_name(key);
         if self.spells_arrows { key_names::spell_arrow(name) } else { name }

@@ -1,25 +1,53 @@
-//! Compact view of a large cluster: one glyph per node, at a fixed position inside its zone's
-//! frame.
+//! A large cluster: one glyph per node, at a fixed position inside its zone's frame, and the
+//! messages between them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::layout::Rect;
 
-use super::partition_diagram::Partition;
+use super::key_row::KeyRow;
+use super::packets::{Omitted, Traffic};
+use super::partition::Partition;
+use super::{Frame, diagram, fences};
 use crate::lab::FaultStatus;
-use crate::lab::session::diagram::{Body, Mark, Tone};
+use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
 use crate::oracles::Subject;
-use crate::sim::collections::SmallMap;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
+use crate::tui::overview::RowAllocator;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::views::view_inputs::{Hit, Pane, Selection};
-use crate::tui::widgets::canvas::{BorderStyle, Canvas};
+use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::event_glyphs::are_equals;
+use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::stage::{self, Fate, Ink, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Candidate cell sizes per node as (width, height), largest first. Only the widest cells show the
 /// node's name.
-const SIZES: [(u16, u16); 6] = [(6, 2), (6, 1), (4, 2), (3, 1), (2, 1), (1, 1)];
+const SIZES: [(u16, u16); 14] = [
+    (18, 7),
+    (17, 5),
+    (14, 5),
+    (11, 4),
+    (10, 3),
+    (7, 3),
+    (7, 2),
+    (6, 2),
+    (4, 2),
+    (3, 2),
+    (6, 1),
+    (3, 1),
+    (2, 1),
+    (1, 1),
+];
+/// The cell width from which a node's name is shown.
+const NAMED_FROM: u16 = 6;
+/// The largest cluster whose messages are drawn.
+const TRAFFIC_NODES_MAX: usize = 256;
+/// The most messages that have a label, and in a still picture a whole arrow.
+const LABELS_MAX: usize = 6;
+/// More messages than one in this many cells would hide the nodes.
+const CELLS_PER_MESSAGE: usize = 90;
 
 /// Finding the sides of a partition takes one step for each node and link, so it has this limit.
 const WALL_STEPS_MAX: usize = 50_000;
@@ -160,15 +188,106 @@ struct Group {
     nodes: Vec<usize>,
 }
 
-/// Draws each node as one glyph, inside a frame for its availability zone.
-pub(super) fn draw(
-    summary: &RunSummary<'_>,
-    target: Option<Address>,
-    area: Rect,
-    canvas: &mut Canvas<'_>,
-    hits: &mut Vec<Hit>,
-) {
+/// Draws the grid with its legend, and the protocol's diagram beside or beneath it.
+pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut Frame<'_>) {
+    let (summary, nodes) = (frame.summary, frame.summary.moment.scene.nodes.len());
+    let own = own.filter(|own| diagram::fits(own, nodes, area));
+    let is_beside = |own: &&Diagram| area.width >= 76 && !matches!(own.body, Body::Marks(_));
+    let beside =
+        own.filter(is_beside).and_then(|it| Some((it, diagram::arrange(it, nodes, area)?)));
+    let mut rows = RowAllocator { remaining: area };
+    let put = |at: Rect, lines: &[String], style, frame: &mut Frame<'_>| {
+        at.rows().zip(lines).for_each(|(at, line)| _ = frame.canvas.put(at.x, at.y, line, style));
+    };
+    let lines = |text: &str| wrapped(&frame.options.theme.tell(text), area.width.into());
+    let key_at = rows.bottom(u16::from(area.height > 9));
+    if !frame.options.asks {
+        let counts = Squares::of(summary).counts(&summary.moment.scene.nodes);
+        let items = counts.iter().map(|(it, count)| format!("{} {count} {}", it.glyph, it.means));
+        let legend = lines(&items.collect::<Vec<_>>().join(", "));
+        // A narrow legend has two rows even if it needs one, so that the grid stays in place.
+        let at = rows.bottom(if area.width < 76 { 2 } else { legend.len() as u16 });
+        put(at, &legend, StyleRole::Muted, frame);
+    }
+    match (own, beside) {
+        (_, Some((own, (grid, panel)))) => {
+            let above = Rect { height: rows.remaining.height, ..area };
+            rows.remaining = grid.intersection(above);
+            diagram::draw(own, false, panel.intersection(above), frame);
+        }
+        (Some(own), _) if matches!(own.body, Body::Table(_)) => {
+            return diagram::draw(own, true, rows.remaining, frame);
+        }
+        (Some(own), _) => {
+            let [title, caption, rule] = [&own.title, &own.caption, &own.rule].map(|it| lines(it));
+            put(rows.top(1), &title, StyleRole::Title, frame);
+            if rows.remaining.height > 20 {
+                put(rows.bottom(rule.len() as u16), &rule, StyleRole::Muted, frame);
+            }
+            put(rows.bottom(caption.len().max(1) as u16), &caption, StyleRole::Text, frame);
+        }
+        (None, _) => {}
+    }
+    let places = draw(rows.remaining, frame);
+    let mut key = draw_traffic(places, rows.remaining, frame);
+    key.notes.extend(fences::note(summary.moment).filter(|_| nodes <= TRAFFIC_NODES_MAX));
+    key.has_clients = true;
+    key.draw(key_at, frame);
+}
+
+/// Draws the messages between the nodes at these places. Only a few have a label: first those that
+/// a fault has hit, and those of the fault's target.
+fn draw_traffic(places: Vec<Rect>, area: Rect, frame: &mut Frame<'_>) -> KeyRow {
+    if places.len() > TRAFFIC_NODES_MAX {
+        return KeyRow::default();
+    }
+    let place_of = |who: Address| {
+        Some(who.index())
+            .filter(|it| who.is_node() && places.get(*it).is_some_and(|at| !at.is_empty()))
+    };
+    let labels = (usize::from(area.height) / 3).min(LABELS_MAX);
+    let Traffic { mut packets, omitted, .. } = Traffic::read(frame, &place_of, None, usize::MAX);
+    let subject = frame
+        .summary
+        .fault
+        .as_ref()
+        .and_then(|it| frame.summary.moment.session.targets_of(it.fault.id)?.first().copied());
+    let subject = subject.or(frame.target).map(Address::index);
+    let is_notable = |it: &Packet| {
+        it.is_whole || it.fate != Fate::Arrives || [Some(it.from), Some(it.to)].contains(&subject)
+    };
+    let mut labelled = 0;
+    for packet in &mut packets {
+        // The nodes have these shapes and the accent colour.
+        packet.mark = match packet.mark {
+            '●' => '•',
+            '○' => '◦',
+            '■' | '□' | '▣' => '+',
+            other => other,
+        };
+        if packet.ink.line == StyleRole::Accent {
+            packet.ink = Ink { line: StyleRole::Muted, label: StyleRole::Title };
+        }
+        if labelled < labels && is_notable(packet) {
+            labelled += 1;
+        } else {
+            (packet.labels, packet.is_whole) = (Vec::new(), false);
+        }
+    }
+    packets.retain(|it| it.is_whole || it.progress < 1.0 || it.fate != Fate::Arrives);
+    packets.order_by_key(|it| it.labels.is_empty());
+    let room = usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE;
+    let omitted = if packets.len() > room { Omitted::Sampled } else { omitted };
+    packets.truncate(room);
+    let unlabelled = stage::draw_traffic(places, &packets, area, &mut frame.canvas);
+    KeyRow::explaining(&packets, &unlabelled, omitted)
+}
+
+/// Draws each node as one glyph, inside a frame for its zone. Returns the place of each.
+fn draw(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
+    let (summary, target) = (frame.summary, frame.target);
     let scene = summary.moment.scene;
+    let mut places = vec![Rect::default(); scene.nodes.len()];
     let mut zones: SmallMap<String, Vec<usize>> = SmallMap::new();
     for node in 0..scene.nodes.len() {
         let place = scene.places.get(node);
@@ -179,82 +298,88 @@ pub(super) fn draw(
     let squares = Squares::of(summary);
     let ((wide, high), frames) = lay_out(&groups, area);
     let is_walled = wide > 1 && scene.nodes.len() * scene.links.len() <= WALL_STEPS_MAX;
-    let partition = is_walled.then(|| Partition::detect(summary.moment)).flatten();
-    for (group, frame) in groups.iter().zip(frames) {
-        canvas.draw_box(frame, BorderStyle::Round, StyleRole::Border);
+    let partition = is_walled.then(|| Partition::of(summary.moment)).unwrap_or_default();
+    let failed = fences::failed_domains(summary.moment);
+    for (group, zone) in groups.iter().zip(frames) {
+        let has_failed = failed.iter().any(|(_, members)| {
+            group.nodes.iter().all(|node| members.contains(&scene.nodes[*node].address))
+        });
+        let inks = [StyleRole::Border, StyleRole::Title];
+        let [border, name] = if has_failed { [StyleRole::Active; 2] } else { inks };
+        frame.canvas.draw_box(zone, BorderStyle::Round, border);
         if !group.name.is_empty() {
-            canvas.put(frame.x + 2, frame.y, &format!(" zone {} ", group.name), StyleRole::Title);
+            frame.canvas.put(zone.x + 2, zone.y, &format!(" zone {} ", group.name), name);
         }
-        let per_row = ((frame.width - 4) / wide).max(1);
+        let per_row = nodes_per_row(zone.width, wide);
+        let rows = (group.nodes.len() as u16).div_ceil(per_row);
+        let used = (per_row.min(group.nodes.len() as u16) - 1) * wide + wide.min(NAMED_FROM - 1);
+        let left = zone.x + zone.width.saturating_sub(used).div_ceil(2).max(2);
+        let top = zone.y + (zone.height.saturating_sub((rows - 1) * high + 1) / 2).max(1);
         for (place, node) in (0..).zip(&group.nodes) {
             let (row, column) = (place / per_row, place % per_row);
-            let at = Rect {
-                x: frame.x + 2 + column * wide,
-                y: frame.y + 1 + row * high,
-                width: wide,
-                height: 1,
-            };
-            if at.y + 1 >= frame.bottom() {
+            let at = Rect::new(left + column * wide, top + row * high, wide.min(NAMED_FROM), 1);
+            if at.y + 1 >= zone.bottom() {
                 break;
             }
-            let node = &scene.nodes[*node];
-            let square = squares.square(node);
-            let is_target = target == Some(node.address);
+            let (canvas, state) = (&mut frame.canvas, &scene.nodes[*node]);
+            let square = squares.square(state);
+            let is_target = target == Some(state.address);
             let style = if is_target { StyleRole::Selection } else { square.ink() };
             let mut x = canvas.glyph(at.x, at.y, square.glyph, style);
-            if wide >= SIZES[0].0 {
+            if wide >= NAMED_FROM {
                 let style = if is_target { StyleRole::Selection } else { StyleRole::Muted };
-                x = canvas.put(x, at.y, &node.address.to_string(), style);
+                x = canvas.put(x, at.y, &state.address.to_string(), style);
             }
-            let is_enclosed =
-                partition.as_ref().is_some_and(|it| it.enclosure(node.address).is_some());
+            let is_enclosed = partition.encloses(state.address);
             if is_enclosed {
                 for x in [at.x - 1, at.right() - 1] {
                     canvas.glyph(x, at.y, '┃', StyleRole::Active);
                 }
             }
-            if squares.has_hidden_fault(node) && (wide > 2 || !is_enclosed) {
-                canvas.glyph(x.min(at.right() - 1), at.y, FAULTY.glyph, FAULTY.ink());
+            if squares.has_hidden_fault(state) && (wide > 2 || !is_enclosed) {
+                x = canvas.glyph(x.min(at.right() - 1), at.y, FAULTY.glyph, FAULTY.ink());
             }
-            hits.push(Hit { area: at, pane: Pane::Grid, target: Selection::Member(node.address) });
+            places[*node] = Rect { width: x - at.x, ..at };
+            frame.add_hit(at.intersection(area), state.address);
         }
     }
+    places
+}
+
+/// Returns how many cells fit side by side in a frame. The last needs no gap after it.
+fn nodes_per_row(frame: u16, cell: u16) -> u16 {
+    ((frame.saturating_sub(4) + cell.saturating_sub(NAMED_FROM - 1)) / cell).max(1)
 }
 
 /// Finds the largest cell size at which all nodes fit, or else the smallest. Returns it with each
-/// zone's frame.
+/// zone's frame. Zones stand side by side if they can, so that messages go in every direction.
 fn lay_out(groups: &[Group], area: Rect) -> ((u16, u16), Vec<Rect>) {
-    let count = groups.len() as u16;
+    let most = (groups.len() as u16).clamp(1, 4);
+    let spacious = SIZES.into_iter().filter(|(_, pitch)| *pitch > 1).map(|size| (size, most));
+    let others = SIZES.into_iter().flat_map(|size| (1..=most).map(move |columns| (size, columns)));
     let mut last = ((1, 1), Vec::new());
-    for (wide, pitch) in SIZES {
-        // Try the fewest zones per row first, because that gives each zone the widest frame.
-        for columns in 1..=count.min(4) {
-            let width = (area.width + 2) / columns - 2;
-            if width < 8 {
-                continue;
+    for ((wide, pitch), columns) in spacious.chain(others) {
+        let width = ((area.width + 1) / columns).saturating_sub(1);
+        if width < 8 {
+            continue;
+        }
+        let high = |group: &Group| {
+            let rows = (group.nodes.len() as u16).div_ceil(nodes_per_row(width, wide));
+            rows.saturating_sub(1) * pitch + if pitch > 2 { 5 } else { 3 }
+        };
+        let (mut frames, mut y) = (Vec::new(), area.y);
+        for row in groups.chunks(usize::from(columns)) {
+            let height = row.iter().map(high).max().unwrap_or(2);
+            for place in 0..row.len() as u16 {
+                frames.push(Rect { x: area.x + place * (width + 1), y, width, height });
             }
-            let per_row = ((width - 4) / wide).max(1);
-            let high = |group: &Group| {
-                (group.nodes.len() as u16).div_ceil(per_row).saturating_sub(1) * pitch + 3
-            };
-            let mut frames = Vec::new();
-            let mut y = area.y;
-            for row in groups.chunks(usize::from(columns)) {
-                let height = row.iter().map(high).max().unwrap_or(2);
-                for place in 0..row.len() as u16 {
-                    frames.push(Rect { x: area.x + place * (width + 2), y, width, height });
-                }
-                y += height;
-            }
-            let fits = y <= area.bottom();
-            // Centre the frames vertically.
-            let down = area.bottom().saturating_sub(y) / 2;
-            let moved = frames.into_iter().map(|frame: Rect| Rect { y: frame.y + down, ..frame });
-            let frames = moved.map(|frame| frame.intersection(area)).collect();
-            if fits {
-                return ((wide, pitch), frames);
-            }
-            last = ((wide, pitch), frames);
+            y += height;
+        }
+        let down = area.bottom().saturating_sub(y) / 2;
+        let centred = frames.into_iter().map(|frame| Rect { y: frame.y + down, ..frame });
+        last = ((wide, pitch), centred.map(|frame| frame.intersection(area)).collect());
+        if y <= area.bottom() {
+            break;
         }
     }
     last

@@ -1,74 +1,53 @@
-//! The live diagram of the cluster: its nodes and the messages between them.
+//! Reads a run into a `stage`, and arranges the protocol's own diagram beside it.
 //!
-//! `layout` positions the nodes, `node_box` draws one, `select_messages` selects the messages to
-//! show and `message_lines` draws them. `dense_grid` draws clusters that are too large for boxes,
-//! `partition_diagram` draws a partitioned cluster, and `diagram` the protocol's own state.
+//! `node_box` and `outsiders` fill in the cards, `packets` the messages, and `fences` the walls and
+//! failure domains. `seating` chooses their sizes. A larger cluster is a `dense_grid`.
 
 pub mod dense_grid;
 pub(crate) mod diagram;
-mod layout;
-mod message_lines;
+mod fences;
+mod key_row;
 pub mod node_box;
-pub(crate) mod partition_diagram;
-mod select_messages;
-mod wall;
+mod outsiders;
+mod packets;
+mod partition;
+pub(crate) mod playback;
+mod seating;
+#[cfg(test)]
+mod tests;
 
 pub(super) use diagram::min_height as min_diagram_height;
-use layout::{BOX_WIDTH, BOXES_MAX, ClusterLayout};
+use key_row::KeyRow;
+pub(super) use partition::Partition;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use seating::Plan;
 
+use super::RowAllocator;
 use super::summary::RunSummary;
-use super::{Controls, RowAllocator};
 #[doc(hidden)]
 pub use crate::compat::modules::tui_overview_cluster::*;
-use crate::faults::FaultSpec;
-use crate::lab::session::diagram::Body;
-use crate::lab::session::diagram::Diagram;
+use crate::lab::session::diagram::{Body, Diagram};
 use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
-use crate::tui::widgets::canvas::{BorderStyle, Canvas};
-use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::stage::Stage;
 
-/// The width below which the lab shows only the essentials.
-const TERSE_BELOW: u16 = 80;
-/// The width from which the lab has room for everything that a lesson shows.
-const FULL_FROM: u16 = 130;
+/// The largest cluster whose nodes are cards.
+const CARDS_MAX: usize = 9;
+/// The height from which a row beneath the picture explains it.
+const KEY_ROW_FROM: u16 = 9;
+/// The width from which a protocol without a diagram of its own shows its logs.
+const LOGS_FROM: u16 = 150;
 
-/// Returns the minimum height of the cluster view: one row per node, or a few rows of squares.
+/// Returns the least height of the picture: one row per node, or a few rows of a grid.
 pub(super) fn min_height(nodes: usize) -> u16 {
-    if nodes <= BOXES_MAX { nodes as u16 } else { 6 }
+    if nodes <= CARDS_MAX { nodes as u16 } else { 6 }
 }
 
-/// Returns whether the run is a cluster (not a service graph) with few enough nodes to list one per
-/// row.
-pub(super) fn has_list(run: &RunView<'_>) -> bool {
-    !super::is_service_graph(run) && run.scene.nodes.len() <= BOXES_MAX
-}
-
-/// Returns whether node boxes would be too small in `area`, so that a list with one row per node
-/// would show more detail.
-pub(super) fn needs_list(run: &RunView<'_>, area: Rect) -> bool {
-    let plan = ClusterLayout::fit(&run.scene.places, run.scene.nodes.len(), area);
-    !plan.is_some_and(|plan| plan.boxes[0].width >= BOX_WIDTH.1 && plan.boxes[0].height > 3)
-}
-
-/// Draws the legend for a large cluster, in which each node is shown as one square.
-pub(super) fn draw_legend(
-    summary: &RunSummary<'_>,
-    options: &ViewOptions<'_>,
-    area: Rect,
-    buf: &mut Buffer,
-) {
-    let counts = dense_grid::Squares::of(summary).counts(&summary.moment.scene.nodes);
-    let items =
-        counts.iter().map(|(square, count)| format!("{} {count} {}", square.glyph, square.means));
-    let lines = wrapped(&items.collect::<Vec<_>>().join(", "), area.width.into());
-    let mut canvas = Canvas { buf, theme: options.theme, area };
-    area.rows()
-        .zip(lines)
-        .for_each(|(at, line)| _ = canvas.put(at.x, at.y, &line, StyleRole::Muted));
+/// Returns whether the run is a cluster whose nodes are cards.
+pub(super) fn has_cards(run: &RunView<'_>) -> bool {
+    !super::is_service_graph(run) && run.scene.nodes.len() <= CARDS_MAX
 }
 
 /// What the parts of the cluster's picture draw with.
@@ -76,11 +55,7 @@ struct Frame<'a> {
     summary: &'a RunSummary<'a>,
     options: &'a ViewOptions<'a>,
     target: Option<Address>,
-    /// Whether to leave out the protocol's rule and the frames of the zones.
-    is_quiet: bool,
-    /// Whether a chart elsewhere shows the messages and the crashes.
-    has_chart: bool,
-    painter: node_box::Painter<'a>,
+    nodes: node_box::Nodes<'a>,
     canvas: Canvas<'a>,
     hits: &'a mut Vec<Hit>,
 }
@@ -93,68 +68,18 @@ impl<'a> Frame<'a> {
         (area, buf): (Rect, &'a mut Buffer),
         hits: &'a mut Vec<Hit>,
     ) -> Frame<'a> {
-        let painter = node_box::Painter::new(summary, options, target);
+        let nodes = node_box::Nodes::new(summary, options, target);
         let canvas = Canvas { buf, theme: options.theme, area };
-        Frame { summary, options, target, is_quiet: false, has_chart: false, painter, canvas, hits }
+        Frame { summary, options, target, nodes, canvas, hits }
     }
 
-    fn is_terse(&self) -> bool {
-        self.is_quiet && self.canvas.area.width < TERSE_BELOW
-    }
-}
-
-/// Returns the protocol's diagram if it fits. An open question hides it, as it could give away the
-/// answer.
-fn own_diagram<'a>(
-    summary: &'a RunSummary<'_>,
-    options: &ViewOptions<'_>,
-    area: Rect,
-) -> Option<&'a Diagram> {
-    let nodes = summary.moment.scene.nodes.len();
-    summary.diagram.as_ref().filter(|it| !options.asks && diagram::fits(it, nodes, area))
-}
-
-/// Draws one row per node: those of the protocol's diagram, if it has one that fits.
-pub(super) fn draw_list(
-    summary: &RunSummary<'_>,
-    options: &ViewOptions<'_>,
-    target: Option<Address>,
-    area: Rect,
-    buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
-) {
-    let mut frame = Frame::new(summary, options, target, (area, buf), hits);
-    match own_diagram(summary, options, area) {
-        Some(own) => diagram::draw(own, area, &mut frame),
-        None => list_nodes(area, true, &mut frame),
+    fn add_hit(&mut self, area: Rect, who: Address) {
+        let pane = if who.is_node() { Pane::Grid } else { Pane::Clients };
+        self.hits.push(Hit { area, pane, target: Selection::Member(who) });
     }
 }
 
-fn list_nodes(area: Rect, has_zones: bool, frame: &mut Frame<'_>) {
-    let scene = frame.summary.moment.scene;
-    for (at, (index, node)) in area.rows().zip(scene.nodes.iter().enumerate()) {
-        let zone = scene.places.get(index).filter(|_| has_zones).map(layout::zone);
-        let mut row = frame.painter.row(node, &zone.unwrap_or_default(), at.width.into(), true);
-        if !has_zones {
-            // A narrow list has no room for a fault's name, so mark the fault.
-            let (style, role) = frame.painter.role_word(node, at.width.into());
-            row = [frame.painter.label(node, 4), vec![(style, role)]].concat();
-        }
-        frame.canvas.line(at, &row);
-        frame.hits.push(Hit {
-            area: at,
-            pane: Pane::Grid,
-            target: Selection::Member(node.address),
-        });
-    }
-}
-
-/// Returns whether `area` is large enough to draw each node as a box instead of a single glyph.
-pub(super) fn has_boxes(summary: &RunSummary<'_>, area: Rect) -> bool {
-    let scene = summary.moment.scene;
-    ClusterLayout::fit(&scene.places, scene.nodes.len(), area).is_some()
-}
-
+/// Draws the cluster and its messages, with the protocol's diagram and a row that explains them.
 pub(super) fn draw(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -163,85 +88,100 @@ pub(super) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    draw_picture(area, &mut Frame::new(summary, options, target, (area, buf), hits));
-}
-
-/// Draws the cluster as the overview's main picture, with a legend if its nodes are single glyphs.
-pub(super) fn draw_alone(
-    summary: &RunSummary<'_>,
-    options: &ViewOptions<'_>,
-    controls: &Controls<'_>,
-    area: Rect,
-    buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
-) {
+    let (run, area) = (summary.moment, area.intersection(buf.area));
+    let frame = &mut Frame::new(summary, options, target, (area, buf), hits);
+    let has_logs = summary.diagram.is_none() && area.width >= LOGS_FROM;
+    let logs = has_logs.then(|| run.session.log_diagram(run.scene)).flatten();
+    // The diagram could give away the answer to an open question.
+    let own = summary.diagram.as_ref().or(logs.as_ref()).filter(|_| !options.asks);
+    if !has_cards(run) {
+        return dense_grid::draw_with_diagram(own, area, frame);
+    }
     let mut rows = RowAllocator { remaining: area };
-    let own = own_diagram(summary, options, area);
-    let is_listed =
-        own.is_some_and(|it| has_list(summary.moment) || matches!(it.body, Body::Table(_)));
-    if !is_listed && !has_boxes(summary, area) && !options.asks {
-        draw_legend(
-            summary,
-            options,
-            rows.bottom(if area.width < TERSE_BELOW { 2 } else { 1 }),
-            buf,
-        );
+    let key_at = rows.bottom(u16::from(area.height >= KEY_ROW_FROM));
+    let nodes = run.scene.nodes.len();
+    let mut key = KeyRow::default();
+    match own.map(|own| (own, diagram::arrange(own, nodes, rows.remaining))) {
+        Some((own, Some((ring, panel)))) => {
+            key = draw_stage(ring, frame);
+            diagram::draw(own, false, panel, frame);
+        }
+        // The table and the roles come first.
+        Some((own, None)) if diagram::fits(own, nodes, area) => {
+            let has_key = diagram::fits(own, nodes, rows.remaining);
+            diagram::draw(own, true, if has_key { rows.remaining } else { area }, frame);
+            key.notes.extend(fences::note(run).filter(|_| has_key));
+        }
+        _ => key = draw_stage(rows.remaining, frame),
     }
-    let mut frame = Frame::new(summary, options, controls.target_node(), (area, buf), hits);
-    frame.is_quiet = controls.card.is_none() && area.width < FULL_FROM;
-    frame.painter.shows_terms = controls.card.is_none();
-    match own {
-        Some(own) => diagram::draw(own, rows.remaining, &mut frame),
-        None => draw_picture(rows.remaining, &mut frame),
-    }
+    key.draw(key_at, frame);
 }
 
-fn draw_picture(area: Rect, frame: &mut Frame<'_>) {
-    let (summary, options) = (frame.summary, frame.options);
-    let run = summary.moment;
-    let has_room = area.width >= diagram::LOGS_MIN && summary.diagram.is_none() && !options.asks;
-    let logs = has_room.then(|| run.session.log_diagram(run.scene)).flatten();
-    let logs = logs.as_ref().filter(|it| diagram::fits(it, run.scene.nodes.len(), area));
-    match (own_diagram(summary, options, area), logs) {
-        (Some(own), _) => diagram::draw(own, area, frame),
-        (None, Some(logs)) => diagram::draw_with_nodes(logs, true, area, frame),
-        (None, None) => draw_nodes(area, frame),
-    }
-}
-
-/// Draws the nodes as boxes with the messages between them, or as a grid if they are too many.
-fn draw_nodes(area: Rect, frame: &mut Frame<'_>) {
-    let mut specs = frame.summary.moment.faults.iter().map(|(fault, _)| fault.spec.inner());
-    let names_zones =
-        !frame.is_terse() || specs.any(|it| matches!(it, FaultSpec::Correlated { .. }));
-    let Frame { summary, options, target, painter, canvas, hits, is_quiet, .. } = frame;
-    let scene = summary.moment.scene;
-    let mut canvas = Canvas { buf: canvas.buf, theme: options.theme, area };
-    let Some(plan) =
-        ClusterLayout::fit_with_frames(&scene.places, scene.nodes.len(), area, !*is_quiet)
-    else {
-        return dense_grid::draw(summary, *target, area, &mut canvas, hits);
+/// Draws the cards and the messages. Returns what the key row has to add.
+fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
+    let (summary, run) = (frame.summary, frame.summary.moment);
+    let dissent = outsiders::dissent(summary).filter(|_| !frame.options.asks);
+    let mut stage = Stage::default();
+    let plan = Plan::find(frame, dissent.is_some(), area);
+    let Some(plan) = plan else {
+        draw_list(area, frame);
+        return KeyRow { notes: fences::note(run).into_iter().collect(), ..KeyRow::default() };
     };
-    for zone in &plan.zones {
-        canvas.draw_box(zone.area, BorderStyle::Round, StyleRole::Border);
-        let label = Rect::new(zone.area.x + 2, zone.area.y, zone.area.width - 4, 1);
-        canvas.line(label, &[(StyleRole::Title, format!(" {} ", zone.name))]);
+    let monitor = dissent.as_ref().zip(plan.monitor);
+    let clients = plan.clients.map(|size| outsiders::Clients::read(summary, size));
+    stage.cards.extend(clients.as_ref().map(|clients| clients.card.clone()));
+    // The monitor stands at the far side from the node that it probes, to leave its probe room.
+    let is_above = monitor.is_some_and(|(it, _)| 2 * it.node.index() >= run.scene.nodes.len());
+    let monitor_at = if is_above { 0 } else { stage.cards.len() };
+    let clients_at = usize::from(is_above);
+    if let Some((dissent, size)) = monitor {
+        stage.cards.insert(monitor_at, dissent.card(size));
     }
-    for (node, at) in scene.nodes.iter().zip(&plan.boxes) {
-        let place =
-            scene.places.get(node.address.index()).filter(|_| plan.zones.is_empty() && names_zones);
-        painter.draw(node, &place.map_or_else(String::new, layout::zone), *at, &mut canvas);
-        hits.push(Hit { area: *at, pane: Pane::Grid, target: Selection::Member(node.address) });
+    stage.outsiders = stage.cards.len();
+    stage.cards.extend(run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node)));
+    let first_node = stage.outsiders;
+    let card_of = |who: Address| match who {
+        Address::Node(_) => Some(first_node + who.index()),
+        Address::Client(_) => plan.clients.map(|_| clients_at),
+        Address::Monitor(_) => monitor.map(|_| monitor_at),
+    };
+    (stage.fences, stage.cuts) = fences::read(run, &card_of);
+    let probed = monitor.map(|(dissent, _)| dissent.node);
+    let traffic =
+        packets::Traffic::read(frame, &card_of, probed, plan.arrows(run.scene.nodes.len()));
+    (stage.packets, stage.links) = (traffic.packets, traffic.links);
+
+    let Some(seating) = stage.ring(plan.area) else { return KeyRow::default() };
+    let drawing = stage.draw(&seating, &mut frame.canvas);
+    for (node, places) in run.scene.nodes.iter().zip(&drawing.cards[first_node..]) {
+        frame.add_hit(places.frame, node.address);
     }
-    let leader = summary.rightful().map(|leader| leader.address);
-    let messages =
-        select_messages::visible_messages(summary.moment.session, scene, options.glow, leader);
-    let partition = partition_diagram::Partition::detect_among_few(summary.moment);
-    let wall = partition.map(|it| wall::draw(&it, &plan, &mut canvas)).unwrap_or_default();
-    message_lines::draw(&plan, &messages, &wall, &mut canvas);
+    if monitor.is_some() {
+        frame.add_hit(drawing.cards[monitor_at].frame, Address::Monitor(1));
+    }
+    let mut key = KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.omitted);
+    key.notes.extend(fences::note(run));
+    if let Some(clients) = clients {
+        for (client, at) in clients.listed.iter().zip(&drawing.cards[clients_at].lines) {
+            frame.add_hit(*at, *client);
+        }
+        key.has_clients = clients.listed.len() < usize::from(run.scene.clients);
+    }
+    key
 }
 
-/// Draws the protocol's table, or else the logs, or else the nodes' roles.
+/// Draws one row for each node.
+fn draw_list(area: Rect, frame: &mut Frame<'_>) {
+    let nodes = &frame.summary.moment.scene.nodes;
+    let cards = nodes.iter().map(|node| frame.nodes.row(node)).collect();
+    let drawing = Stage { cards, ..Stage::default() }.draw_list(area, &mut frame.canvas);
+    for (node, places) in nodes.iter().zip(drawing.cards) {
+        frame.add_hit(places.frame, node.address);
+    }
+}
+
+/// Draws the protocol's table, or else the logs, or else the nodes' roles. This is for a screen
+/// whose own chart shows the messages.
 pub(in crate::tui) fn draw_state(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -249,23 +189,19 @@ pub(in crate::tui) fn draw_state(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let run = summary.moment;
+    let (run, nodes) = (summary.moment, summary.moment.scene.nodes.len());
     let logs = || {
-        Some(Diagram {
-            caption: "Each entry shows its term; ■ is committed.".to_owned(),
-            ..run.session.log_diagram(run.scene)?
-        })
+        let caption = "Each entry shows its term; ■ is committed.".to_owned();
+        Some(Diagram { caption, ..run.session.log_diagram(run.scene)? })
     };
-    let own = summary
-        .diagram
-        .clone()
-        .or_else(logs)
-        .filter(|it| diagram::fits(it, run.scene.nodes.len(), area));
-    let mut frame = Frame::new(summary, options, None, (area, buf), hits);
-    (frame.is_quiet, frame.has_chart) = (true, true);
-    match own {
-        Some(own) => diagram::draw(&own, area, &mut frame),
-        None if run.scene.nodes.len() <= area.height.into() => list_nodes(area, false, &mut frame),
+    let own = summary.diagram.clone().or_else(logs).map(|it| Diagram { rule: String::new(), ..it });
+    let frame = &mut Frame::new(summary, options, None, (area, buf), hits);
+    match own.filter(|own| diagram::fits(own, nodes, area)) {
+        Some(own) if has_cards(run) || matches!(own.body, Body::Table(_)) => {
+            diagram::draw(&own, true, area, frame);
+        }
+        Some(own) => dense_grid::draw_with_diagram(Some(&own), area, frame),
+        None if nodes <= area.height.into() => draw_list(area, frame),
         None => {}
     }
 }

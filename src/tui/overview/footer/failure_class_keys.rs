@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
+use super::Button;
 use crate::faults;
 use crate::lab::{Fault, FaultStatus};
 use crate::tui::input::action;
@@ -51,7 +52,8 @@ pub(crate) fn draw(
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
-) {
+) -> Vec<Button> {
+    let mut buttons = Vec::new();
     let mut canvas = Canvas { buf, theme, area };
     let active = faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
     let active: Vec<char> = active.map(|(fault, _)| faults::class(&fault.spec).digit).collect();
@@ -62,8 +64,11 @@ pub(crate) fn draw(
             [StyleRole::Title, StyleRole::Text]
         };
         let x = canvas.put(area.x + column, area.y + row, &key, styles[0]);
-        canvas.put(x, area.y + row, &format!(" {title}"), styles[1]);
+        let end = canvas.put(x, area.y + row, &format!(" {title}"), styles[1]);
+        let at = Rect::new(area.x + column, area.y + row, end - area.x - column, 1);
+        buttons.push(Button { area: at.intersection(area), key });
     }
+    buttons
 }
 
 /// Returns the width of the bar's last row, if it has several.

@@ -30,7 +30,7 @@ const STAGES: [(&str, StyleRole); 3] =
 /// Returns the height of the lanes on a screen. It does not depend on the run, so that the nodes
 /// above them stay in place.
 pub(super) fn height(screen: Rect) -> u16 {
-    (screen.height * 5 / 18).clamp(HEIGHT_MIN, 18)
+    (screen.height * 2 / 9).clamp(HEIGHT_MIN, 14)
 }
 
 struct Painter<'a> {

@@ -33,6 +33,8 @@ const CHART_MIN: u16 = 5;
 const DIAGRAM_MIN: u16 = 7;
 const GRAPH_MIN: u16 = 8;
 const LOAD_MIN: u16 = 3;
+/// The height at which the cluster is a ring, and so can show its walls.
+const NETWORK_MIN: u16 = 8;
 /// Minimum panel width for a sequence diagram. A narrower panel shows the cluster diagram instead.
 const DIAGRAM_WIDTH_MIN: u16 = 34;
 /// Two heights of the cluster diagram, in rows: the height at which node boxes show every detail,
@@ -96,7 +98,7 @@ impl Figure<'_> {
     fn shows_several(&self, run: &RunView<'_>) -> bool {
         match self.picture {
             Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG_MIN),
-            Picture::Network => super::cluster::partition_diagram::side_count(run) > 2,
+            Picture::Network => cluster::Partition::of(run).sides() > 2,
             _ => false,
         }
     }
@@ -130,7 +132,7 @@ impl Figure<'_> {
             Picture::Messages => DIAGRAM_MIN,
             Picture::Protocol => cluster::min_diagram_height(run.scene.nodes.len()),
             _ if super::is_service_graph(run) => GRAPH_MIN,
-            Picture::Network => super::cluster::partition_diagram::min_height(run).unwrap_or(nodes),
+            Picture::Network => nodes.max(NETWORK_MIN),
             _ => nodes,
         }
     }
@@ -362,19 +364,6 @@ impl Figure<'_> {
     ) {
         let asks = options.asks && self.picture != Picture::Protocol;
         let options = &ViewOptions { asks, ..options.clone() };
-        let is_split = super::cluster::partition_diagram::min_height(summary.moment).is_some();
-        if self.picture == Picture::Network && is_split {
-            super::cluster::partition_diagram::draw(summary, options, self.target, area, buf, hits);
-        } else if self.panels.iter().any(|it| cluster::needs_list(&it.run, area))
-            && cluster::has_list(summary.moment)
-        {
-            cluster::draw_list(summary, options, self.target, area, buf, hits);
-        } else {
-            let mut rows = RowAllocator { remaining: area };
-            if !cluster::has_list(summary.moment) && summary.flow.is_none() {
-                cluster::draw_legend(summary, options, rows.bottom(2), buf);
-            }
-            draw_topology(summary, options, self.target, rows.remaining, buf, hits);
-        }
+        draw_topology(summary, options, self.target, area, buf, hits);
     }
 }

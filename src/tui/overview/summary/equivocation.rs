@@ -63,19 +63,6 @@ impl Equivocation {
             received: writes.collect(),
         })
     }
-
-    /// Returns a letter for the conflicting value that a node received: `A` for the value of the
-    /// lowest-numbered node, `B` for the next distinct value, and so on.
-    pub(crate) fn value_letter(&self, node: Address) -> Option<char> {
-        let own = self.received.get(&node)?;
-        let mut versions: Vec<&String> = Vec::new();
-        for writes in self.received.values() {
-            if !versions.contains(&writes) {
-                versions.push(writes);
-            }
-        }
-        ('A'..='Z').zip(versions).find_map(|(letter, writes)| (writes == own).then_some(letter))
-    }
 }
 
 /// Extracts the sequence number and a fingerprint of the value from a log append or the delivery

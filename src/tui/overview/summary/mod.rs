@@ -5,6 +5,7 @@ pub mod quorum_counts;
 
 use equivocation::Equivocation;
 
+use super::cluster::playback::Playback;
 use crate::causes::Confirmed;
 use crate::causes::attribution::{Blame, Blames};
 #[doc(hidden)]
@@ -60,6 +61,8 @@ pub struct RunSummary<'a> {
     pub(crate) diagram: Option<Diagram>,
     /// What reruns have shown about the faults.
     pub(crate) blames: Blames,
+    /// When the latest moments were on the screen, if the run is the one that plays.
+    pub(crate) playback: Option<&'a Playback>,
 }
 
 /// The fault that the overview shows, with its status and effect.
@@ -127,6 +130,7 @@ impl<'a> RunSummary<'a> {
             calls: Calls::of(&assessment),
             flow: assessment.flow.clone(),
             stories: fault.as_ref().and_then(|fault| Equivocation::find_first(run.session, fault)),
+            playback: None,
             fault,
             moment: run,
             assessment,

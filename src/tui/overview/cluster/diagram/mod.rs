@@ -1,33 +1,28 @@
-//! Draws a protocol's own diagram: a table as the nodes, and a curve beside them.
+//! Draws a protocol's own diagram: its title, a table or a curve, and its caption.
 
-mod arrows;
 pub(crate) mod curve;
 pub(crate) mod table;
 
 use ratatui::layout::Rect;
 
-use super::layout::BOXES_MAX;
-use super::{Frame, has_boxes};
+use super::seating::ring_width_min;
+use super::{CARDS_MAX, Frame};
 use crate::lab::session::diagram::{Body, Diagram, Tone};
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The smallest area, as (columns, rows), that can show a diagram. A table can do with fewer
-/// columns if all of it fits.
-const AREA_MIN: (u16, u16) = (40, 7);
+/// The least height of a diagram.
+const HEIGHT_MIN: u16 = 7;
 /// The width that the title and the caption of even the narrowest table need.
-const TITLE_WIDTH_MIN: u16 = 36;
-/// The width from which the nodes and the diagram are side by side.
-const BESIDE_MIN: u16 = 84;
-/// The width from which a protocol without a diagram of its own shows its logs beside the nodes.
-pub(super) const LOGS_MIN: u16 = 130;
-/// The width that the node boxes keep beside a diagram.
-const NODES_MIN: u16 = 38;
-/// The width of the list of nodes beside a curve.
+const WIDTH_MIN: u16 = 34;
+/// The width that a caption reads well at.
+const WIDTH_USUAL: u16 = 40;
+/// The least height of a ring above a diagram.
+const RING_ROWS_MIN: u16 = 8;
+/// The width of the list of nodes beside a curve that stands alone.
 const LIST_WIDTH: u16 = 18;
-const GAP: u16 = 3;
-const CURVE_ROWS_MAX: u16 = 16;
+const CURVE_ROWS: (u16, u16) = (5, 12);
 
 pub(super) const fn style(tone: Tone) -> StyleRole {
     match tone {
@@ -39,127 +34,102 @@ pub(super) const fn style(tone: Tone) -> StyleRole {
 }
 
 pub(in crate::tui::overview) fn min_height(nodes: usize) -> u16 {
-    if nodes <= BOXES_MAX { AREA_MIN.1.max(nodes as u16 + 3) } else { 10 }
+    if nodes <= CARDS_MAX { HEIGHT_MIN.max(nodes as u16 + 3) } else { 10 }
 }
 
 /// Returns whether `area` has room for the title, the body and the caption.
 pub(super) fn fits(diagram: &Diagram, nodes: usize, area: Rect) -> bool {
     let width = match &diagram.body {
-        Body::Table(table) => {
-            table::width_min(table).max(table::width_whole(table).min(AREA_MIN.0))
-        }
-        _ => AREA_MIN.0,
+        Body::Table(table) => table::width_min(table),
+        _ => WIDTH_USUAL,
     };
     // The caption wraps in a narrow area, and must not displace the rows of nodes.
-    let caption = if area.width < AREA_MIN.0 { 2 } else { 0 };
-    area.width >= width.max(TITLE_WIDTH_MIN) && area.height >= min_height(nodes) + caption
+    let caption = if area.width < WIDTH_USUAL { 2 } else { 0 };
+    area.width >= width.max(WIDTH_MIN) && area.height >= min_height(nodes) + caption
 }
 
-pub(super) fn draw(diagram: &Diagram, area: Rect, frame: &mut Frame<'_>) {
-    // Boxes would only repeat a table's rows, or the list beside a small cluster's curve.
-    let is_large = frame.summary.moment.scene.nodes.len() > BOXES_MAX;
-    draw_with_nodes(diagram, is_large && !matches!(diagram.body, Body::Marks(_)), area, frame);
-}
-
-/// Draws a diagram, with the nodes beside it if they `are_wanted` and fit.
-pub(super) fn draw_with_nodes(
-    diagram: &Diagram,
-    are_wanted: bool,
-    area: Rect,
-    frame: &mut Frame<'_>,
-) {
-    let nodes = frame.summary.moment.scene.nodes.len();
-    let is_small = nodes <= BOXES_MAX;
-    let mut rows = RowAllocator { remaining: area };
-    let wanted = match &diagram.body {
-        Body::Table(table) => table::width_max(table),
-        _ => area.width * 2 / 5,
+/// Divides an area between the ring and the diagram: side by side, or else one above the other.
+/// It goes by the table's columns and not by the caption, so that the ring stays in place.
+pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Rect, Rect)> {
+    let gap = if area.width < 100 { 2 } else { 4 };
+    let most = area.width.saturating_sub(ring_width_min(nodes.min(CARDS_MAX)) + gap);
+    let (least, whole, wanted) = match &diagram.body {
+        Body::Table(table) => {
+            (table::width_min(table), table::width_whole(table), table::width_max(table))
+        }
+        _ => (WIDTH_MIN, WIDTH_MIN, area.width * 2 / 5),
     };
-    let width = wanted.max(AREA_MIN.0).min(area.width.saturating_sub(NODES_MIN + GAP));
-    let left = |area: Rect| Rect { width: area.width.saturating_sub(width + GAP), ..area };
-    let is_beside = are_wanted
-        && area.width >= BESIDE_MIN
-        && fits(diagram, nodes, Rect { width, ..area })
-        && (!is_small || has_boxes(frame.summary, Rect { height: area.height - 2, ..left(area) }));
-    let kept = if is_beside || !is_small { 10 } else { nodes as u16 + 2 };
-    // Without room for a large cluster's curve, the legend of its grid says the same.
-    if is_small || !frame.is_terse() || !matches!(diagram.body, Body::Curve(_)) {
-        draw_text(diagram, kept, &mut rows, frame);
+    let beside = |width: u16| {
+        let ring = Rect { width: area.width - width - gap, ..area };
+        (ring, Rect { x: area.right() - width, width, ..area })
+    };
+    let share = area.width * 2 / 5;
+    let width = wanted.max(WIDTH_USUAL).min(share).max(whole).max(WIDTH_MIN);
+    let is_tall = area.height >= (min_height(nodes) + 1).max(RING_ROWS_MIN);
+    let below = min_height(nodes) + 1;
+    if is_tall && width <= most {
+        Some(beside(width))
+    } else if area.height >= below + RING_ROWS_MIN && area.width >= whole.max(WIDTH_MIN) {
+        let mut rows = RowAllocator { remaining: area };
+        let panel = rows.bottom(below.max(area.height / 3));
+        Some((rows.remaining, panel))
+    } else {
+        (is_tall && least.max(WIDTH_MIN) <= most).then(|| beside(most))
     }
-    let area = rows.remaining;
-    if is_beside {
-        super::draw_nodes(left(area), frame);
-        let mut rows = RowAllocator { remaining: Rect { x: area.right() - width, width, ..area } };
-        rows.top(area.height.saturating_sub(height(diagram, area.height)) / 2);
-        draw_title(diagram, &mut rows, frame);
-        return draw_body(diagram, false, &mut rows, frame);
+}
+
+/// Draws a diagram in the middle of `area`. If it `stands_alone`, it starts at the top, and shows
+/// the roles and the faults that cards would.
+pub(super) fn draw(diagram: &Diagram, stands_alone: bool, area: Rect, frame: &mut Frame<'_>) {
+    let lines = |text: &str| {
+        let lines = wrapped(&frame.canvas.theme.tell(text), area.width.into());
+        lines.into_iter().filter(|line| !line.is_empty()).collect::<Vec<_>>()
+    };
+    let (title, caption, rule) =
+        (lines(&diagram.title), lines(&diagram.caption), lines(&diagram.rule));
+    let (least, most) = match &diagram.body {
+        Body::Table(table) => table::heights(table, stands_alone, area.width),
+        Body::Curve(_) => CURVE_ROWS,
+        Body::Marks(_) => (0, 0),
+    };
+    // The caption has two rows even if it needs one, so that the body seldom moves.
+    let text_rows = title.len() as u16 + (caption.len() as u16).max(2);
+    let spare = area.height.saturating_sub(least + text_rows);
+    let gap = spare.min(1);
+    let has_rule = !rule.is_empty() && spare >= gap + 2 + rule.len() as u16;
+    let rule_rows = if has_rule { rule.len() as u16 + 1 } else { 0 };
+    let body = match &diagram.body {
+        Body::Table(_) if spare - gap - rule_rows < most - least + 4 => least,
+        _ => (least + spare - gap - rule_rows).min(most),
+    };
+    let body = body.min(area.height.saturating_sub((title.len() + caption.len()) as u16));
+    let mut rows = RowAllocator { remaining: area };
+    if !stands_alone {
+        let used = body + gap + rule_rows + title.len() as u16 + 3;
+        rows.top(area.height.saturating_sub(used.max(body + gap + rule_rows + text_rows)) / 2);
     }
-    draw_title(diagram, &mut rows, frame);
+    let put = |lines: &[String], style, rows: &mut RowAllocator, frame: &mut Frame<'_>| {
+        for (at, line) in rows.top(lines.len() as u16).rows().zip(lines) {
+            frame.canvas.put(at.x, at.y, line, style);
+        }
+    };
+    put(&title, StyleRole::Title, &mut rows, frame);
+    let mut at = rows.top(body);
     match &diagram.body {
-        Body::Table(_) => {
-            draw_body(diagram, true, &mut rows, frame);
+        Body::Table(table) => table::draw(table, stands_alone, at, frame),
+        Body::Curve(curve) => {
+            if stands_alone {
+                super::draw_list(Rect { width: LIST_WIDTH, ..at }, frame);
+                at = Rect { x: at.x + LIST_WIDTH + 1, width: at.width - LIST_WIDTH - 1, ..at };
+            }
+            curve::draw(curve, at, &mut frame.canvas);
         }
-        Body::Curve(_) if is_small => {
-            super::list_nodes(Rect { width: LIST_WIDTH, ..rows.remaining }, false, frame);
-            rows.remaining.x += LIST_WIDTH + 1;
-            rows.remaining.width -= LIST_WIDTH + 1;
-            draw_body(diagram, true, &mut rows, frame);
-        }
-        Body::Curve(_) | Body::Marks(_) => super::draw_nodes(rows.remaining, frame),
-    }
-}
-
-/// Returns the number of rows that the title and the body take of those available.
-fn height(diagram: &Diagram, available: u16) -> u16 {
-    1 + match &diagram.body {
-        Body::Table(table) => table::height(table, available.saturating_sub(1)),
-        Body::Curve(_) => CURVE_ROWS_MAX,
-        Body::Marks(_) => 0,
-    }
-}
-
-/// Draws the caption at the bottom, and the rule too if that leaves `kept` rows.
-fn draw_text(diagram: &Diagram, kept: u16, rows: &mut RowAllocator, frame: &mut Frame<'_>) {
-    let lines = |text: &str| wrapped(&frame.canvas.theme.tell(text), rows.remaining.width.into());
-    let (mut caption, rule) = (lines(&diagram.caption), lines(&diagram.rule));
-    // Reserve a second row for the caption, so that the body does not move whenever it wraps.
-    let reserved = if rows.remaining.width < BESIDE_MIN && !frame.is_quiet { 2 } else { 1 };
-    caption.resize(caption.len().max(reserved), String::new());
-    // The overview lends it the blank row beneath instead.
-    if caption.len() > 1
-        && frame.is_terse()
-        && !frame.has_chart
-        && matches!(diagram.body, Body::Table(_))
-    {
-        rows.remaining.height += 1;
-        frame.canvas.area.height += 1;
-    }
-    let room = usize::from(rows.remaining.height.saturating_sub(kept));
-    let has_rule =
-        caption.len() + rule.len() <= room && !diagram.rule.is_empty() && !frame.is_quiet;
-    let texts = [(rule, StyleRole::Muted, has_rule), (caption, StyleRole::Title, true)];
-    for (lines, style, _) in texts.into_iter().filter(|(.., is_shown)| *is_shown) {
-        for (at, line) in rows.bottom(lines.len() as u16).rows().zip(lines) {
-            frame.canvas.put(at.x, at.y, &line, style);
-        }
-    }
-}
-
-fn draw_title(diagram: &Diagram, rows: &mut RowAllocator, frame: &mut Frame<'_>) {
-    let at = rows.top(1);
-    frame.canvas.line(at, &[(StyleRole::Title, diagram.title.clone())]);
-}
-
-/// Draws the body. If it `stands_alone`, no node boxes show the nodes' roles and faults.
-fn draw_body(
-    diagram: &Diagram,
-    stands_alone: bool,
-    rows: &mut RowAllocator,
-    frame: &mut Frame<'_>,
-) {
-    match &diagram.body {
-        Body::Table(table) => table::draw(table, stands_alone, rows, frame),
-        Body::Curve(curve) => curve::draw(curve, rows.top(CURVE_ROWS_MAX), &mut frame.canvas),
         Body::Marks(_) => {}
+    }
+    rows.top(gap);
+    put(&caption, StyleRole::Text, &mut rows, frame);
+    if has_rule {
+        rows.top(1 + 2_u16.saturating_sub(caption.len() as u16));
+        put(&rule, StyleRole::Muted, &mut rows, frame);
     }
 }

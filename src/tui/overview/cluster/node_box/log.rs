@@ -1,16 +1,16 @@
-//! The line of a node's box that shows its log, and how far behind it is.
+//! The line of a node's card that shows its log, and how far behind it is.
 
 use unicode_width::UnicodeWidthStr;
 
-use super::width;
-use super::{Line, Painter, append_right, first_fitting};
+use super::{Nodes, append_right, first_fitting};
 use crate::sim::collections::Sort;
 use crate::sim::{NodeSnapshot, ProcessState};
+use crate::tui::widgets::stage::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// A node's log is highlighted as lagging if it is at least this many entries behind.
 const LAG_THRESHOLD: u64 = 4;
-/// The maximum number of log entries shown in a node's box.
+/// The maximum number of log entries shown in a node's card.
 const ENTRIES_MAX: usize = 12;
 
 /// Returns how much of a node's log counts. A leader of an old term can go on appending, but only
@@ -35,36 +35,39 @@ pub(super) fn reference_length(nodes: &[NodeSnapshot], leader: Option<&NodeSnaps
     nodes.iter().map(length).max().unwrap_or(0)
 }
 
-/// The inner width from which a box has room for the terms of its entries.
-const TERMS_FROM: usize = 24;
+/// The inner width from which a card has room for the terms of its entries.
+const TERMS_FROM: usize = 21;
 
-impl Painter<'_> {
-    /// Returns the end of a node's own log, and a line for the border beneath it that has the term
-    /// under the first entry of each term.
-    pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Line; 2]> {
+impl Nodes<'_> {
+    /// Returns the end of a node's own log, and a line beneath it that brackets the entries of each
+    /// term, if there are several.
+    pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Spans; 2]> {
         let (run, length) = (self.summary.moment, node.glance.length);
-        (self.shows_terms && room >= TERMS_FROM && run.session.facts().replicates_log)
-            .then_some(())?;
+        let is_whole = counted_length(node, self.leader) == length;
+        (room >= TERMS_FROM && is_whole && run.session.facts().replicates_log).then_some(())?;
         let behind = self.reference_length.saturating_sub(counted_length(node, self.leader));
         let missing = (self.reference_length.saturating_sub(length) as usize).min(ENTRIES_MAX / 2);
         let mut entries = run.session.inspect(node.address, ENTRIES_MAX - missing)?.report.log;
         entries.order_by_key(|entry| entry.slot);
+        // One term needs no bracket, and would be taken for the node's own.
+        entries.windows(2).any(|pair| pair[0].epoch != pair[1].epoch).then_some(())?;
         let is_up = node.life == ProcessState::Up;
-        let (border, ink, _) = self.role(node);
-        let rule = border.glyphs()[4].to_string();
-        let mut terms = vec![(StyleRole::Muted, format!("{} ", run.words().epoch))];
-        let mut log = vec![(StyleRole::Muted, format!("{:1$}", "log", width(&terms)))];
+        let mut terms = vec![(StyleRole::Muted, "    ".to_owned())];
+        let mut log = vec![(StyleRole::Muted, "log ".to_owned())];
         for group in entries.chunk_by(|one, next| one.epoch == next.epoch) {
-            let term = group[0].epoch.to_string();
+            let named = format!(" {} ", run.words().epoch(group[0].epoch));
+            let term = if named.len() < group.len() { named } else { group[0].epoch.to_string() };
             let cells = group.len().max(term.len() + 1);
             log.extend(group.iter().map(|entry| match (entry.decided, is_up) {
                 (true, true) => (StyleRole::Leader, "■".to_owned()),
                 (true, false) => (StyleRole::Muted, "■".to_owned()),
                 (false, _) => (StyleRole::Text, "□".to_owned()),
             }));
-            log.push((ink, " ".repeat(cells - group.len())));
-            let rest = rule.repeat(cells - term.len());
-            terms.extend([(StyleRole::Text, term), (ink, rest)]);
+            log.push((StyleRole::Muted, " ".repeat(cells - group.len())));
+            let rule = "─".repeat(cells.saturating_sub(term.len() + 2));
+            let end = if cells > term.len() + 1 { "╯" } else { "" };
+            let bracket = |text: String| (StyleRole::Border, text);
+            terms.extend([bracket("╰".to_owned()), (StyleRole::Muted, term), bracket(rule + end)]);
         }
         let style =
             if is_up && behind >= LAG_THRESHOLD { StyleRole::Error } else { StyleRole::Muted };
@@ -75,7 +78,7 @@ impl Painter<'_> {
 
     /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
     /// and `·` is an entry that only other nodes have.
-    pub(super) fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+    pub(super) fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let (terms, status) = (self.summary.moment.words(), node.glance);
         if terms.length.is_empty() {
             return None;
@@ -97,7 +100,7 @@ impl Painter<'_> {
         let behind = last - status.length;
         let is_lagging = is_log && behind >= LAG_THRESHOLD;
         if is_log && behind >= cells as u64 && behind > 0 {
-            // The box draws only the last `cells` entries of the reference log, and this node has
+            // The card shows only the last `cells` entries of the reference log, and this node has
             // none of them. Show text such as "log 40 behind" instead.
             let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
             let style =

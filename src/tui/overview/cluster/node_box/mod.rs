@@ -1,37 +1,37 @@
-//! One node as a box: its role, term, log and timer, and the fault that affects it.
+//! A node's card: its role, its fault by name, and its most telling facts.
 //!
-//! The border is thick if the node acts as leader and dashed if it is not running. The fault's
-//! class is written on the border, so that it shows in the smallest box.
+//! The border is thick if the node acts as leader and dashed if it is not running.
 
 mod log;
+mod notes;
 
-use log::{counted_length, reference_length};
-use ratatui::layout::Rect;
+use log::reference_length;
+use ratatui::layout::Size;
 use unicode_width::UnicodeWidthStr;
 
+use super::diagram::table;
 use crate::faults;
 use crate::faults::FaultSpec;
-use crate::lab::assessment::{BACKLOG_MIN, FaultEffect};
+use crate::lab::assessment::FaultEffect;
 use crate::lab::scenario::facts::TimerPurpose;
+use crate::lab::session::diagram::{Diagram, Fact};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
-use crate::oracles::Subject;
-use crate::oracles::finding::format_count;
-use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{Address, Domain, NodeSnapshot, ProcessState, Role};
+use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;
-use crate::tui::widgets::canvas::{BorderStyle, Canvas};
-use crate::tui::widgets::event_glyphs::span;
+use crate::tui::widgets::canvas::BorderStyle;
+use crate::tui::widgets::stage::{Card, Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The minimum inner width of a node box for showing the term beside the role. Narrower boxes show
-/// it on the bottom border.
-const WIDE: usize = 19;
+/// The room for each part of a node's row in a list.
+const ROW_PART: usize = 22;
+/// The width from which a card with a protocol's facts shows its epoch too. The table has it.
+const EPOCH_FROM: u16 = 18;
 
-/// Returns the rank and the short label of a timer that detects failures. A node's box shows the
+/// Returns the rank and the short label of a timer that detects failures. A node's card shows the
 /// running timer of the lowest rank or, if there is none, the timer that expires next.
 const fn detecting_timer(purpose: TimerPurpose) -> Option<(u8, &'static str)> {
     use TimerPurpose as P;
@@ -44,20 +44,14 @@ const fn detecting_timer(purpose: TimerPurpose) -> Option<(u8, &'static str)> {
 }
 const TIMEOUT_RANK: u8 = 0;
 
-pub(super) type Line = Vec<(StyleRole, String)>;
-
-fn width(line: &Line) -> usize {
-    line.iter().map(|(_, text)| text.width()).sum()
-}
-
 /// Returns the first of the alternative texts that fits in `room` columns, as a styled line.
-fn first_fitting(wordings: &[&str], room: usize, style: StyleRole) -> Option<Line> {
+fn first_fitting(wordings: &[&str], room: usize, style: StyleRole) -> Option<Spans> {
     let form = wordings.iter().find(|form| form.width() <= room)?;
     Some(vec![(style, (*form).to_owned())])
 }
 
 /// Appends a right-aligned text if there is room for it.
-fn append_right(line: &mut Line, text: &str, room: usize, style: StyleRole) -> bool {
+fn append_right(line: &mut Spans, text: &str, room: usize, style: StyleRole) -> bool {
     let blanks = room.saturating_sub(width(line) + text.width());
     if blanks > 0 {
         line.push((style, format!("{}{text}", " ".repeat(blanks))));
@@ -65,9 +59,9 @@ fn append_right(line: &mut Line, text: &str, room: usize, style: StyleRole) -> b
     blanks > 0
 }
 
-/// Draws node boxes, and holds the cluster-wide state that they all need for one rendered frame.
+/// Fills in the nodes' cards, and holds what they all need for one frame.
 #[derive(Debug)]
-pub(super) struct Painter<'a> {
+pub(super) struct Nodes<'a> {
     summary: &'a RunSummary<'a>,
     /// The node that the user has selected as the target of the next fault.
     target: Option<Address>,
@@ -78,30 +72,30 @@ pub(super) struct Painter<'a> {
     /// Whether a lesson question is open. A paused node's role is then hidden, as it might reveal
     /// the answer.
     is_question_open: bool,
-    /// Whether a wide box shows the terms of its log's entries.
-    pub shows_terms: bool,
+    /// The protocol's diagram, which supplies the facts.
+    diagram: Option<&'a Diagram>,
 }
 
-impl<'a> Painter<'a> {
+impl<'a> Nodes<'a> {
     pub fn new(
         summary: &'a RunSummary<'a>,
         options: &ViewOptions<'_>,
         target: Option<Address>,
-    ) -> Painter<'a> {
+    ) -> Nodes<'a> {
         let leader = summary.rightful();
-        Painter {
+        Nodes {
             leader,
             reference_length: reference_length(&summary.moment.scene.nodes, leader),
             summary,
             target,
             is_question_open: options.asks,
-            shows_terms: false,
+            diagram: summary.diagram.as_ref().filter(|_| !options.asks),
         }
     }
 
     /// Returns the newest unhealed fault that affects `node`. An overload fault counts as affecting
     /// the leader and any node with queued messages.
-    pub fn injected(&self, node: &NodeSnapshot) -> Option<&'a Fault> {
+    fn injected(&self, node: &NodeSnapshot) -> Option<&'a Fault> {
         let session = self.summary.moment.session;
         let affects = |(fault, stage): &&(Fault, FaultStatus)| {
             let is_loaded = FaultEffect::from_fault(&fault.spec) == FaultEffect::ExtraLoad
@@ -117,7 +111,7 @@ impl<'a> Painter<'a> {
     }
 
     /// Returns a node's name and the mark of its fault, padded to `width` columns.
-    pub fn label(&self, node: &NodeSnapshot, width: usize) -> Line {
+    pub fn label(&self, node: &NodeSnapshot, width: usize) -> Spans {
         let name = node.address.to_string();
         let style =
             if self.target == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
@@ -171,15 +165,15 @@ impl<'a> Painter<'a> {
                 (BorderStyle::Thick, StyleRole::Error)
             }
             ProcessState::Up if matches!(role, Role::Candidate | Role::PreCandidate) => {
-                (BorderStyle::Plain, StyleRole::Title)
+                (BorderStyle::Round, StyleRole::Title)
             }
-            ProcessState::Up => (BorderStyle::Plain, StyleRole::Muted),
+            ProcessState::Up => (BorderStyle::Round, StyleRole::Muted),
         };
         (border, style, wordings)
     }
 
     /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
-    fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+    fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let timers = self.summary.moment.session.timers(node.address);
         let detecting = timers
             .iter()
@@ -204,7 +198,7 @@ impl<'a> Painter<'a> {
         ])
     }
 
-    fn votes(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+    fn votes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let Votes { have, need, all, .. } = quorum_counts::votes_for(self.summary, node)?;
         let mut line = vec![
             (StyleRole::Muted, "votes ".to_owned()),
@@ -216,245 +210,126 @@ impl<'a> Painter<'a> {
         (width(&line) <= room).then_some(line)
     }
 
-    /// Returns the node's software version, if the scenario sets versions, with `zone` if it fits.
-    fn version(&self, node: &NodeSnapshot, zone: Option<&str>, room: usize) -> Option<Line> {
+    pub fn has_facts(&self) -> bool {
+        self.diagram.is_some()
+    }
+
+    /// Returns the number of lines that a card has while nothing is wrong.
+    pub fn usual_lines(&self) -> u16 {
+        let Some(diagram) = self.diagram else {
+            return 2;
+        };
+        let nodes = self.summary.moment.scene.nodes.iter();
+        nodes.map(|node| diagram.facts(node.address).len() as u16).max().unwrap_or(0).max(1)
+    }
+
+    /// Returns what a node's card always shows: the protocol's facts, or else its log and timer.
+    fn state(&self, node: &NodeSnapshot, room: usize, lines: usize) -> Vec<Spans> {
+        let is_up = node.life == ProcessState::Up;
+        let Some(diagram) = self.diagram else {
+            let running = || self.votes(node, room).or_else(|| self.timer_bar(node, room));
+            let with_terms = self.log_with_terms(node, room).filter(|_| lines > 1);
+            let log =
+                with_terms.map_or_else(|| Vec::from_iter(self.log_line(node, room)), Vec::from);
+            return log.into_iter().chain(is_up.then(running).flatten()).collect();
+        };
+        let line = |Fact { label, value }: Fact| {
+            let label = (!label.is_empty()).then(|| (StyleRole::Muted, label + " "));
+            let mut line: Spans = label.into_iter().chain(table::line(&value)).collect();
+            if node.life == ProcessState::Down {
+                line.iter_mut().for_each(|(style, _)| *style = StyleRole::Border);
+            }
+            // A fact may take the blanks inside the card's walls.
+            (width(&line) <= room + 2).then_some(line)
+        };
+        let facts = diagram.facts(node.address).into_iter().filter_map(line);
+        self.votes(node, room).into_iter().chain(facts).take(lines).collect()
+    }
+
+    /// Returns the wordings of a node's fault. If its full name does not fit in `room`, the class
+    /// has the border, and the variant is returned as a line.
+    fn fault_names(&self, node: &NodeSnapshot, room: usize) -> (Vec<String>, Option<Spans>) {
+        let Some(spec) = self.fault(node) else { return (Vec::new(), None) };
+        let (name, class) = (fault_descriptions::fault_name(spec), faults::class(spec).title());
+        let (variant, mark) = (faults::variant(spec).title(), fault_descriptions::mark(spec));
+        let both = format!("{class}: {mark}");
+        let is_named = name.width().min(both.width()) <= room + 2 || class.width() > room + 2;
+        let line = first_fitting(&[variant, mark], room + 2, StyleRole::Active);
+        (vec![name, both, class.to_owned(), mark.to_owned()], line.filter(|_| !is_named))
+    }
+
+    pub fn card(&self, node: &NodeSnapshot, size: Size) -> Card {
+        let (room, rows) = (Card::room(size.width), usize::from(size.height - 2));
+        // Extra load comes from the clients, whose card names it.
+        let is_load = self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::ExtraLoad);
+        let (fault, variant) =
+            if is_load { (Vec::new(), None) } else { self.fault_names(node, room) };
+        let mut heading = self.heading(node, size);
+        let mut lines = self.state(node, room, rows.max(1));
+        if rows == 0 && !self.has_facts() {
+            let parts = self.brief_state(node).join(&(StyleRole::Text, " ".to_owned()));
+            lines = vec![self.votes(node, room + 2).unwrap_or(parts)];
+        }
+        if rows == 0 || self.has_facts() && size.width < EPOCH_FROM {
+            heading.epoch.clear();
+        }
+        let mut notes = self.notes(node, room);
+        notes.extend(variant.filter(|_| rows > 1));
+        if self.has_facts() && rows > 1 && lines.len() + notes.len() > rows {
+            lines = self.state(node, room, rows.saturating_sub(notes.len()).max(1));
+        }
+        // What is wrong comes before what is usual, if only one of them is sure of its place.
+        let place = if rows < 2 { 0 } else { lines.len() };
+        lines.splice(place..place, notes);
+        Card { lines, fault, ..heading }
+    }
+
+    /// Returns a node's epoch and the length of its log, the more telling first.
+    fn brief_state(&self, node: &NodeSnapshot) -> Vec<Spans> {
         let run = self.summary.moment;
-        let place = run
-            .session
-            .scenario()
-            .versions
-            .as_ref()
-            .and(run.scene.places.get(node.address.index()))?;
-        let [long, short] = ["version ", "v"].map(|label| format!("{label}{}", place.version));
-        let long = zone.map_or(long, |zone| format!("{short}, zone {zone}"));
-        first_fitting(&[&long, &short], room, StyleRole::Text)
+        let epoch = Some(run.words().epoch(node.glance.epoch)).filter(|it| !it.is_empty());
+        let has_log = run.session.facts().replicates_log;
+        let log = has_log.then(|| format!("log {}", log::counted_length(node, self.leader)));
+        let is_first = run.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
+        let parts = if is_first { [log, epoch] } else { [epoch, log] };
+        parts.into_iter().flatten().map(|part| vec![(StyleRole::Muted, part)]).collect()
     }
 
-    /// Returns status lines for a node's box, such as a long queue or clock skew, most important
-    /// first.
-    fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Line> {
-        let mut notes = Vec::new();
-        let mut note = |wordings: &[&str], style: StyleRole| {
-            notes.extend(first_fitting(wordings, room, style));
+    /// Returns a card for a list, which shows as many of its lines as fit in a row.
+    pub fn row(&self, node: &NodeSnapshot) -> Card {
+        let mut lines = self.notes(node, ROW_PART);
+        lines.extend(self.brief_state(node));
+        lines.extend(self.state(node, ROW_PART, 1).into_iter().filter(|_| self.has_facts()));
+        let fault = self.fault_names(node, ROW_PART).0;
+        Card { lines, fault, epoch: String::new(), ..self.heading(node, Size::ZERO) }
+    }
+
+    /// Returns a card with only its border, name, role, epoch and zone.
+    fn heading(&self, node: &NodeSnapshot, size: Size) -> Card {
+        let (run, (border, style, roles)) = (self.summary.moment, self.role(node));
+        let is_plain = style == StyleRole::Muted;
+        let name = match self.target == Some(node.address) {
+            true => StyleRole::Selection,
+            false if is_plain => StyleRole::Title,
+            false => style,
         };
-        let (role, terms) = (node.glance.role, self.summary.moment.words());
-        if let Some(versions) = &self.summary.stories
-            && let Some(version) = versions.value_letter(node.address)
-        {
-            let entry = format!("entry {}", versions.sequence_number);
-            let wordings = [format!("{entry}: value {version}"), format!("{entry} = {version}")];
-            let received = format!("was sent value {version}");
-            let wordings = if self.summary.is_forked() {
-                wordings
-            } else {
-                [received, format!("got value {version}")]
-            };
-            let style = if version == 'A' { StyleRole::Leader } else { StyleRole::Error };
-            note(&[&wordings[0], &wordings[1], &format!("value {version}")], style);
-        }
-        let is_own = |subject| subject == Subject::Node(node.address);
-        let mut findings = self.summary.moment.standing.iter();
-        if node.life == ProcessState::Up
-            && findings.any(|it| it.property == "in doubt" && is_own(it.subject))
-        {
-            note(&["in doubt"], StyleRole::Error);
-        }
-        if node.inbox >= BACKLOG_MIN {
-            note(&[&format!("queue {}", node.inbox)], StyleRole::Error);
-        }
-        if self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::PendingWrites)
-            && node.unsynced > 0
-        {
-            let writes = format_count(node.unsynced, "write");
-            note(
-                &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
-                StyleRole::Error,
-            );
-        }
-        let follows = node.glance.leader.filter(|leader| *leader != node.address);
-        match (node.life, follows, self.leader) {
-            (ProcessState::Down, ..) => {
-                note(&[&format!("was {}", terms.role(role))], StyleRole::Muted);
+        let ink = match self.fault(node) {
+            Some(spec) if FaultEffect::from_fault(spec) != FaultEffect::ExtraLoad => {
+                StyleRole::Active
             }
-            (ProcessState::Paused, ..)
-                if role.leads() && !self.is_question_open && !self.is_leader(node) =>
-            {
-                note(&[&format!("stale {}", terms.role(role))], StyleRole::Error);
-            }
-            (ProcessState::Paused, ..) if !self.is_question_open => {
-                note(&[terms.role(role)], StyleRole::Muted);
-            }
-            (ProcessState::Up, Some(old), Some(leader))
-                if old != leader.address && role == Role::Follower =>
-            {
-                note(
-                    &[&format!("still follows {old}"), &format!("follows {old}")],
-                    StyleRole::Error,
-                );
-            }
-            _ => {}
-        }
-        if node.clock_offset_us.abs() >= 1_000 && self.fault(node).is_some() {
-            let sign = if node.clock_offset_us < 0 { '-' } else { '+' };
-            let offset = span(crate::sim::Span(node.clock_offset_us.unsigned_abs()));
-            note(&[&format!("clock {sign}{offset}")], StyleRole::Error);
-        }
-        notes
-    }
-
-    /// Writes the name of the node's fault, or else its zone, on the top border of its box. If only
-    /// the fault's class fits there, returns the fault's subtype as a line to draw inside the box.
-    fn top_border(
-        &self,
-        node: &NodeSnapshot,
-        zone: &str,
-        at: Rect,
-        canvas: &mut Canvas<'_>,
-    ) -> Option<Line> {
-        let room = usize::from(at.width - 2);
-        let Some(spec) = self.fault(node) else {
-            if !zone.is_empty() {
-                border_label(&format!("zone {zone}"), at, at.y, StyleRole::Muted, canvas);
-            }
-            return None;
+            _ if is_plain => StyleRole::Border,
+            _ => style,
         };
-        // A correlated fault is about its failure domain, so that keeps its place on the border.
-        let session = self.summary.moment.session;
-        let domain =
-            self.injected(node).and_then(|it| fault_descriptions::failure_domain(session, it));
-        let domain =
-            domain.filter(|_| !zone.is_empty()).map(|(it, name)| format!("{} {name}", it.word()));
-        if domain.is_some_and(|name| border_label(&name, at, at.y, StyleRole::Active, canvas)) {
-            let class = faults::class(spec).title();
-            let with_effect = format!("{class}: {}", fault_descriptions::mark(spec));
-            return first_fitting(&[&with_effect, class], room, StyleRole::Active);
-        }
-        if border_label(&fault_descriptions::fault_name(spec), at, at.y, StyleRole::Active, canvas)
-        {
-            return None;
-        }
-        let variant = [faults::variant(spec).title(), fault_descriptions::mark(spec)];
-        if border_label(faults::class(spec).title(), at, at.y, StyleRole::Active, canvas) {
-            return first_fitting(&variant, room, StyleRole::Active);
-        }
-        variant.iter().any(|form| border_label(form, at, at.y, StyleRole::Active, canvas));
-        None
-    }
-
-    /// Returns a one-row summary of a node: its name and role, then as many other details as fit.
-    pub fn row(&self, node: &NodeSnapshot, zone: &str, room: usize, names_fault: bool) -> Line {
-        let (_, style, roles) = self.role(node);
-        let name =
-            if self.target == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
-        let mut line = vec![(name, node.address.to_string()), (StyleRole::Text, " ".to_owned())];
-        let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
-        let style = if style == StyleRole::Muted { StyleRole::Text } else { style };
-        line.extend(
-            first_fitting(&roles, room.saturating_sub(width(&line)), style).unwrap_or_default(),
-        );
-        let column = if room >= 2 * WIDE + 8 { 15 } else { 11 };
-        line.push((style, " ".repeat(column.min(room).saturating_sub(width(&line)))));
-        let fault = self.fault(node).filter(|_| names_fault).and_then(|spec| {
-            let wordings = [&fault_descriptions::fault_name(spec), faults::class(spec).title()];
-            first_fitting(&wordings, room.saturating_sub(width(&line) + 2), StyleRole::Active)
-        });
-        let muted = |text: String| (!text.is_empty()).then(|| vec![(StyleRole::Muted, text)]);
-        let terms = self.summary.moment.words();
-        let zone = muted(if zone.is_empty() { String::new() } else { format!("zone {zone}") });
-        let log = self
-            .summary
-            .moment
-            .session
-            .facts()
-            .replicates_log
-            .then(|| format!("log {}", counted_length(node, self.leader)));
-        let (epoch, log) = (muted(terms.epoch(node.glance.epoch)), log.and_then(muted));
-        // If the term and the log length do not both fit in the row, omit the term. Always keep it
-        // once any node has gone past term 1.
-        let both: usize = epoch.iter().chain(&log).map(|part| width(part) + 2).sum();
-        let is_first_term = self.summary.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
-        let omits_epoch = log.is_some() && is_first_term && width(&line) + both > room;
-        let state = [epoch.filter(|_| !omits_epoch), log];
-        // Tag each part of the row with its display position: 0 for the zone, 1 for term and log
-        // length, 2 for faults and notes. Parts common to all nodes then line up across rows.
-        let unusual =
-            fault.into_iter().chain(self.version(node, None, room)).chain(self.notes(node, room));
-        let parts = zone.into_iter().map(|part| (0, part)).chain(unusual.map(|part| (2, part)));
-        let mut left = room.saturating_sub(width(&line));
-        let mut parts: Vec<(u8, Line)> = parts
-            .chain(state.into_iter().flatten().map(|part| (1, part)))
-            .filter(|(_, part)| left.checked_sub(width(part) + 2).map(|rest| left = rest).is_some())
-            .collect();
-        parts.order_by_key(|(rank, _)| *rank);
-        for (_, part) in parts {
-            line.push((StyleRole::Text, "  ".to_owned()));
-            line.extend(part);
-        }
-        line
-    }
-
-    /// Draws a node's box. Pass an empty `zone` if a surrounding frame already names the zone.
-    pub fn draw(&self, node: &NodeSnapshot, zone: &str, at: Rect, canvas: &mut Canvas<'_>) {
-        let (room, rows) = (usize::from(at.width - 2), usize::from(at.height - 2));
-        let (border, style, roles) = self.role(node);
-        canvas.draw_box(at, border, style);
-        let variant = self.top_border(node, zone, at, canvas);
-        let name = node.address.to_string();
-        let text = if style == StyleRole::Muted { StyleRole::Text } else { style };
-        let name_style = match (self.target == Some(node.address), style) {
-            (true, _) => StyleRole::Selection,
-            (false, StyleRole::Muted) => StyleRole::Title,
-            (false, style) => style,
-        };
-        let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
-        let epoch = self.summary.moment.words().epoch(node.glance.epoch);
-        let mut title = vec![(name_style, name.clone()), (text, " ".to_owned())];
-        if let Some(role) = first_fitting(&roles, room - width(&title), text) {
-            title.extend(role);
-            let is_shown = room >= WIDE && append_right(&mut title, &epoch, room, StyleRole::Muted);
-            if !is_shown && !epoch.is_empty() {
-                border_label(&epoch, at, at.bottom() - 1, StyleRole::Muted, canvas);
-            }
-        } else {
-            title = first_fitting(&roles, room, text).unwrap_or_default();
-            border_label(&name, at, at.bottom() - 1, name_style, canvas);
-        }
-        let running = || self.votes(node, room).or_else(|| self.timer_bar(node, room));
-        let running = (node.life == ProcessState::Up).then(running).flatten();
-        // The top border normally shows the node's zone. If it shows a fault or another failure
-        // domain instead, show the zone inside the box.
-        let hides_zone =
-            |spec| !matches!(spec, &FaultSpec::Correlated { domain: Domain::Zone, .. });
-        let zone = (self.fault(node).is_some_and(hides_zone) && !zone.is_empty()).then_some(zone);
-        let version = self.version(node, zone, room);
-        let zone = zone
-            .filter(|_| version.is_none())
-            .and_then(|zone| first_fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));
-        let notes: Vec<Line> =
-            variant.into_iter().chain(version).chain(self.notes(node, room)).collect();
-        // Notes such as "in doubt" take priority over the log and timer lines. If the box is too
-        // short for all of them, drop the timer line first and then the log line.
-        let with_terms = self.log_with_terms(node, room).filter(|_| rows > 1 + notes.len());
-        let log = self.log_line(node, room).filter(|_| with_terms.is_none());
-        let rows = rows - usize::from(with_terms.is_some());
-        for (y, line) in (at.bottom() - 2..).zip(with_terms.iter().flatten()) {
-            canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), line);
-        }
-        let state = log.into_iter().chain(running).take(rows.saturating_sub(1 + notes.len()));
-        let lines = std::iter::once(title).chain(state).chain(notes).chain(zone).take(rows);
-        for (y, line) in (at.y + 1..).zip(lines) {
-            canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), &line);
+        let place = run.scene.places.get(node.address.index());
+        let parts = place.into_iter().flat_map(|it| [it.region.as_str(), it.zone.as_str()]);
+        let zone = parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
+        Card {
+            border: (border, ink),
+            name: (name, node.address.to_string()),
+            role: (if is_plain { StyleRole::Text } else { style }, roles),
+            epoch: run.words().epoch(node.glance.epoch),
+            place: if zone.is_empty() { zone } else { format!("zone {zone}") },
+            ..Card::new(String::new(), size)
         }
     }
-}
-
-/// Writes a label on a horizontal border, padded if there is room. Returns whether it fits.
-fn border_label(label: &str, at: Rect, y: u16, style: StyleRole, canvas: &mut Canvas<'_>) -> bool {
-    let room = usize::from(at.width - 2);
-    if label.width() + 2 <= room {
-        canvas.put(at.x + 1, y, &format!(" {label} "), style);
-    } else if label.width() <= room {
-        canvas.put(at.x + 1, y, label, style);
-    }
-    label.width() <= room
 }

@@ -1,0 +1,113 @@
+//! The row beneath the stage, which says what the picture has no room for.
+
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
+
+use super::packets::Omitted;
+use super::{Frame, outsiders};
+use crate::oracles::finding::format_count;
+use crate::sim::Address;
+use crate::tui::widgets::stage::{self, Packet, Spans};
+use crate::tui::widgets::theme::StyleRole;
+
+const GAP: usize = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct KeyRow {
+    /// Sentences about faults, each in wordings from longest to shortest.
+    pub notes: Vec<Vec<String>>,
+    /// The mark of each kind of message that has no label, with its colour and its wordings.
+    pub marks: Vec<(char, StyleRole, Vec<String>)>,
+    pub omitted: Omitted,
+    /// Whether to list the clients, because their card does not.
+    pub has_clients: bool,
+}
+
+impl KeyRow {
+    pub fn explaining(packets: &[Packet], unlabelled: &[usize], omitted: Omitted) -> KeyRow {
+        let mut key = KeyRow { omitted, ..KeyRow::default() };
+        for packet in unlabelled.iter().map(|index| &packets[*index]) {
+            let is_known = |(mark, _, names): &(char, _, Vec<String>)| {
+                *mark == packet.mark && names.last() == packet.names.last()
+            };
+            if !key.marks.iter().any(is_known) {
+                key.marks.push((packet.mark, packet.ink.label, packet.names.clone()));
+            }
+        }
+        key
+    }
+
+    /// Returns the marks and their names in at most `room` columns. Those left out are counted.
+    fn legend(&self, room: usize, is_ascii: bool) -> Spans {
+        let legend = |count: usize, is_short: bool| {
+            let mut line = Spans::new();
+            for (mark, style, names) in &self.marks[..count] {
+                let name = if is_short { names.last() } else { names.first() };
+                line.push((*style, format!("  {} ", stage::mark(*mark, is_ascii))));
+                line.push((StyleRole::Muted, name.cloned().unwrap_or_default()));
+            }
+            let more = self.marks.len() - count;
+            line.extend(
+                (more > 0 && count > 0).then(|| (StyleRole::Muted, format!(" and {more} more"))),
+            );
+            line
+        };
+        let omitted = match self.omitted {
+            Omitted::None => [String::new(), String::new()],
+            Omitted::ForRoom(more) => [
+                format!("  +{}", format_count(more, "more message")),
+                format!("  +{more} messages"),
+            ],
+            Omitted::Sampled => ["  a sample of the messages", "  sampled"].map(String::from),
+        };
+        let [long, short] = omitted.map(|text| vec![(StyleRole::Muted, text)]);
+        let whole = [legend(self.marks.len(), false), long].concat();
+        let shorter =
+            (0..=self.marks.len()).rev().map(|count| [legend(count, true), short.clone()].concat());
+        std::iter::once(whole)
+            .chain(shorter)
+            .find(|line| stage::width(line) <= room)
+            .unwrap_or_default()
+    }
+
+    /// Draws a note or the clients on the left, and the legend on the right.
+    pub fn draw(&self, at: Rect, frame: &mut Frame<'_>) {
+        if at.is_empty() {
+            return;
+        }
+        let (room, is_ascii) = (usize::from(at.width), frame.canvas.theme.ascii);
+        let wanted = stage::width(&self.legend(room / 2, is_ascii));
+        let mut used = 0;
+        if let Some(wordings) = self.notes.first() {
+            let fitting = |room: usize| wordings.iter().find(|note| note.width() <= room);
+            if let Some(note) = fitting(room - wanted).or(fitting(room)) {
+                used = frame.canvas.put(at.x, at.y, note, StyleRole::Lost) - at.x;
+            }
+        } else if self.has_clients {
+            used = draw_clients(Rect { width: (room - wanted) as u16, ..at }, frame);
+        }
+        let legend = self.legend(room.saturating_sub(used.into()), is_ascii);
+        let width = stage::width(&legend) as u16;
+        frame.canvas.line(Rect { x: at.right() - width, width, ..at }, &legend);
+    }
+}
+
+/// Lists the clients' requests, as far as they fit. Returns the width used.
+fn draw_clients(at: Rect, frame: &mut Frame<'_>) -> u16 {
+    let (summary, room) = (frame.summary, usize::from(at.width));
+    let clients = (1..=summary.moment.scene.clients).map(Address::Client);
+    // Each has a column of its own, so that the row does not shift with every request.
+    let column = (room + GAP) / clients.len().max(1);
+    let lines: Vec<_> =
+        clients.map(|it| (it, outsiders::line(summary, it, column - GAP.min(column)))).collect();
+    let column = column.min(outsiders::LINE_MAX + GAP);
+    if lines.iter().any(|(_, line)| stage::width(line) >= column) {
+        return 0;
+    }
+    for (index, (client, line)) in lines.iter().enumerate() {
+        let place = Rect { x: at.x + (index * column) as u16, width: column as u16 - 1, ..at };
+        frame.canvas.line(place, line);
+        frame.add_hit(place.intersection(at), *client);
+    }
+    (lines.len() * column).saturating_sub(GAP) as u16
+}

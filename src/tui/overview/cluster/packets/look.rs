@@ -1,0 +1,181 @@
+//! How one message looks: its mark, its colour and its label.
+
+use super::super::Frame;
+use crate::faults::FaultSpec;
+use crate::lab::FaultStatus;
+use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
+use crate::sim::{Address, EventKind, FaultPrimitive, Lie, MessageClass};
+use crate::tui::widgets::stage::{Fate, Ink, LIE_MARK, Loss, Packet};
+use crate::tui::widgets::theme::StyleRole;
+
+/// The marks of a protocol's kinds of message, in the order in which it lists them.
+const REQUEST_MARKS: [char; 4] = ['●', '◆', '■', '▣'];
+const REPLY_MARKS: [char; 3] = ['○', '◇', '□'];
+/// The marks of a client's or monitor's request, and of its response.
+const OUTSIDER_MARKS: [char; 2] = ['•', '◦'];
+
+/// What a fault has done to a message, most important first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Trouble {
+    Forged,
+    Lost,
+    /// It takes longer than the network ever does by itself.
+    Late,
+    /// It has reached a node that is paused or busy, and has waited for long.
+    Queued,
+    None,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Look {
+    pub path: MessagePath,
+    pub trouble: Trouble,
+}
+
+/// Returns whether a fault that the screen may name has altered a message.
+fn is_forged(frame: &Frame<'_>, path: &MessagePath) -> bool {
+    let run = frame.summary.moment;
+    let causes = run.session.record(path.sent).into_iter().flat_map(|it| it.because.iter().skip(1));
+    causes.filter_map(|cause| run.session.record(cause.id())).any(|cause| {
+        let EventKind::Pulled { fault, lever } = &cause.what else { return false };
+        let alters = match **lever {
+            FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
+            FaultPrimitive::Lie { .. } | FaultPrimitive::Corrupt { .. } => true,
+            FaultPrimitive::Content { .. } => true,
+            _ => false,
+        };
+        alters && run.faults.iter().any(|(known, _)| known.id == *fault)
+    })
+}
+
+impl Look {
+    pub fn of(frame: &Frame<'_>, path: MessagePath) -> Look {
+        let run = frame.summary.moment;
+        let arrival = match path.end {
+            End::Open { due } => due,
+            End::Arrived { at, .. } | End::Lost { at, .. } => Some(at),
+        };
+        let usual = run.session.scenario().network.longest_latency();
+        let is_late = arrival.unwrap_or(run.scene.now).since(path.sent_at).0 > 2 * usual.0;
+        let trouble = match path.end {
+            _ if !run.faults.is_empty() && is_forged(frame, &path) => Trouble::Forged,
+            End::Lost { .. } => Trouble::Lost,
+            End::Open { due: None } if is_late => Trouble::Queued,
+            _ if is_late => Trouble::Late,
+            _ => Trouble::None,
+        };
+        Look { path, trouble }
+    }
+
+    fn is_outsiders(&self) -> bool {
+        !self.path.from.is_node() || !self.path.to.is_node()
+    }
+
+    /// Returns the order in which messages get room for their labels. Of two that are alike, the
+    /// older comes first, so that it keeps its label.
+    pub fn rank(&self) -> impl Ord + use<> {
+        let class = match self.path.detail.kind.nature {
+            MessageClass::Control => 0,
+            MessageClass::Request | MessageClass::Reply | MessageClass::Probe => 1,
+        };
+        (self.trouble, self.is_outsiders(), class, self.path.sent)
+    }
+
+    fn mark(&self, frame: &Frame<'_>) -> char {
+        let kind = self.path.detail.kind;
+        let is_reply = kind.nature == MessageClass::Reply;
+        if self.trouble == Trouble::Forged {
+            return LIE_MARK;
+        } else if self.is_outsiders() {
+            return OUTSIDER_MARKS[usize::from(self.path.from.is_node())];
+        }
+        let kinds = frame.summary.moment.session.scenario().protocol.entry().messages.iter();
+        let mut alike = kinds.filter(|it| (it.nature == MessageClass::Reply) == is_reply);
+        let index = alike.position(|it| std::ptr::eq(*it, kind)).unwrap_or(0);
+        let marks = if is_reply { &REPLY_MARKS[..] } else { &REQUEST_MARKS };
+        marks[index % marks.len()]
+    }
+
+    fn ink(&self) -> Ink {
+        let (line, label) = match (self.trouble, self.path.detail.kind.nature) {
+            (Trouble::Forged, _) => (StyleRole::Lost, StyleRole::Active),
+            (Trouble::Lost | Trouble::Late | Trouble::Queued, _) => {
+                (StyleRole::Muted, StyleRole::Lost)
+            }
+            _ if self.is_outsiders() => (StyleRole::Border, StyleRole::Muted),
+            (_, MessageClass::Control) => (StyleRole::Message, StyleRole::Title),
+            (_, MessageClass::Reply) => (StyleRole::Muted, StyleRole::Message),
+            (_, MessageClass::Request | MessageClass::Probe) => {
+                (StyleRole::Accent, StyleRole::Accent)
+            }
+        };
+        Ink { line, label }
+    }
+
+    fn fate(&self, frame: &Frame<'_>) -> Fate {
+        let MessagePath { from, to, end: End::Lost { place, .. }, .. } = self.path else {
+            return Fate::Arrives;
+        };
+        let mut links = frame.summary.moment.scene.links.iter();
+        Fate::Dies(match place {
+            DropPoint::Sender => Loss::AtSender,
+            DropPoint::Receiver => Loss::AtReceiver,
+            DropPoint::Link if links.any(|it| it.cut && (it.from, it.to) == (from, to)) => {
+                Loss::AtWall
+            }
+            DropPoint::Link => Loss::OnTheWay,
+        })
+    }
+
+    pub fn packet(
+        &self,
+        frame: &Frame<'_>,
+        (from, to): (usize, usize),
+        (progress, is_whole): (f32, bool),
+    ) -> Packet {
+        let session = frame.summary.moment.session;
+        let [full, short] = session
+            .message_name(self.path.sent)
+            .unwrap_or_else(|| [self.path.word(session), self.path.detail.kind.name.to_owned()]);
+        let mut names = vec![full.clone(), short.clone()];
+        let is_forged = self.trouble == Trouble::Forged;
+        // A lie stands out only beside the values of the honest messages.
+        let value = (is_forged || has_liar(frame)).then(|| session.carried_name(self.path.sent));
+        let value = value.flatten().filter(|value| !full.ends_with(value.as_str()));
+        let mut labels = match (self.trouble, value) {
+            (Trouble::Forged, Some(value)) => {
+                names = vec![format!("{full} {value}"), format!("{short} {value}")];
+                [&names[..], &[value]].concat()
+            }
+            (Trouble::Late, _) => vec![format!("{full}, late"), format!("{short}, late"), short],
+            (Trouble::Queued, _) => {
+                vec![format!("{full}, queued"), format!("{short}, queued"), short]
+            }
+            (_, Some(value)) => vec![format!("{full} {value}"), format!("{short} {value}"), short],
+            (_, None) => names.clone(),
+        };
+        if is_forged && is_whole && progress >= 1.0 {
+            // An arrow that has arrived has no mark, and colour alone must not tell a lie.
+            labels.iter_mut().for_each(|label| label.insert_str(0, &format!("{LIE_MARK} ")));
+        }
+        if matches!(
+            (self.path.from, self.path.to),
+            (Address::Client(_), _) | (_, Address::Client(_))
+        ) && !is_forged
+        {
+            names = vec![if self.path.from.is_node() { "response" } else { "request" }.to_owned()];
+        }
+        labels.dedup();
+        let (mark, ink, fate) = (self.mark(frame), self.ink(), self.fate(frame));
+        Packet { from, to, labels, names, mark, ink, fate, progress, is_whole }
+    }
+}
+
+/// Returns whether a node may send altered messages.
+fn has_liar(frame: &Frame<'_>) -> bool {
+    frame.summary.moment.faults.iter().any(|(fault, stage)| {
+        let lies =
+            matches!(fault.spec.inner(), FaultSpec::Equivocate { .. } | FaultSpec::Lie { .. });
+        lies && *stage != FaultStatus::Healed
+    })
+}

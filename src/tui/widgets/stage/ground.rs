@@ -1,0 +1,87 @@
+//! What each cell of the stage is used for, so that nothing is drawn over something more important.
+
+use ratatui::layout::{Position, Rect};
+
+use crate::tui::widgets::canvas::Canvas;
+
+/// The use of a cell. Each may be drawn over those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Use {
+    Free,
+    /// A line, which a label may cover if it has no better place.
+    Line,
+    Fence,
+    /// A wall or a cut, at which a lost message dies.
+    Wall,
+    /// A label or a mark.
+    Text,
+    Card,
+}
+
+#[derive(Debug)]
+pub(super) struct Ground {
+    pub area: Rect,
+    /// The frame of each card.
+    pub frames: Vec<Rect>,
+    /// The members of each wall, and the parts of the area that it encloses.
+    pub yards: Vec<(Vec<usize>, Vec<Rect>)>,
+    /// The cells at which single links are cut, with the cards at their ends.
+    pub cuts: Vec<((usize, usize), Position)>,
+    /// The place towards which lines bend to avoid cards. In a grid there are too many to avoid.
+    pub middle: Option<Rect>,
+    uses: Vec<Use>,
+}
+
+impl Ground {
+    pub fn new(area: Rect, frames: Vec<Rect>) -> Ground {
+        let uses = vec![Use::Free; area.area() as usize];
+        let (yards, cuts) = (Vec::new(), Vec::new());
+        let mut ground = Ground { area, frames: frames.clone(), yards, cuts, middle: None, uses };
+        frames.into_iter().for_each(|frame| ground.fill(frame, Use::Card));
+        ground
+    }
+
+    /// Returns the ground of a picture that is already drawn, in which only blank cells are free.
+    /// A mark may pass over what is there, except for the `frames`.
+    pub fn around_text(area: Rect, frames: Vec<Rect>, canvas: &Canvas<'_>) -> Ground {
+        let mut ground = Ground::new(area, frames);
+        // A single blank is part of the text around it.
+        let is_taken = |x: u16, y: u16| !canvas.is_blank(x, y);
+        let is_text = |&Position { x, y }: &Position| {
+            is_taken(x, y) || is_taken(x.wrapping_sub(1), y) && is_taken(x + 1, y)
+        };
+        for at in area.positions().filter(is_text) {
+            ground.set(at, ground.get(at).max(Use::Fence));
+        }
+        ground
+    }
+
+    fn index(&self, at: Position) -> Option<usize> {
+        let (x, y) = (at.x.wrapping_sub(self.area.x), at.y.wrapping_sub(self.area.y));
+        (x < self.area.width && y < self.area.height)
+            .then(|| usize::from(y) * usize::from(self.area.width) + usize::from(x))
+    }
+
+    /// Returns the use of a cell. Nothing can be drawn outside the area, as on a card.
+    pub fn get(&self, at: Position) -> Use {
+        self.index(at).map_or(Use::Card, |index| self.uses[index])
+    }
+
+    pub fn set(&mut self, at: Position, to: Use) {
+        if let Some(index) = self.index(at) {
+            self.uses[index] = to;
+        }
+    }
+
+    pub fn fill(&mut self, area: Rect, to: Use) {
+        area.positions().for_each(|at| self.set(at, to));
+    }
+
+    /// Returns whether a line between two cards should avoid a cell: it is on a third card, or
+    /// behind a wall that encloses neither of the two.
+    pub fn is_in_the_way(&self, at: Position, ends: [usize; 2]) -> bool {
+        let is_foreign = |members: &[usize]| ends.iter().all(|end| !members.contains(end));
+        let mut foreign = self.yards.iter().filter(|(members, _)| is_foreign(members));
+        self.get(at) == Use::Card || foreign.any(|(_, yard)| yard.iter().any(|it| it.contains(at)))
+    }
+}

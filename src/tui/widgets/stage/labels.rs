@@ -1,0 +1,135 @@
+//! The place of a message's label: next to its mark, or on its arrow.
+
+use ratatui::layout::{Position, Rect};
+use unicode_width::UnicodeWidthStr;
+
+use super::ground::{Ground, Use};
+use super::traffic::Trip;
+use crate::sim::collections::Sort;
+use crate::tui::widgets::canvas::Canvas;
+
+/// The places along an arrow that are tried for its label, as shares of its length, best first.
+const STOPS: [f32; 7] = [0.5, 0.62, 0.38, 0.74, 0.26, 0.86, 0.14];
+/// The number of places along its way at which a moving label's sides are compared.
+const SAMPLES: usize = 6;
+/// What it costs to use the next shorter wording, in the units of a place's cost.
+const SHORTER_COST: usize = 16;
+/// The width of a stage from which a label keeps clear of the cards as well.
+const SPACIOUS_FROM: u16 = 54;
+
+/// Where a label is, seen from a point on its path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Side {
+    Right,
+    Left,
+    Above,
+    Below,
+    /// On the line itself.
+    Over,
+}
+
+impl Side {
+    fn place(self, trip: &Trip<'_>, index: usize, width: u16) -> Option<Rect> {
+        let Position { x, y } = trip.path.cell(index);
+        // Above or below a moving mark, the label slides, so that it stays between the two cards.
+        let slid = || {
+            let share = index as f32 / trip.path.dots.len() as f32;
+            let share = if trip.path.heading(index).0 < 0 { 1.0 - share } else { share };
+            x.checked_sub((f32::from(width - 1) * share).round() as u16)
+        };
+        let (x, y) = match self {
+            Side::Right => (x + 2, y),
+            Side::Left => (x.checked_sub(width + 1)?, y),
+            Side::Above => (slid()?, y.checked_sub(1)?),
+            Side::Below => (slid()?, y + 1),
+            Side::Over => (x.checked_sub(width / 2)?, y),
+        };
+        Some(Rect::new(x, y, width, 1))
+    }
+}
+
+/// Returns a label's cells, and the cell at each end, which keeps it apart from other text.
+fn with_margins(at: Rect) -> impl Iterator<Item = Position> {
+    (at.x.saturating_sub(1)..=at.right()).map(move |x| Position::new(x, at.y))
+}
+
+/// Returns whether a label would cover nothing more important than `over`, and touch no other text.
+fn is_free(at: Rect, over: Use, ground: &Ground) -> bool {
+    let touches = |x: u16| match ground.get(Position::new(x, at.y)) {
+        Use::Text => true,
+        Use::Fence | Use::Card => ground.area.width >= SPACIOUS_FROM,
+        _ => false,
+    };
+    (at.x..at.right()).all(|x| ground.get(Position::new(x, at.y)) <= over)
+        && (over == Use::Text || !touches(at.x.saturating_sub(1)) && !touches(at.right()))
+}
+
+/// Finds a place beside a mark. The side that is clear of cards for most of the way comes first, so
+/// that the label seldom changes sides.
+fn beside_mark(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<Rect> {
+    let (dx, dy) = trip.path.heading(trip.end / 2);
+    let mut sides = match (dx.abs() > 3 * dy.abs(), dx < 0) {
+        (true, _) => [Side::Above, Side::Below, Side::Right, Side::Left],
+        (false, true) => [Side::Left, Side::Right, Side::Above, Side::Below],
+        (false, false) => [Side::Right, Side::Left, Side::Above, Side::Below],
+    };
+    sides.order_by_cached_key(|side| {
+        let places = (0..=SAMPLES).map(|step| side.place(trip, trip.end * step / SAMPLES, width));
+        places.filter(|at| at.is_none_or(|at| !is_free(at, Use::Text, ground))).count()
+    });
+    let mut places = sides.into_iter().filter_map(|side| side.place(trip, trip.head, width));
+    places.find(|at| is_free(*at, Use::Line, ground))
+}
+
+/// Finds the place on or beside an arrow that hides the least, and returns it with its cost.
+fn on_arrow(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<(usize, Rect)> {
+    let mut own: Vec<Position> = (0..=trip.end).map(|index| trip.path.cell(index)).collect();
+    own.dedup();
+    let mut best: Option<(usize, Rect)> = None;
+    for (rank, share) in STOPS.into_iter().enumerate() {
+        let index = (trip.end as f32 * share).round() as usize;
+        for side in [Side::Over, Side::Right, Side::Left, Side::Above, Side::Below] {
+            let least = rank + if side == Side::Over { 0 } else { 6 };
+            if best.is_some_and(|(cost, _)| cost <= least) {
+                continue;
+            }
+            let Some(at) = side.place(trip, index, width) else { continue };
+            if !is_free(at, Use::Line, ground) {
+                continue;
+            }
+            let covered = with_margins(at).filter(|it| ground.get(*it) == Use::Line);
+            let (hidden, foreign): (Vec<_>, Vec<_>) = covered.partition(|it| own.contains(it));
+            // An arrow that is mostly label shows neither its sender nor its direction.
+            let hides_arrow = hidden.contains(&own[0]) || 2 * hidden.len() > own.len();
+            let cost = least + 2 * foreign.len() + 14 * usize::from(hides_arrow);
+            if best.is_none_or(|(lowest, _)| cost < lowest) {
+                best = Some((cost, at));
+            }
+        }
+    }
+    best
+}
+
+/// Draws the longest of a packet's labels that has a good place. Returns whether one had any.
+pub(super) fn draw(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>) -> bool {
+    let mut best: Option<(usize, &String, Rect)> = None;
+    for (rank, label) in trip.packet.labels.iter().enumerate() {
+        if best.is_some_and(|(cost, ..)| cost <= rank * SHORTER_COST) {
+            break;
+        }
+        let width = canvas.theme.tell(label).width().clamp(1, 1_000) as u16;
+        let found = match trip.packet.is_whole {
+            true => on_arrow(trip, width, ground),
+            false => beside_mark(trip, width, ground).map(|at| (0, at)),
+        };
+        let found = found.map(|(cost, at)| (cost + rank * SHORTER_COST, label, at));
+        best = best.into_iter().chain(found).min_by_key(|(cost, ..)| *cost);
+    }
+    let Some((_, label, at)) = best else { return false };
+    for cell in with_margins(at).filter(|cell| ground.get(*cell) <= Use::Line) {
+        canvas.glyph(cell.x, cell.y, ' ', trip.packet.ink.label);
+    }
+    canvas.put(at.x, at.y, label, trip.packet.ink.label);
+    ground.fill(at, Use::Text);
+    true
+}

@@ -1,0 +1,151 @@
+//! The stage: cards on a ring, and the messages that travel between them.
+//!
+//! It is the only way in which a cluster is drawn. It takes plain data and knows no run, so the lab
+//! (`overview::cluster`) and a lesson's cast (`cast::boxes`) each fill in a `Stage`.
+//!
+//! `ring` places the cards, `card` draws one, and `fence` draws walls and frames around them.
+//! `path` finds the way between two cards, and `traffic` draws messages on it in Braille `dots`.
+
+mod card;
+mod dots;
+mod fence;
+mod ground;
+mod labels;
+mod path;
+mod ring;
+#[cfg(test)]
+mod tests;
+mod traffic;
+
+pub(crate) use card::{Card, CardPlaces};
+pub(crate) use fence::{Cut, Fence, FenceKind};
+use ground::Ground;
+use ratatui::layout::{Rect, Size};
+pub(crate) use traffic::{Fate, Ink, LIE_MARK, Loss, Packet, mark};
+use unicode_width::UnicodeWidthStr;
+
+use super::canvas::Canvas;
+use super::theme::StyleRole;
+
+/// A line of styled text.
+pub(crate) type Spans = Vec<(StyleRole, String)>;
+
+pub(crate) fn width(spans: &[(StyleRole, String)]) -> usize {
+    spans.iter().map(|(_, text)| text.width()).sum()
+}
+
+/// Everything that one picture shows. Its parts refer to cards by their index.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Stage {
+    pub cards: Vec<Card>,
+    /// How many of the first cards are clients or monitors. They share the left of the ring.
+    pub outsiders: usize,
+    /// The most important first, as they get the first choice of a place for their label.
+    pub packets: Vec<Packet>,
+    /// The pairs of cards between which a faint line is drawn.
+    pub links: Vec<(usize, usize)>,
+    pub fences: Vec<Fence>,
+    pub cuts: Vec<Cut>,
+}
+
+/// Where the parts of a stage were drawn.
+#[derive(Debug, Default)]
+pub(crate) struct Drawing {
+    pub cards: Vec<CardPlaces>,
+    /// The packets for whose label there was no room. Only their marks say what they are.
+    pub unlabelled: Vec<usize>,
+    /// The cells of the fences.
+    pub walls: Vec<Rect>,
+}
+
+/// The places of the cards.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Seating {
+    area: Rect,
+    seats: Vec<Rect>,
+    /// The place towards which lines bend.
+    middle: Rect,
+}
+
+impl Stage {
+    /// Seats the cards on a ring, if they fit.
+    pub fn ring(&self, area: Rect) -> Option<Seating> {
+        let order = self.order();
+        let sizes: Vec<Size> = order.iter().map(|card| self.cards[*card].size).collect();
+        let mut seats = vec![Rect::default(); order.len()];
+        for (card, seat) in order.iter().zip(ring::around(area, &sizes, self.outsiders)?) {
+            seats[*card] = seat;
+        }
+        Some(Seating { area, seats, middle: area })
+    }
+
+    /// Seats the cards in rows from the top, for an area that is too flat for a ring. The last
+    /// rows may lie beneath the area.
+    pub fn rows(&self, area: Rect) -> Seating {
+        let order = self.order();
+        let sizes: Vec<Size> = order.iter().map(|card| self.cards[*card].size).collect();
+        let mut seats = vec![Rect::default(); order.len()];
+        for (card, seat) in order.iter().zip(ring::in_rows(area, &sizes)) {
+            seats[*card] = seat;
+        }
+        Seating { area, seats, middle: Rect { y: area.bottom(), height: 1, ..area } }
+    }
+
+    /// Lists the cards in the order of their seats. The members of a fence move up to its first
+    /// one, so that one line can enclose them.
+    fn order(&self) -> Vec<usize> {
+        let mut order: Vec<usize> = (0..self.outsiders).collect();
+        for card in self.outsiders..self.cards.len() {
+            let fence = self.fences.iter().find(|fence| fence.members.contains(&card));
+            for member in fence.map_or(std::slice::from_ref(&card), |fence| &fence.members) {
+                if !order.contains(member) {
+                    order.push(*member);
+                }
+            }
+        }
+        order
+    }
+
+    pub fn draw(&self, seating: &Seating, canvas: &mut Canvas<'_>) -> Drawing {
+        let frames = ring::grown(seating, &self.cards);
+        let mut ground = Ground::new(seating.area, frames.clone());
+        ground.middle = Some(seating.middle);
+        let outlines = fence::lay(self, &mut ground);
+        fence::draw(self, &outlines, &mut ground, canvas);
+        let cards = self.cards.iter().zip(frames).map(|(card, at)| card.draw(at, canvas)).collect();
+        let unlabelled = traffic::draw(&self.packets, &self.links, &mut ground, canvas);
+        let walls = outlines.iter().flatten().map(|at| Rect::new(at.x, at.y, 1, 1)).collect();
+        Drawing { cards, unlabelled, walls }
+    }
+
+    /// Draws each card as one row, for an area in which no seating fits.
+    pub fn draw_list(&self, area: Rect, canvas: &mut Canvas<'_>) -> Drawing {
+        let titles = self.cards.iter().map(Card::title_width).max().unwrap_or(0);
+        let rows = self.cards.iter().zip(area.rows());
+        let cards = rows.map(|(card, at)| card.draw_row(at, titles, canvas)).collect();
+        Drawing { cards, ..Drawing::default() }
+    }
+}
+
+impl Seating {
+    /// Returns the number of rows from the top of the area to the bottom of the lowest card.
+    pub fn height(&self) -> u16 {
+        self.seats.iter().map(|seat| seat.bottom() - self.area.y).max().unwrap_or(0)
+    }
+
+    pub fn fits(&self) -> bool {
+        self.seats.iter().all(|seat| seat.intersection(self.area) == *seat)
+    }
+}
+
+/// Draws packets between things that are already on the canvas, such as the nodes of a grid, and
+/// only into blank cells. Returns the packets without a label.
+pub(crate) fn draw_traffic(
+    ends: Vec<Rect>,
+    packets: &[Packet],
+    area: Rect,
+    canvas: &mut Canvas<'_>,
+) -> Vec<usize> {
+    let mut ground = Ground::around_text(area, ends, canvas);
+    traffic::draw(packets, &[], &mut ground, canvas)
+}

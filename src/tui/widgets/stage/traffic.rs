@@ -1,0 +1,230 @@
+//! Messages between cards: a mark with a trail while one moves, and a whole arrow in a still picture.
+
+use ratatui::layout::Position;
+
+use super::ground::{Ground, Use};
+use super::path::Path;
+use super::{dots, labels};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::theme::StyleRole;
+
+/// The mark of a message that a fault has altered.
+pub(crate) const LIE_MARK: char = '!';
+/// The length of a moving message's trail, in dots.
+const TRAIL: usize = 14;
+/// The length in dots below which a way has no room for a label of its own.
+const SHORT_TRIP: usize = 16;
+/// The distance between the dots of an idle link.
+const LINK_STEP: usize = 7;
+
+/// A message on its way from one card to another.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Packet {
+    pub from: usize,
+    pub to: usize,
+    /// Its wordings, longest first. Without any, only its mark is drawn.
+    pub labels: Vec<String>,
+    pub mark: char,
+    /// What a legend calls its mark, longest first.
+    pub names: Vec<String>,
+    pub ink: Ink,
+    pub fate: Fate,
+    /// How much it has covered of its way, from 0 to 1. A lost message's way ends where it dies.
+    pub progress: f32,
+    /// Whether to draw its whole way as an arrow.
+    pub is_whole: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Ink {
+    pub line: StyleRole,
+    pub label: StyleRole,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Arrives,
+    Dies(Loss),
+}
+
+/// Where a message is lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Loss {
+    AtSender,
+    OnTheWay,
+    /// At the first wall or cut on its way.
+    AtWall,
+    AtReceiver,
+}
+
+/// Returns the glyph that a theme has for a message's mark. The usual ASCII fallbacks would give
+/// several marks the look of a wall or a lie.
+pub(crate) const fn mark(mark: char, is_ascii: bool) -> char {
+    match mark {
+        '◆' if is_ascii => '+',
+        '■' if is_ascii => '@',
+        '▣' if is_ascii => '&',
+        '◇' if is_ascii => '%',
+        '□' if is_ascii => '$',
+        _ => mark,
+    }
+}
+
+/// A packet on its path.
+pub(super) struct Trip<'a> {
+    pub packet: &'a Packet,
+    pub path: Path,
+    /// The dot at which its way ends.
+    pub end: usize,
+    /// The dot that it has reached.
+    pub head: usize,
+}
+
+impl<'a> Trip<'a> {
+    fn new(packet: &'a Packet, lane: f32, ground: &Ground) -> Option<Trip<'a>> {
+        let path = Path::between(ground, packet.from, packet.to, lane)?;
+        let end = match packet.fate {
+            Fate::Arrives | Fate::Dies(Loss::AtReceiver) => path.dots.len() - 1,
+            Fate::Dies(Loss::AtSender) => 0,
+            Fate::Dies(Loss::OnTheWay) => path.index_at(0.55),
+            Fate::Dies(Loss::AtWall) => wall(packet, &path, ground).unwrap_or(path.index_at(0.55)),
+        };
+        let head = (end as f32 * packet.progress.clamp(0.0, 1.0)).round() as usize;
+        Some(Trip { packet, path, end, head })
+    }
+
+    fn has_ended(&self) -> bool {
+        self.packet.progress >= 1.0
+    }
+
+    /// Returns whether two alike messages have died close to their sender, so that one label does
+    /// for both.
+    fn died_with(&self, other: &Trip<'_>) -> bool {
+        let is_near = |it: &Trip<'_>| {
+            it.has_ended() && it.packet.fate != Fate::Arrives && it.end < SHORT_TRIP
+        };
+        let (one, two) = (self.packet, other.packet);
+        (one.from, &one.labels) == (two.from, &two.labels) && is_near(self) && is_near(other)
+    }
+
+    fn draw_line(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        let style = self.packet.ink.line;
+        if self.packet.is_whole {
+            dots::draw(&self.path, (0..self.end + 1, 1), style, ground, canvas);
+        } else {
+            // The trail thins out towards its end.
+            let (tail, body) =
+                (self.head.saturating_sub(TRAIL), self.head.saturating_sub(TRAIL / 2));
+            dots::draw(&self.path, (tail..body, 2), style, ground, canvas);
+            dots::draw(&self.path, (body..self.head, 1), style, ground, canvas);
+        }
+    }
+
+    /// Draws how its way ends: with an arrowhead or a cross.
+    fn draw_end(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        let (packet, at) = (self.packet, self.path.cell(self.end));
+        match packet.fate {
+            Fate::Dies(_) if packet.is_whole || self.has_ended() => {
+                put(at, '╳', StyleRole::Active, Use::Text, ground, canvas);
+            }
+            Fate::Arrives if packet.is_whole => {
+                let head = self.path.arrowhead(ground.frames[packet.to]);
+                put(at, head, packet.ink.label, Use::Wall, ground, canvas);
+            }
+            _ => {}
+        }
+    }
+
+    pub fn draw_mark(&self, index: usize, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        let glyph = mark(self.packet.mark, canvas.theme.ascii);
+        put(self.path.cell(index), glyph, self.packet.ink.label, Use::Wall, ground, canvas);
+    }
+}
+
+/// Draws a glyph, unless its cell has a more important use than `over`.
+fn put(
+    at: Position,
+    glyph: char,
+    style: StyleRole,
+    over: Use,
+    ground: &mut Ground,
+    canvas: &mut Canvas<'_>,
+) {
+    // A cross may replace another mark, but not a letter of a label.
+    let is_letter =
+        || canvas.buf.cell(at).is_some_and(|it| it.symbol().contains(char::is_alphanumeric));
+    if ground.get(at) <= over && !(ground.get(at) == Use::Text && is_letter()) {
+        canvas.glyph(at.x, at.y, glyph, style);
+        ground.set(at, Use::Text);
+    }
+}
+
+/// Returns the dot at which a packet meets the cut of its link, or else a wall around either end.
+fn wall(packet: &Packet, path: &Path, ground: &Ground) -> Option<usize> {
+    let (dots, link) = (0..path.dots.len(), (packet.from, packet.to));
+    if let Some((_, cut)) = ground.cuts.iter().find(|it| it.0 == link || it.0 == (link.1, link.0)) {
+        let distance = |at: Position| at.x.abs_diff(cut.x) + 2 * at.y.abs_diff(cut.y);
+        return dots.min_by_key(|index| distance(path.cell(*index)));
+    }
+    let yard_of = |card| ground.yards.iter().find(|(members, _)| members.contains(&card));
+    let is_in = |yard: &[ratatui::layout::Rect], index: usize| {
+        yard.iter().any(|part| part.contains(path.cell(index)))
+    };
+    match (yard_of(packet.from), yard_of(packet.to)) {
+        (Some((_, own)), _) => dots.take_while(|index| is_in(own, *index)).last(),
+        (None, Some((_, other))) => dots.into_iter().find(|index| is_in(other, *index)),
+        (None, None) => None,
+    }
+}
+
+/// Returns the lane of a packet. The whole arrows between two cards run side by side.
+fn lane(packets: &[Packet], index: usize) -> f32 {
+    let own = &packets[index];
+    let is_beside = |it: &&Packet| {
+        it.is_whole && [(own.from, own.to), (own.to, own.from)].contains(&(it.from, it.to))
+    };
+    let [before, all] = [&packets[..index], packets].map(|it| it.iter().filter(is_beside).count());
+    if own.is_whole { before as f32 - (all - 1) as f32 / 2.0 } else { 0.0 }
+}
+
+/// Draws the links and the packets. Returns the packets for whose label there was no room.
+pub(super) fn draw(
+    packets: &[Packet],
+    links: &[(usize, usize)],
+    ground: &mut Ground,
+    canvas: &mut Canvas<'_>,
+) -> Vec<usize> {
+    for (from, to) in links {
+        if let Some(path) = Path::between(ground, *from, *to, 0.0) {
+            let step = if canvas.theme.ascii { 2 * LINK_STEP } else { LINK_STEP };
+            dots::draw(&path, (1..path.dots.len(), step), StyleRole::Border, ground, canvas);
+        }
+    }
+    let trip = |index: usize| Trip::new(&packets[index], lane(packets, index), ground);
+    let trips: Vec<Option<Trip<'_>>> = (0..packets.len()).map(trip).collect();
+    // A cell has one colour, which is that of the most important line through it.
+    trips.iter().flatten().rev().for_each(|trip| trip.draw_line(ground, canvas));
+    trips.iter().flatten().for_each(|trip| trip.draw_end(ground, canvas));
+    for trip in trips.iter().flatten().filter(|trip| !trip.has_ended()) {
+        trip.draw_mark(trip.head, ground, canvas);
+    }
+    let (mut unlabelled, mut labelled) = (Vec::new(), Vec::<&Trip<'_>>::new());
+    let shares_label = |trip: &Trip<'_>, all: &[&Trip<'_>]| all.iter().any(|it| trip.died_with(it));
+    for (index, trip) in trips.iter().enumerate() {
+        match trip {
+            Some(trip) if shares_label(trip, &labelled) => {}
+            Some(trip) if labels::draw(trip, ground, canvas) => labelled.push(trip),
+            _ => unlabelled.push(index),
+        }
+    }
+    unlabelled.retain(|index| trips[*index].as_ref().is_none_or(|it| !shares_label(it, &labelled)));
+    // An arrow without a label needs its mark, even if it has arrived.
+    for trip in unlabelled.iter().filter_map(|index| trips[*index].as_ref()) {
+        if trip.has_ended() && trip.packet.is_whole {
+            let mut dots = (1..=trip.end * 2 / 3).rev();
+            let free = dots.find(|index| ground.get(trip.path.cell(*index)) <= Use::Line);
+            free.inspect(|index| trip.draw_mark(*index, ground, canvas));
+        }
+    }
+    unlabelled
+}
