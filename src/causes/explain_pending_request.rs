@@ -11,6 +11,7 @@ use super::render::conditions::Narrator;
 use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::Index;
 use crate::lab::Session;
+use crate::lab::text::values::ValueNames;
 use crate::oracles::failures::latency_slo;
 use crate::oracles::finding::format_with_slo;
 use crate::oracles::{Finding, Severity, Subject};
@@ -71,8 +72,9 @@ pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
         is_ancestor: &|event| slice.holds(event),
         is_itself: &|_| false,
     };
+    let values = ValueNames::of_run(session).with_writes_of(&values);
     let narrator =
-        Narrator::new(session.scenario(), session.custom_protocol().is_some(), values.raw());
+        Narrator::new(session.scenario(), session.custom_protocol().is_some(), values.clone());
     let steps =
         select_relevant::explanation_steps(&log, None, &failure, &|node| narrator.service(node));
     let name = |fault, via| Named { fault, via, confirmed: Confirmed::Proposed };
@@ -84,7 +86,7 @@ pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
         path: Vec::new(),
         finding,
     };
-    let mut writer = BriefWriter::new(session, values, vec![(call.call, period)]);
+    let mut writer = BriefWriter::new(session, &values, vec![(call.call, period)]);
     steps.iter().zip(&chain.errors).for_each(|(step, error)| writer.add(step, error));
     let brief = writer.finish(&chain, None, None);
     Some((chain, brief))

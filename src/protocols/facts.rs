@@ -11,6 +11,7 @@ use super::{
     two_phase_commit,
 };
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
+use crate::sim::names::ReadContents;
 use crate::sim::{
     Address, ClientTimer, EventKind, MessageKind, MessageSummary, ProtocolEvent, Record, Role,
 };
@@ -44,6 +45,8 @@ pub(crate) struct Facts {
     pub notices: fn(&Record) -> Option<Notice>,
     /// Shows the protocol's own state. Without this, the nodes' logs are shown.
     pub diagram: fn(&Moment<'_>) -> Option<Diagram>,
+    /// Lists the values, requests or blocks in one of the protocol's messages.
+    pub contents: ReadContents,
     pub storage: fn(&Moment<'_>, u16) -> Option<Storage>,
     /// The switches that each turn off one of the protocol's rules.
     pub rules: &'static [&'static str],
@@ -101,6 +104,7 @@ impl Facts {
         proposal: |_| None,
         notices: Notice::common,
         diagram: |_| None,
+        contents: |_| None,
         storage: |_, _| None,
         rules: &[],
         timer_names: &[],

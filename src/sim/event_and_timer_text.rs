@@ -113,25 +113,67 @@ pub(crate) fn format_thousands(number: u64) -> String {
     }
 }
 
+/// The number of values in the block from which a client takes those that it writes.
+pub(crate) const VALUES_PER_CLIENT: u64 = 1_000_000;
+/// What Byzantine nodes add to a value, and the mark that shows it. Any run can have the `*`, and
+/// each protocol has at most one of the others.
+const FORGERIES: [(u64, char); 5] = [
+    (1 << 40, '^'),
+    (1_000_000_000_000, '^'),
+    (900_000_000_000, '*'),
+    (900_000_000, '^'),
+    (500_000_000, '^'),
+];
+/// The most marks on one value. Each stands for one forgery.
+const MARKS_MAX: u32 = 3;
+
 /// Formats a written value, which the trace stores as the client's number times a million, plus the
-/// request's number.
+/// request's number. Views use `sim::names`, which knows the letters of a run.
 ///
 /// Request 5 writes `5` for the first client, `5b` for the second and `5c` for the third. Request 5
-/// of a load spike writes `+5`. A value that no request could write is shown as `junk`.
+/// of a load spike writes `+5`, and that of a monitor `m5`. A forgery of `5b` is `5b*` or `5b^`.
+/// Any other value is shown in base 36, as in `~zik0zj`.
 pub(crate) fn format_value(value: u64) -> String {
+    format_value_with(value, &|_| None)
+}
+
+/// Formats a value as `format_value` does, but prefers the letter of the value that was forged.
+pub(crate) fn format_value_with(value: u64, letter: &dyn Fn(u64) -> Option<char>) -> String {
+    let mut known = (0..=MARKS_MAX).filter_map(|marks| format_forged(value, marks, letter));
+    known.next().unwrap_or_else(|| {
+        let places = std::iter::successors(Some(value), |rest| (*rest >= 36).then_some(rest / 36));
+        let digits = places.filter_map(|rest| char::from_digit((rest % 36) as u32, 36));
+        std::iter::once('~').chain(digits.collect::<Vec<_>>().into_iter().rev()).collect()
+    })
+}
+
+/// Formats a value that a client wrote and that was then forged exactly `marks` times.
+fn format_forged(value: u64, marks: u32, letter: &dyn Fn(u64) -> Option<char>) -> Option<String> {
+    if marks > 0 {
+        return FORGERIES.iter().find_map(|(offset, mark)| {
+            let original = value.checked_sub(*offset)?;
+            let is_unwritten = (1..VALUES_PER_CLIENT).contains(&original);
+            let name = format_forged(original, marks - 1, letter).filter(|_| !is_unwritten)?;
+            Some(format!("{name}{mark}"))
+        });
+    }
     let (round, client, serial) =
-        (value / 1_000_000_000, value / 1_000_000 % 1_000, value % 1_000_000);
+        (value / 1_000_000_000, value / VALUES_PER_CLIENT % 1_000, value % VALUES_PER_CLIENT);
+    let series = match round {
+        0 => "",
+        // Monitors are numbered from 10,000, so their values have `round` 10.
+        10 => "m",
+        100 => "+",
+        _ => return None,
+    };
     let client = match client {
+        0 if round > 0 => return None,
         0 | 1 => String::new(),
         2..=26 => char::from(b'a' + (client - 1) as u8).to_string(),
-        _ => format!("c{client}"),
+        27..500 if serial < 10_000 => format!("c{client}"),
+        _ => return None,
     };
-    match round {
-        // Monitors are numbered from 10,000, so their values have `round` 10.
-        0 | 10 => format!("{serial}{client}"),
-        100 => format!("+{serial}{client}"),
-        _ => "junk".to_owned(),
-    }
+    Some(letter(value).map_or_else(|| format!("{series}{serial}{client}"), String::from))
 }
 
 /// Formats a duration with two or three significant digits: `12 ms`, `1.2 s`, `350 us`.

@@ -13,6 +13,7 @@ pub mod injection;
 pub(crate) mod kernel;
 pub(crate) mod lookalikes;
 pub mod model;
+pub(crate) mod names;
 pub mod protocol;
 pub mod rng;
 pub(crate) mod script;

@@ -159,7 +159,7 @@ impl CauseAnalysis {
         let measured = self.original.as_ref().map(|it| &it.measurements);
         let values = measured.and_then(|it| Some(it.detector.as_ref()?.values.clone()));
         let mut writer =
-            BriefWriter::new(session, values.unwrap_or_default(), self.harmed_requests());
+            BriefWriter::new(session, &values.unwrap_or_default(), self.harmed_requests());
         self.visit_steps(&mut |step, error, _| writer.add(step, &error));
         let FailureWindow { harm, window, .. } = self.failure_window;
         let harm = harm.filter(|it| it.is_per_request()).zip(measured);
@@ -225,7 +225,8 @@ impl CauseAnalysis {
         let baseline = self.results.get(&RerunPurpose::Baseline);
         let baseline = baseline.and_then(|(_, it)| Some(&it.detector.as_ref()?.log));
         let is_custom = self.custom_protocol.is_some();
-        let narrator = Narrator::new(&self.scenario, is_custom, detector.values.raw());
+        let narrator =
+            Narrator::new(&self.scenario, is_custom, self.values.with_writes_of(&detector.values));
         let group = |node| narrator.service(node);
         for step in select_relevant::explanation_steps(&detector.log, baseline, &failure, &group) {
             // Date the error no earlier than the start of its fault, so that the timeline lists the

@@ -28,6 +28,7 @@ use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Retrial, S
 use super::episodes::Episode;
 use super::trace::backward_slice::Strength;
 use super::trace::index::{Memory, RegeneratedTrace, evidence};
+use crate::lab::text::values::ValueNames;
 use crate::lab::{CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
@@ -101,6 +102,7 @@ struct TraceReplay {
 pub struct CauseAnalysis {
     scenario: Scenario,
     custom_protocol: Option<CustomProtocol>,
+    values: ValueNames,
     seed: u64,
     inputs: Vec<TimedInput>,
     end: Instant,
@@ -160,6 +162,7 @@ impl CauseAnalysis {
         let mut analysis = CauseAnalysis {
             scenario: session.scenario().clone(),
             custom_protocol: session.custom_protocol().cloned(),
+            values: ValueNames::of_run(session),
             seed: session.seed(),
             inputs: session.journal().to_vec(),
             end,

@@ -92,7 +92,7 @@ pub(crate) struct ConditionDetector {
     pub log: ConditionLog,
     pub fates: RequestFates,
     pub totals: Totals,
-    /// Letters for the values of the failure, or for all values if the run has only a few.
+    /// The writes of the failure, or all writes if the run has only a few.
     pub values: ValueNames,
     has_few_values: bool,
 }

@@ -84,10 +84,11 @@ impl Line {
 impl<'a> BriefWriter<'a> {
     pub fn new(
         session: &'a Session,
-        values: ValueNames,
+        writes: &ValueNames,
         harmed: Vec<(Request, (Instant, Instant))>,
     ) -> Self {
         let is_custom = session.custom_protocol().is_some();
+        let values = ValueNames::of_run(session).with_writes_of(writes);
         let narrator = Narrator::new(session.scenario(), is_custom, values.clone());
         BriefWriter { session, narrator, values, harmed, errors: Vec::new() }
     }

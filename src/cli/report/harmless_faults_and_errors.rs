@@ -90,7 +90,7 @@ impl ReportContext<'_> {
             findings.filter(|it| it.is_from_oracle() && it.grade == Severity::Deviation);
         if let Some(error) = errors.next() {
             let name = display_names::for_property(error.property).violation;
-            text = format!("{text}; {name} at {}: {}", error.at, error.text);
+            text = format!("{text}; {name} at {}: {}", error.at, self.session.rename(&error.text));
         }
         if let Some(by) = limiting_mechanisms(&own) {
             text = format!("{text}; contained by {by}");

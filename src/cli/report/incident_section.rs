@@ -23,7 +23,6 @@ use crate::oracles::finding::format_exact;
 use crate::oracles::progress::{convergence, eventual_delivery, metastable};
 use crate::oracles::{Finding, Severity, Signal};
 use crate::sim::collections::Sort;
-use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{FaultId, Instant, Op, Outcome};
 
 /// Limit on the errors in an incident's timeline. The errors that led to the worst violation are
@@ -73,7 +72,7 @@ impl ReportContext<'_> {
             TimelineEntry::new(
                 Stage::Failure,
                 both[1].at,
-                statements::describe_successes(both, &ValueNames::default()),
+                statements::describe_successes(both, &ValueNames::of_run(self.session)),
             )
         }));
         steps.order_by_key(|step| (step.at, step.stage));
@@ -161,7 +160,11 @@ impl ReportContext<'_> {
             if let Some(at) = end.filter(|_| impact.is_no_progress() && impact.count == 1) {
                 let _ = write!(text, " until {at}");
             }
-            return TimelineEntry::new(stage, first.at, format!("{text}: {}", first.text));
+            return TimelineEntry::new(
+                stage,
+                first.at,
+                format!("{text}: {}", self.session.rename(&first.text)),
+            );
         }
         let mut text = format!("{}: {}", impact.class(), impact.sentence(None));
         if first.property == SLOWDOWN_KIND.property {
@@ -182,7 +185,7 @@ impl ReportContext<'_> {
             }
         } else if began == first.at && !self.run.is_write_in_final_log(first) {
             let label = if impact.count > 1 { "first: " } else { "" };
-            step.example = Some(format!("{label}{}", first.text));
+            step.example = Some(format!("{label}{}", self.session.rename(&first.text)));
             if matches!(impact.unit, ImpactUnit::StaleRead | ImpactUnit::WrongRead) {
                 step.history = self.witnesses(first);
                 // The linearizability checker describes a violation as a cycle of requests, which
@@ -204,11 +207,12 @@ impl ReportContext<'_> {
         let proves = |request: &&Request| finding.evidence.contains(&request.operation.witness());
         let mut requests: Vec<&Request> = self.run.requests.iter().filter(proves).collect();
         requests.order_by_key(|request| request.operation.called);
+        let values = ValueNames::of_run(self.session);
         let row = |request: &&Request| {
             let operation = request.operation;
             let what = match (operation.op, operation.returned.map(|(_, outcome)| outcome)) {
                 (op @ Op::Read { .. }, Some(Outcome::Read(Some(value)))) => {
-                    format!("{op} → {}", format_value(value))
+                    format!("{op} → {}", values.name(value))
                 }
                 (op @ Op::Read { .. }, Some(Outcome::Read(None))) => format!("{op} → no value"),
                 (op, Some(Outcome::Refused | Outcome::Busy)) => format!("{op} (rejected)"),
@@ -217,7 +221,7 @@ impl ReportContext<'_> {
             };
             let (client, serial) = operation.call;
             let period = format!("{} to {}", operation.called_at, request.ended);
-            [format!("{client}#{serial}"), what, period]
+            [format!("{client}#{serial}"), values.rename(&what), period]
         };
         requests.iter().map(row).collect()
     }

@@ -252,7 +252,7 @@ impl Expectations {
             let verdict =
                 verdicts.iter().find(|verdict| verdict.property == expectation.property());
             let actual = match verdict.and_then(|verdict| verdict.first.as_ref()) {
-                Some(first) => format!("at {}, {}", first.at, first.text),
+                Some(first) => format!("at {}, {}", first.at, session.rename(&first.text)),
                 None => "this did not happen".to_owned(),
             };
             format!("{}: {actual}", spellings.quote_expectation(index, expectation))

@@ -20,6 +20,7 @@ use crate::lab::simulation_driver::{Driver, Position};
 use crate::oracles::{OracleSet, Signal, Subject};
 use crate::protocols::facts::Facts;
 use crate::sim::kernel::director::Director;
+use crate::sim::names::{Name, Register};
 use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLevel, TraceSink};
 
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
@@ -66,6 +67,8 @@ pub(crate) struct Timeline {
     /// The position at which this branch forked from its parent, or `None` for the main branch.
     pub forked_at: Option<Position>,
     pub trace: TraceBuffer,
+    /// What the messages in `trace` carried, by the record of their sending.
+    pub carried: Vector<(EventId, Name)>,
     pub signals: Vector<Signal>,
     pub milestones: Vector<Milestone>,
     pub requests: RequestLog,
@@ -118,6 +121,7 @@ impl Snapshot {
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         debug_assert_eq!(sink.keep, TraceLevel::Everything);
         let stepped = self.driver.step(until, sink);
+        Register::take_sent(self.driver.world_mut());
         for record in sink.records.drain(..) {
             self.observe(&record, &mut Vec::new());
         }
@@ -184,6 +188,7 @@ impl Timeline {
             name: "main".to_owned(),
             forked_at: None,
             trace: TraceBuffer::default(),
+            carried: Vector::new(),
             signals: Vector::new(),
             milestones: Vector::new(),
             requests: RequestLog::new(Contract::new(scenario, facts)),
@@ -247,6 +252,12 @@ impl Timeline {
         let here = Arc::make_mut(&mut self.frontier);
         // The world can emit a record without taking a step, and the trace must not lose it.
         let stepped = play(&mut here.driver, sink);
+        for sent in Register::take_sent(here.driver.world_mut()) {
+            if self.carried.front().is_some_and(|oldest| oldest.0 < self.trace.first()) {
+                self.carried.pop_front();
+            }
+            self.carried.push_back(sent);
+        }
         let moves = here.position().moves;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
@@ -310,6 +321,8 @@ impl Timeline {
         branch.name = name;
         branch.forked_at = Some(position);
         branch.trace.truncate(next);
+        let (Ok(carried) | Err(carried)) = self.carried.binary_search_by_key(&next, |it| it.0);
+        branch.carried.truncate(carried);
         branch.requests.truncate(next);
         branch.faults.truncate(next);
         branch.service_levels.iter_mut().for_each(|recorder| recorder.truncate(next));

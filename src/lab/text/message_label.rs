@@ -4,6 +4,7 @@
 //! which the protocol's `label` function can override. If you add a message kind whose name is
 //! longer than `SHORT_MAX`, give it a short form in that function.
 
+use super::values::ValueNames;
 use crate::protocols::message_facts::{Label, MessageFacts, Payload};
 use crate::sim::client::{ANSWER, DELETED, JUDGEMENT, REPORT};
 use crate::sim::event_and_timer_text::format_value;
@@ -16,7 +17,7 @@ pub(crate) const SHORT_MAX: usize = 9;
 /// Returns the name of a message: `RequestVote`, `vote granted`, `write k2=5`. `cause` is the
 /// message that it responds to, if any.
 pub fn word(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
-    names(summary, cause).0
+    names(summary, cause, &ValueNames::default()).0
 }
 
 /// Returns the display name of a kind of message, given its name in the trace.
@@ -45,35 +46,53 @@ pub(crate) fn name_without_value(
 
 /// Returns the name of a message in at most `SHORT_MAX` ASCII characters: `vote req`, `append`.
 pub(crate) fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
-    let (full, short) = names(summary, cause);
-    if full.len() <= SHORT_MAX {
-        return full;
-    }
-    if short.len() <= SHORT_MAX { short } else { "message".to_owned() }
+    let [_, short] = both_names(summary, cause, &ValueNames::default());
+    short
+}
+
+/// Returns the `word` and the `short_name` of a message, with the values named as in its run.
+pub(crate) fn both_names(
+    summary: &MessageSummary,
+    cause: Option<&MessageSummary>,
+    values: &ValueNames,
+) -> [String; 2] {
+    let (full, short) = names(summary, cause, values);
+    let fitting = [&full, &short].into_iter().find(|it| it.len() <= SHORT_MAX);
+    let short = fitting.map_or("message", String::as_str).to_owned();
+    [full, short]
 }
 
 /// Returns the write or value that a message between nodes carries, if it is known: `k2=5`.
-pub(crate) fn payload(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Option<String> {
+pub(crate) fn payload(
+    summary: &MessageSummary,
+    cause: Option<&MessageSummary>,
+    values: &ValueNames,
+) -> Option<String> {
+    let asked = |op| operation(op, values);
     match MessageFacts::of(summary, cause).payload? {
         Payload::Write { key, value } => Some(asked(Op::Write { key, value })),
-        Payload::Value(carried) => Some(format!("v={}", value(carried))),
+        Payload::Value(carried) => Some(format!("v={}", values.name(carried))),
         Payload::Cause => cause?.asks().filter(|op| matches!(op, Op::Write { .. })).map(asked),
     }
 }
 
 /// Returns the full and the abbreviated name of a message.
-fn names(summary: &MessageSummary, cause: Option<&MessageSummary>) -> (String, String) {
+fn names(
+    summary: &MessageSummary,
+    cause: Option<&MessageSummary>,
+    values: &ValueNames,
+) -> (String, String) {
     if let Some(op) = summary.asks() {
-        return request_names(op);
+        return request_names(op, values);
     }
     if let Some(outcome) = summary.answers() {
-        return response_names(outcome);
+        return response_names(outcome, values);
     }
     let (full, short) = label(summary, cause);
     (full.to_owned(), short.to_owned())
 }
 
-fn request_names(op: Op) -> (String, String) {
+fn request_names(op: Op, values: &ValueNames) -> (String, String) {
     let (full, short) = match op {
         // Label a read as a monitor's test read only if its key is in `RESERVED_KEYS..2 *
         // RESERVED_KEYS`. Higher keys are not test reads: they encode service requests that carry a
@@ -82,13 +101,18 @@ fn request_names(op: Op) -> (String, String) {
         Op::Write { key: RESERVED_KEYS.., .. } => ("test write".to_owned(), "write"),
         Op::Read { .. } => (asked(op), "read"),
         Op::Write { value: DELETED, .. } => (asked(op), "delete"),
-        Op::Write { .. } => (format!("write {}", asked(op)), "write"),
+        Op::Write { .. } => (format!("write {}", operation(op, values)), "write"),
     };
     (full, short.to_owned())
 }
 
 /// Formats a client's operation: `read k1`, `delete k1`, or `k1=5` for a write.
 pub fn asked(op: Op) -> String {
+    operation(op, &ValueNames::default())
+}
+
+fn operation(op: Op, values: &ValueNames) -> String {
+    let value = |it| values.name(it);
     match op {
         Op::Write { key: RESERVED_KEYS.., value: written } => format!("test={}", value(written)),
         Op::Read { .. } | Op::Write { value: DELETED, .. } => op.to_string(),
@@ -101,7 +125,8 @@ pub fn value(value: u64) -> String {
     format_value(value)
 }
 
-fn response_names(outcome: Outcome) -> (String, String) {
+fn response_names(outcome: Outcome, values: &ValueNames) -> (String, String) {
+    let value = |it| values.name(it);
     let (full, short) = match outcome {
         Outcome::IN_PART => ("partial response", "partial"),
         Outcome::OLD => ("stale response", "stale"),
@@ -151,7 +176,7 @@ mod tests {
             for id in 0..session.next_record().0 {
                 let Some(record) = session.record(EventId(id)) else { continue };
                 let EventKind::Sent { detail, .. } = &record.what else { continue };
-                let (full, short) = names(detail, None);
+                let (full, short) = names(detail, None, &ValueNames::default());
                 seen.insert(detail.kind.name);
                 // A message gets its label and its other facts only if its protocol lists it.
                 let listed = session.scenario().protocol.entry().messages.iter();

@@ -110,6 +110,11 @@ fn describe_alone(session: &Session, record: &Record, terms: &Terminology) -> St
 
 /// Describes the step in which `record` was written. Returns alternatives, the longest first.
 pub(crate) fn narrate(session: &Session, record: &Record) -> Vec<String> {
+    let values = ValueNames::of_run(session);
+    alternatives(session, record, &values).iter().map(|it| values.rename(it)).collect()
+}
+
+fn alternatives(session: &Session, record: &Record, values: &ValueNames) -> Vec<String> {
     let (terms, trigger) = (&session.scenario().protocol.entry().words, trigger(session, record));
     let later = (trigger.id.0 + 1..session.next_record().0).take(EFFECTS_MAX);
     let later = later.map_while(|id| session.record(EventId(id)).filter(|it| it.at == trigger.at));
@@ -137,7 +142,7 @@ pub(crate) fn narrate(session: &Session, record: &Record) -> Vec<String> {
     let decided = decisions.rfind(|(_, it)| !it.kind.is_routine() || deeds.len() < 2);
     let decided = decided.map(|(who, it)| {
         as_sentence(
-            &decisions::sentence(who, it.kind, terms, &ValueNames::of_run(session)),
+            &decisions::sentence(who, it.kind, terms, values),
             &Names::of(session.scenario()),
         )
     });

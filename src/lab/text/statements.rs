@@ -125,7 +125,7 @@ fn bad_read(session: &Session, evidence: &Evidence<'_>, values: &ValueNames) -> 
     let reads = records().filter(|it| matches!(outcome(it), Some(Outcome::Read(_))));
     let read = evidence.bad_read().or(reads.max_by_key(|it| it.id))?;
     let (client, value) = (read.who?, finding_facts::value(read));
-    if value.is_some_and(|it| values.letter(it).is_none()) && evidence.is_invented_value() {
+    if value.is_some_and(|it| !values.is_known_write(it)) && evidence.is_invented_value() {
         let question = format!("Why did {client} read a value that nobody wrote?");
         return Some(said(question, format!("{client} reads a value that no client wrote")));
     }

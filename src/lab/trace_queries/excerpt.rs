@@ -209,9 +209,8 @@ impl<'a> Excerpt<'a> {
 
     fn row(&self, record: &Record, values: &ValueNames) -> Option<Exchange> {
         let value = |key| {
-            let value = CallId::of_key(key)
-                .and_then(|it| values.value_of(it))
-                .and_then(|it| values.letter(it));
+            let value =
+                CallId::of_key(key).and_then(|it| values.value_of(it)).map(|it| values.name(it));
             value.map(|it| format!(" {it}")).unwrap_or_default()
         };
         let terms = &self.session.scenario().protocol.entry().words;

@@ -58,13 +58,17 @@ fn labels(session: &Session, message: &MessageSummary, values: &ValueNames) -> V
         (Some(Op::Write { value, .. }), _) => ("write".to_owned(), Some(value)),
         (Some(_), _) => ("read".to_owned(), None),
         (_, Some(Outcome::Read(Some(value)))) if !is_graph => {
-            let is_other = values.has_letters() && values.letter(value).is_none();
+            let is_other =
+                session.is_in_lesson() && values.has_letters() && values.letter(value).is_none();
             (if is_other { "other value" } else { "value" }.to_owned(), Some(value))
         }
         _ => (message_label::word(message, None), MessageFacts::of(message, None).value()),
     };
-    let lettered = value.and_then(|it| values.letter(it)).map(|it| format!("{name} {it}"));
-    lettered.into_iter().chain([name, message_label::short_name(message, None)]).collect()
+    // A lesson does not explain names such as `5b`.
+    let value = value.filter(|it| !session.is_in_lesson() || values.letter(*it).is_some());
+    let with_value = value.map(|it| format!("{name} {}", values.name(it)));
+    let [_, short] = message_label::both_names(message, None, values);
+    with_value.into_iter().chain([name, short]).collect()
 }
 
 pub(crate) fn exchange(
@@ -108,9 +112,7 @@ pub(crate) fn read(session: &Session) -> Vec<Exchange> {
     let begun = session.director().map_or(&[][..], |it| &it.begun);
     let stop = begun.iter().rfind(|(cue, _)| cue.sentence == Sentence::Stop).or(begun.first());
     let first = stop.map_or(session.next_record(), |(_, first)| *first);
-    // The table of a protocol with one value names the values of the whole run.
-    let letters =
-        ValueNames::since(session, if session.facts().decides_once { EventId(0) } else { first });
+    let letters = ValueNames::of_run(session);
     let recent = session.newest_records().take_while(|it| it.id >= first).take(RECORDS_MAX);
     let mut rows: Vec<Exchange> = recent.filter_map(|it| exchange(session, it, &letters)).collect();
     rows.reverse();

@@ -107,14 +107,8 @@ impl MessagePath {
 
     /// Returns a short label for the message.
     pub fn word(&self, session: &Session) -> String {
-        let because = |id| session.record(id).and_then(|record| record.because.first());
-        let cause = because(self.sent).and_then(|because| session.record(because.id()));
-        match cause.map(|record| &record.what) {
-            Some(EventKind::Delivered { detail, .. }) => {
-                message_label::word(&self.detail, Some(detail))
-            }
-            _ => message_label::word(&self.detail, None),
-        }
+        let name = session.message_name(self.sent).map(|[full, _]| full);
+        name.unwrap_or_else(|| message_label::word(&self.detail, None))
     }
 
     /// Returns the id of the delivery or drop record, if there is one.

@@ -12,6 +12,7 @@ use crate::lab::Session;
 use crate::lab::incidents::{self, IncidentRun};
 use crate::lab::session::diagram::{Body, Cell, Tone};
 use crate::lab::text::decisions;
+use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::exchanges::{self, End};
 use crate::oracles::{Signal, display_names};
 use crate::sim::client::CALL;
@@ -57,6 +58,7 @@ fn gauge(run: &IncidentRun, (label, name): &(String, String)) -> Line {
         cell: Cell::plain(text),
         width,
         values: Values::Measure,
+        former_value: None,
     }
 }
 
@@ -109,7 +111,7 @@ impl Camera {
         let (who, mut label, ends, life) = if let Some((who, decision)) = record.decision() {
             (who, decisions::label(decision.kind).to_owned(), Vec::new(), None)
         } else {
-            let mut it = exchanges::exchange(session, record, &self.tally.values)
+            let mut it = exchanges::exchange(session, record, &ValueNames::of_run(session))
                 .filter(|_| !matches!(record.what, EventKind::Noted(_)))?;
             short = it.labels.last().cloned();
             (it.who, it.labels.swap_remove(0), it.ends, it.life)

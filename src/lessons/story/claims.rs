@@ -61,7 +61,7 @@ pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
             return None;
         }
         let message = format!("`{id}` {relation} `{wanted}`");
-        let help = did_you_mean(wanted, &range.names()).filter(|it| !it.contains(['#', '@']));
+        let help = did_you_mean(wanted, &range.names()).filter(|it| !it.contains(['#', '@', '$']));
         problem = Some(Problem { help, ..Problem::at(&[], message, range.describe()) });
     }
     problem.or_else(|| (!is_text(&claim.target)).then(|| unknown_target(&claim.target, picture)))
@@ -164,6 +164,18 @@ pub(crate) fn unfounded(phrase: &Phrase, picture: &Picture) -> Option<Problem> {
 /// Lists the pointers, claims and values of a phrase that the picture does not bear out.
 pub(super) fn all_untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Vec<Problem> {
     problems(phrase, picture, false_claim).into_iter().map(|it| it.under(path)).collect()
+}
+
+/// Lists the claims that hold only with the letters that tables had up to 0.4.0.
+pub(crate) fn outdated(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
+    let claims =
+        phrase.pointers.iter().flatten().filter(|it| it.readings(picture) == [false, true]);
+    let problem = |claim: &Claim| {
+        let shown = picture.values(&claim.target).flatten().collect::<Vec<_>>().join("` and `");
+        let message = format!("`{claim}` uses a former name: the picture now has `{shown}`");
+        Problem::at(&[], message, "the name that the picture shows")
+    };
+    claims.map(problem).collect()
 }
 
 pub(crate) fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {

@@ -24,6 +24,6 @@ mod validate;
 mod values;
 
 pub(crate) use carrier::read;
-pub(crate) use claims::{unfounded, untrue};
+pub(crate) use claims::{outdated, unfounded, untrue};
 pub(crate) use format::Story;
 pub(crate) use validate::WORDS_MAX;

@@ -8,6 +8,7 @@ use super::tally::{Fate, Tally};
 use super::values::Values;
 use crate::lab::session::diagram::{Body, Cell, Column, Tone};
 use crate::lab::text::durations;
+use crate::lab::text::values::ValueNames;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::Signal;
 use crate::protocols::facts::TimerPurpose;
@@ -30,12 +31,20 @@ pub(super) struct Reader<'a> {
     tally: &'a Tally,
     faults: &'a [(String, FaultId)],
     scene: WorldSnapshot,
+    values: ValueNames,
     body: OnceCell<Option<Body>>,
 }
 
 /// Makes a line that shows a count, unless its part says otherwise.
 fn line(id: &str, label: &str, cell: Cell, width: usize) -> Line {
-    Line { id: id.to_owned(), label: label.to_owned(), cell, width, values: Values::OneOf(&["#"]) }
+    Line {
+        id: id.to_owned(),
+        label: label.to_owned(),
+        cell,
+        width,
+        values: Values::OneOf(&["#"]),
+        former_value: None,
+    }
 }
 
 impl Part {
@@ -80,6 +89,7 @@ fn columns(body: Option<&Body>, node: Address, is_wanted: impl Fn(&Column) -> bo
     let wanted = table.columns.iter().enumerate().filter(|it| is_wanted(it.1));
     let one = |(index, it): (usize, &Column)| Line {
         values: Values::OneOf(it.forms),
+        former_value: it.former_text(&cell(index)),
         ..line(&it.heading, &it.heading, cell(index), it.width)
     };
     wanted.map(one).collect()
@@ -91,7 +101,14 @@ impl<'a> Reader<'a> {
         tally: &'a Tally,
         faults: &'a [(String, FaultId)],
     ) -> Reader<'a> {
-        Reader { session, tally, faults, scene: session.scene(), body: OnceCell::new() }
+        Reader {
+            session,
+            tally,
+            faults,
+            scene: session.scene(),
+            values: ValueNames::of_run(session),
+            body: OnceCell::new(),
+        }
     }
 
     pub fn has(&self, who: Address) -> bool {
@@ -110,13 +127,16 @@ impl<'a> Reader<'a> {
     /// Returns the protocol's own diagram, which is about the node that the latest fault hit.
     pub fn body(&self) -> Option<&Body> {
         let subject = || self.session.targets_of(self.faults.last()?.1)?.first().copied();
-        self.body.get_or_init(|| Some(self.session.diagram(&self.scene, subject())?.body)).as_ref()
+        self.body
+            .get_or_init(|| {
+                Some(self.session.diagram_with_all_columns(&self.scene, subject())?.body)
+            })
+            .as_ref()
     }
 
     fn value(&self, value: Option<u64>) -> String {
-        let letter = |it| {
-            self.tally.values.letter(it).map_or_else(|| "other value".to_owned(), String::from)
-        };
+        let letter =
+            |it| self.values.letter(it).map_or_else(|| "other value".to_owned(), String::from);
         value.map_or_else(|| "empty".to_owned(), letter)
     }
 
@@ -242,15 +262,14 @@ impl<'a> Reader<'a> {
     }
 
     fn applied(&self) -> Option<Line> {
-        let writes =
-            self.tally.applied.iter().filter(|it| self.tally.values.value_of(it.0).is_some());
+        let writes = self.tally.applied.iter().filter(|it| self.values.value_of(it.0).is_some());
         let (request, _) = writes.clone().next_back()?;
         let times = match writes.filter(|it| it.0 == *request).count() {
             1 => "once".to_owned(),
             2 => "twice".to_owned(),
             times => format!("{times} times"),
         };
-        let label = format!("{} applied", self.value(self.tally.values.value_of(*request)));
+        let label = format!("{} applied", self.value(self.values.value_of(*request)));
         Some(line("applied", &label, Cell::plain(times), 5))
     }
 

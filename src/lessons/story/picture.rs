@@ -79,6 +79,8 @@ pub(crate) struct Line {
     /// The room to keep for the value, so that nothing moves when it changes.
     pub width: usize,
     pub values: Values,
+    /// What a table's cell said up to 0.4.0, if that differs. A stored lesson may claim it.
+    pub former_value: Option<String>,
 }
 
 /// A message, or without `to`, something that happened to an actor.
@@ -155,6 +157,14 @@ impl Scene {
         let actor = self.actors.iter().find(|it| it.id == who)?;
         let line = actor.lines.iter().find(|it| it.id == part).map(Line::value);
         line.or_else(|| (part == "state").then(|| state_word(actor.state).to_owned()))
+    }
+
+    /// Returns what `value` returned up to 0.4.0, when each table had its own letters.
+    fn former_value(&self, id: &str) -> Option<String> {
+        let line = id.rsplit_once('.').and_then(|(who, part)| {
+            self.actors.iter().find(|it| it.id == who)?.lines.iter().find(|it| it.id == part)
+        });
+        line.and_then(|it| it.former_value.clone()).or_else(|| self.value(id))
     }
 
     /// Returns what `value` can ever return for this id, or `None` if the id has no value.
@@ -341,9 +351,23 @@ impl Claim {
         }
     }
 
+    /// Returns whether the claim holds with today's names, and whether with those of 0.4.0.
+    pub fn readings(&self, picture: &Picture) -> [bool; 2] {
+        [Scene::value, Scene::former_value].map(|value| {
+            let values =
+                picture.scenes.iter().filter_map(|it| Some(value(it, it.own(&self.target)?)));
+            let mut values = values.peekable();
+            values.peek().is_some() && values.all(|it| self.accepts(it.as_deref()))
+        })
+    }
+
     pub fn holds(&self, picture: &Picture) -> bool {
-        let mut values = picture.values(&self.target).peekable();
-        values.peek().is_some() && values.all(|it| self.accepts(it.as_deref()))
+        self.readings(picture).contains(&true)
+    }
+
+    pub(super) fn holds_in(&self, scene: &Scene) -> bool {
+        let values = [scene.value(&self.target), scene.former_value(&self.target)];
+        values.iter().any(|it| self.accepts(it.as_deref()))
     }
 }
 

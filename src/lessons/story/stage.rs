@@ -206,8 +206,7 @@ impl Run {
     fn finish(&mut self, step: &Step, until: &[Claim], film: &mut Vec<Scene>) -> bool {
         for _ in 0..EVENTS_MAX {
             let scene = self.shoot(step);
-            let is_there = !until.is_empty()
-                && until.iter().all(|it| it.accepts(scene.value(&it.target).as_deref()));
+            let is_there = !until.is_empty() && until.iter().all(|it| it.holds_in(&scene));
             film.extend((film.last() != Some(&scene)).then_some(scene));
             if is_there && self.running.take().is_some() && self.session.is_directed() {
                 self.say(&Sentence::Stop);
@@ -280,7 +279,7 @@ impl Stage {
             let seed = step.seed.unwrap_or(story.seed);
             let stored = incidents::of(&scenario).and_then(|it| it.stored_run(&scenario, seed));
             let (session, stored) =
-                (Session::new(scenario, seed), stored.map(|it| (it, Instant::ZERO)));
+                (Session::new(scenario, seed).in_lesson(), stored.map(|it| (it, Instant::ZERO)));
             let vocabulary = Vocabulary::new(&session, story.faults.keys().cloned().collect());
             let mut run = Run {
                 camera: Camera::new(run.name.clone(), vocabulary),

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::format::Series;
 use super::picture::Chart;
 use crate::lab::Session;
-use crate::lab::text::values::ValueNames;
 use crate::oracles::finding_facts::Request;
 use crate::sim::{
     Address, CallId, ClientReport, DecisionKind, EventId, EventKind, Instant, Op, Outcome,
@@ -33,7 +32,6 @@ pub(super) struct Counts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tally {
     pub counts: Counts,
-    pub values: ValueNames,
     open: BTreeMap<Request, Instant>,
     pub latest: BTreeMap<Address, (u32, Op, Fate)>,
     /// Each observer, with a node that it suspects.
@@ -124,7 +122,6 @@ impl Tally {
             (record.because.first().map(|it| it.id()), matches!(who, Address::Client(_)));
         match record.what {
             EventKind::Client(C::Called { call, op }) if is_client => {
-                self.values.add(record);
                 self.open.insert((who, call.serial), at);
                 self.latest.insert(who, (call.serial, op, Fate::Waiting));
                 self.count(Series::Requests, at);

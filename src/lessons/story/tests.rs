@@ -197,3 +197,23 @@ fn no_rule_about_the_options_alone_predicts_the_answer() {
         assert!((score - chance).abs() < 0.12, "{name}: {score:.2}, by chance {chance:.2}");
     }
 }
+
+#[test]
+fn a_claim_with_a_tables_former_letter_passes_with_a_warning() {
+    let lesson = |lock: &str| {
+        format!(
+            r#"Lesson(version: 3, title: "Locks", goal: "You can read a lock.", minutes: 1,
+            sources: ["M. Yin et al.: HotStuff"],
+            scenario: Inline(title: "Four nodes", protocol: HotStuff(), nodes: 4),
+            steps: [(cast: [All([Column("lock")])], beats: [
+                Say(text: "It is [locked](n2.lock = {lock}).",
+                    play: ["c1 writes k1 at n1", "until n2.lock = {lock}"]),
+            ])])"#
+        )
+    };
+    for (lock, is_true, warnings) in [("b1", true, 0), ("A", true, 1), ("B", false, 0)] {
+        let story = story("mine.ron", &lesson(lock));
+        assert_eq!(story.lint().is_empty(), is_true, "{lock}: {:?}", story.lint());
+        assert_eq!(super::usage::Usage::of(story).warnings().len(), warnings, "{lock}");
+    }
+}

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Story;
+use super::claims::outdated;
 use super::format::{Beat, Member, Part, Step};
 use super::moves::Move;
 use super::player::Player;
@@ -39,6 +40,8 @@ pub(crate) struct Usage {
     story: Arc<Story>,
     steps: Vec<Seen>,
     labels: BTreeSet<String>,
+    /// The claims that use a former name.
+    outdated: Vec<Problem>,
 }
 
 impl Member {
@@ -174,7 +177,12 @@ impl Seen {
 
 impl Usage {
     pub fn new(story: Arc<Story>) -> Usage {
-        Usage { steps: vec![Seen::default(); story.steps.len()], story, labels: BTreeSet::new() }
+        Usage {
+            steps: vec![Seen::default(); story.steps.len()],
+            story,
+            labels: BTreeSet::new(),
+            outdated: Vec::new(),
+        }
     }
 
     /// Plays a whole story.
@@ -186,6 +194,12 @@ impl Usage {
 
     /// Takes in a beat and the outcomes of its choices.
     pub fn observe(&mut self, open: &Player, outcomes: &[Player]) {
+        let replies = outcomes.iter().filter_map(|it| Some((it.reply()?.0, it)));
+        for (text, player) in replies.chain([(open.text(), open)]) {
+            let place = [Field("steps"), Item(open.turn().place.0)];
+            let found = outdated(&text, player.turn().picture());
+            self.outdated.extend(found.into_iter().map(|it| it.under(&place)));
+        }
         let (seen, cast) = (&mut self.steps[open.turn().place.0], &open.step().cast);
         for turn in [open].into_iter().chain(outcomes).map(Player::turn) {
             for scene in turn.frames.iter().flat_map(|it| &it.scenes) {
@@ -243,10 +257,10 @@ impl Usage {
         problems
     }
 
-    /// Lists what is left out because of the protocol or of how we label its messages, and the faults
-    /// that no move injects.
+    /// Lists what is left out because of the protocol or of how we label its messages, the faults
+    /// that no move injects, and the claims that use a former name.
     pub fn warnings(&self) -> Vec<Problem> {
-        let mut problems = Vec::new();
+        let mut problems = self.outdated.clone();
         for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
             for (index, member) in step.cast.iter().enumerate() {
                 let path = [Field("steps"), Item(first), Field("cast"), Item(index)];

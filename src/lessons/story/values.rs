@@ -7,7 +7,7 @@ use crate::lab::scenario::build_simulation::locations_and_versions;
 use crate::lab::session::diagram::NONE;
 use crate::sim::{Address, Span};
 
-/// In a form, `#` is a whole number and `@` is the letter of a value.
+/// In a form, `#` is a whole number, `@` is a letter, and `$` is any name of a value.
 type Forms = &'static [&'static str];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +57,13 @@ fn strip<'a>(form: &str, text: &'a str) -> Option<&'a str> {
             (rest.len() < text.len()).then_some(rest)
         }),
         '@' => text.strip_prefix(|c: char| c.is_ascii_uppercase() || c == '?'),
+        '$' => {
+            let is_mark = |c: char| "*^".contains(c);
+            let is_numbered = text.starts_with(|c: char| c.is_ascii_digit() || "+~m".contains(c));
+            let numbered = || text[1..].trim_start_matches(|c: char| c.is_ascii_alphanumeric());
+            let rest = strip("@", text).or_else(|| is_numbered.then(numbered));
+            rest.map(|it| it.trim_start_matches(is_mark)).or_else(|| text.strip_prefix("deleted"))
+        }
         other => text.strip_prefix(other),
     })
 }
@@ -145,7 +152,7 @@ impl Range<'_> {
 
     /// Says what to write instead.
     pub fn describe(&self) -> String {
-        let example = |form: &&str| form.replace('#', "2").replace('@', "A");
+        let example = |form: &&str| form.replace('#', "2").replace(['@', '$'], "A");
         let names = self.names();
         let examples: Vec<String> = names.iter().map(example).collect();
         let listed = one_of(&examples.iter().map(String::as_str).collect::<Vec<_>>());

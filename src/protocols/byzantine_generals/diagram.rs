@@ -3,8 +3,11 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use super::facts::order_item;
 use super::{Generals, Order, Path, ReceivedOrders, State};
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Letters, Moment, Tone, nodes_that};
+use crate::protocols::common::diagram::{
+    CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, differ, nodes_that,
+};
 use crate::sim::Address;
 
 /// What a lieutenant had received when it last decided. This has no effect on its behaviour, so
@@ -73,6 +76,34 @@ fn caption(moment: &Moment<'_>, slot: u64, word: &dyn Fn(Told) -> String) -> Opt
     Some(format!("{nodes} {}.{}", word(order), ahead.unwrap_or_default()))
 }
 
+fn facts(moment: &Moment<'_>, generals: &Generals, state: &State, slot: u64) -> Vec<Fact> {
+    // A traitor's state says nothing about what it sends.
+    let is_loyal = !(moment.is_byzantine)(Address::Node(state.me));
+    let order = |told: Option<Told>| {
+        let name = told.filter(|_| is_loyal).map(|it| moment.names.of(order_item(slot, it)));
+        name.map_or_else(Cell::none, Cell::plain)
+    };
+    if state.me == generals.commander() {
+        let stored = moment.stored(state.store.get(&CARD_KEY).copied());
+        return vec![Fact::new("order no.", Cell::plain(state.last_issued)), stored];
+    }
+    let received = if generals.spec.signatures {
+        hearing(state, slot).and_then(|it| it.signed().next())
+    } else {
+        told(generals, state, slot, generals.commander())
+    };
+    vec![Fact::new("chose", order(decision(state, slot))), Fact::new("was told", order(received))]
+}
+
+/// Up to 0.4.0, orders to attack were `plan A` and `plan B` only while the table showed several.
+fn with_former_names(column: Column, attacks: &[String]) -> Column {
+    if differ(attacks) {
+        return column.formerly_lettered("plan ", attacks.iter().cloned());
+    }
+    let only = attacks.first().map(|it| (it.clone(), "attack".to_owned()));
+    Column { former_names: Vec::from_iter(only), ..column }
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Generals>()?;
     let (generals, commander) = (states.protocol(), states.protocol().commander());
@@ -90,12 +121,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let told = sources.iter().map(|source| told(generals, state, slot, *source));
         told.chain([decision(state, slot)]).collect()
     };
-    let letters = Letters::of(moment.all().flat_map(values).flatten().flatten());
-    let word = |told: Told| match told {
-        Some(order) if letters.differ() => format!("plan {}", letters.name(&order)),
-        Some(_) => "attack".to_owned(),
-        None => "retreat".to_owned(),
-    };
+    let word = |told: Told| moment.names.of(order_item(slot, told));
     let cells = |node: u16| {
         let (values, outcome) = (values(node), decision(states.state(node), slot));
         let cell = |(index, value): (usize, Option<Told>)| match value {
@@ -127,13 +153,16 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         )
     };
     columns.push(Column::new("decides", 7));
-    let orders = &["attack", "retreat", "plan @", "nothing", "traitor"];
-    let columns = columns.into_iter().map(|it| it.showing(orders)).collect();
+    let orders = &["attack", "retreat", "plan-#", "plan @", "nothing", "traitor"];
+    let attacks: Vec<String> =
+        moment.all().flat_map(values).flatten().filter(Option::is_some).map(word).collect();
+    let columns = columns.into_iter().map(|it| with_former_names(it.showing(orders), &attacks));
     Some(Diagram {
         title: format!("Order {slot}: who was told what"),
-        body: moment.table(columns, cells),
+        body: moment.table(columns.collect(), cells),
         caption: caption(moment, slot, &word)
             .unwrap_or_else(|| "No loyal lieutenant has decided yet.".to_owned()),
+        cards: moment.cards(|node| facts(moment, generals, states.state(node), slot)),
         rule: rule.to_owned(),
     })
 }

@@ -1,8 +1,14 @@
 //! The facts that the Byzantine generals protocol declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
+use super::message::Order;
 use super::message::{ORDER, SIGNED_ORDER};
 use crate::protocols::facts::{Facts, Leadership, Notice, Proposal, Sign, is};
 use crate::protocols::message_facts::{Claim, MessageFacts};
+use crate::sim::names::{Contents, Item};
+use crate::sim::rng::mix;
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -12,6 +18,7 @@ pub(crate) static FACTS: Facts = Facts {
     reads_clock: false,
     proposal,
     notices,
+    contents,
     label: super::message::label,
     message,
     timer_names: &["round", "rejoin"],
@@ -43,4 +50,16 @@ fn notices(record: &Record) -> Option<Notice> {
 
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     MessageFacts { claim: Some(Claim::after(1, message)), ..MessageFacts::default() }
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let message: &Message = message.downcast_ref()?;
+    Some(Contents::about([order_item(message.slot(), message.order())]))
+}
+
+pub(super) fn order_item(slot: u64, order: Option<Order>) -> Item {
+    order.map_or(Item::word("retreat"), |Order { call, key, value }| {
+        let hash = [slot, call, key, value].into_iter().fold(0, |hash, it| mix(hash ^ mix(it)));
+        Item::Attack { hash, slot }
+    })
 }

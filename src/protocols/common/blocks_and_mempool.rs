@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::kv_store::{Applied, Command, Store};
+use crate::sim::names::Item;
 use crate::sim::rng::{mix, short};
 use crate::sim::{Address, CallId, Op, Signed, Slot};
 
@@ -136,6 +137,10 @@ impl Block {
     /// Returns the block's hash.
     pub fn id(&self) -> BlockId {
         self.id
+    }
+
+    pub(crate) fn item(&self) -> Item {
+        Item::Block { hash: self.id.0, height: self.height }
     }
 
     /// Returns the block's height, starting at 1.

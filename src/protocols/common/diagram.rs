@@ -4,6 +4,7 @@
 
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::kernel::node_states::NodeStates;
+use crate::sim::names::RunNames;
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Protocol, Record, Sim};
 
 /// Maximum number of nodes that get a row in a table.
@@ -12,6 +13,10 @@ const ROWS_MAX: usize = 16;
 const NAMES_MAX: usize = 4;
 /// Maximum number of trace records that are searched for one frame.
 const RECORDS_MAX: usize = 4_000;
+/// The most columns that each fact of a card may take, with its label.
+const FACT_WIDTHS: [usize; 3] = [13, 16, 16];
+/// The key whose value a card shows, unless the diagram is about another.
+pub(crate) const CARD_KEY: u64 = 1;
 /// Number of points of a curve. No plot is wider.
 pub(crate) const POINTS: u64 = 200;
 /// The value of a node that has no such thing yet.
@@ -26,6 +31,53 @@ pub(crate) struct Diagram {
     pub caption: String,
     /// The rule of the protocol that a reader needs to understand the body.
     pub rule: String,
+    /// The facts about each of the first nodes.
+    pub cards: Vec<Vec<Fact>>,
+}
+
+/// One line of a node's card, such as `executed 37`. The label may be empty.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Fact {
+    pub label: String,
+    pub value: Cell,
+}
+
+impl Fact {
+    pub fn new(label: impl Into<String>, value: Cell) -> Fact {
+        Fact { label: label.into(), value }
+    }
+
+    /// Creates a fact that says `none` if there is no value.
+    pub fn or_none(label: impl Into<String>, value: Option<impl ToString>) -> Fact {
+        Fact::new(label, value.map_or_else(|| Cell::of(Tone::Muted, "none"), Cell::plain))
+    }
+
+    /// Drops the label if a corrupted value or a large number leaves no room for it.
+    fn within(mut self, width: usize) -> Fact {
+        if let Cell::Text(_, text) = &self.value
+            && self.label.len() + 1 + text.chars().count() > width
+        {
+            self.label.clear();
+        }
+        self
+    }
+}
+
+impl Diagram {
+    /// Lists what a node's card says, with the most telling fact first.
+    pub fn facts(&self, node: Address) -> Vec<Fact> {
+        let facts = self.cards.get(node.index()).filter(|_| node.is_node()).into_iter().flatten();
+        facts.zip(FACT_WIDTHS).map(|(fact, width)| fact.clone().within(width)).collect()
+    }
+
+    pub fn without_card_columns(mut self) -> Diagram {
+        if let Body::Table(Table { columns, rows }) = &mut self.body
+            && columns.pop_if(|it| it.is_on_card).is_some()
+        {
+            rows.iter_mut().for_each(|(_, cells)| cells.truncate(columns.len()));
+        }
+        self
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -50,13 +102,25 @@ pub(crate) struct Column {
     /// Whether a narrow screen may leave the column out.
     pub is_optional: bool,
     /// The forms that its values can have, besides `NONE`, so that a lesson's claim about any other
-    /// can be refused. `#` is a whole number or a number of votes, and `@` is a letter.
+    /// can be refused. `#` is a whole number or a number of votes, `@` is a letter, and `$` is
+    /// the name of a value.
     pub forms: &'static [&'static str],
+    /// Whether only lessons show the column, because cards show the same. It must be the last one.
+    pub is_on_card: bool,
+    /// Each name in the column, with what it was up to 0.4.0. Stored lessons may claim the latter.
+    pub former_names: Vec<(String, String)>,
 }
 
 impl Column {
     pub fn new(heading: impl Into<String>, width: usize) -> Column {
-        Column { heading: heading.into(), width, is_optional: false, forms: &["#"] }
+        Column {
+            heading: heading.into(),
+            width,
+            is_optional: false,
+            forms: &["#"],
+            is_on_card: false,
+            former_names: Vec::new(),
+        }
     }
 
     pub fn optional(heading: impl Into<String>, width: usize) -> Column {
@@ -65,6 +129,29 @@ impl Column {
 
     pub fn showing(self, forms: &'static [&'static str]) -> Column {
         Column { forms, ..self }
+    }
+
+    /// Notes that the names used to be `A`, `B` and so on after `prefix`, in their order here.
+    pub fn formerly_lettered(
+        mut self,
+        prefix: &str,
+        names: impl Iterator<Item = String>,
+    ) -> Column {
+        for name in names {
+            let letter = ('A'..='Z').nth(self.former_names.len()).unwrap_or('?');
+            if self.former_names.iter().all(|known| known.0 != name) {
+                self.former_names.push((name, format!("{prefix}{letter}")));
+            }
+        }
+        self
+    }
+
+    /// Returns what a cell said up to 0.4.0, if that differs.
+    pub fn former_text(&self, cell: &Cell) -> Option<String> {
+        let Cell::Text(_, text) = cell else { return None };
+        let (name, rest) = text.split_at(text.find(' ').unwrap_or(text.len()));
+        let (_, former) = self.former_names.iter().find(|it| it.0 == name && it.1 != name)?;
+        Some(format!("{former}{rest}"))
     }
 }
 
@@ -159,6 +246,7 @@ pub(crate) struct Moment<'a> {
     /// The node that the latest fault hit.
     pub subject: Option<u16>,
     pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
+    pub names: RunNames<'a>,
 }
 
 impl<'a> Moment<'a> {
@@ -187,9 +275,20 @@ impl<'a> Moment<'a> {
         ids.map_while(|id| (self.record)(EventId(id)))
     }
 
-    /// Lists the first trace records, if they are still in memory.
-    pub fn earliest(&self) -> impl Iterator<Item = &'a Record> {
-        (0..RECORDS_MAX as u32).map_while(|id| (self.record)(EventId(id)))
+    pub fn cards(&self, facts: impl Fn(u16) -> Vec<Fact>) -> Vec<Vec<Fact>> {
+        self.all().take(ROWS_MAX).map(facts).collect()
+    }
+
+    /// Shows a node's value of `CARD_KEY`.
+    pub fn stored(&self, value: Option<u64>) -> Fact {
+        Fact::or_none(format!("k{CARD_KEY} ="), value.map(|it| self.names.value(it)))
+    }
+
+    /// Shows a replica's value of a key, and whether any replica has a newer one.
+    pub fn replica_facts(&self, key: u64, value: Option<u64>, is_behind: bool) -> Vec<Fact> {
+        let age = if is_behind { Cell::plain("old") } else { Cell::of(Tone::Good, "current") };
+        let value = value.map(|it| self.names.value(it));
+        vec![Fact::or_none("holds", value), Fact::new(format!("k{key} is"), age)]
     }
 
     /// Builds a table with a row for each node. Of a large cluster, it lists the first nodes and
@@ -214,26 +313,8 @@ pub(crate) fn names(nodes: &[u16]) -> String {
     join_with_and(&nodes.iter().copied().map(Address::Node).collect::<Vec<_>>(), "and")
 }
 
-/// Names different values `A`, `B` and so on, in the order in which they first appear.
-pub(crate) struct Letters<T>(Vec<T>);
-
-impl<T: PartialEq> Letters<T> {
-    pub fn of(values: impl IntoIterator<Item = T>) -> Letters<T> {
-        let mut distinct = Vec::new();
-        for value in values {
-            if !distinct.contains(&value) {
-                distinct.push(value);
-            }
-        }
-        Letters(distinct)
-    }
-
-    pub fn differ(&self) -> bool {
-        self.0.len() > 1
-    }
-
-    pub fn name(&self, value: &T) -> char {
-        let index = self.0.iter().position(|known| known == value);
-        index.and_then(|index| ('A'..='Z').nth(index)).unwrap_or('?')
-    }
+/// Returns whether any two of the values differ.
+pub(crate) fn differ<T: PartialEq>(values: impl IntoIterator<Item = T>) -> bool {
+    let mut values = values.into_iter();
+    values.next().is_some_and(|first| values.any(|it| it != first))
 }

@@ -1,8 +1,10 @@
 //! The diagram that two-phase and three-phase commit share: votes, decisions and locks.
 
-use super::diagram::{Cell, Column, Diagram, Moment, Tone, nodes_that};
+use super::diagram::{Cell, Column, Diagram, Fact, Moment, Tone, nodes_that};
 use super::transaction_participant::{KnownOutcome, Outcomes, Phase, Records};
 use crate::sim::{Address, CallId, EventKind, ProtocolEvent};
+
+const IN_DOUBT: &str = "yes, in doubt";
 
 /// What a commit protocol supplies for its diagram.
 pub(crate) struct Transactions<'a> {
@@ -73,7 +75,7 @@ impl Transactions<'_> {
         }
         let records = (self.records)(node);
         match (records.prepared.get(&transaction), records.outcomes.of(transaction)) {
-            (Some(it), _) if it.phase == Phase::Voted => Some(Cell::plain("yes, in doubt")),
+            (Some(it), _) if it.phase == Phase::Voted => Some(Cell::plain(IN_DOUBT)),
             (Some(_), _) => Some(Cell::plain("pre-committed")),
             (None, KnownOutcome::Committed) => Some(outcome(true)),
             (None, KnownOutcome::Aborted) => Some(outcome(false)),
@@ -99,17 +101,43 @@ impl Transactions<'_> {
         format!("{nodes} this decision. {remedy}").trim_end().to_owned()
     }
 
+    fn facts(&self, moment: &Moment<'_>, node: u16, transaction: Option<CallId>) -> Vec<Fact> {
+        let state = match transaction.and_then(|it| self.state(moment, node, it)) {
+            Some(Cell::Votes { have, needed, label }) => {
+                Cell::plain(format!("{have}/{needed} {}", label.trim_start_matches("yes ")))
+            }
+            Some(Cell::Text(_, text)) if text == IN_DOUBT => Cell::plain("in doubt"),
+            // An abort is a correct outcome.
+            Some(Cell::Text(Tone::Bad, text)) => Cell::plain(text),
+            Some(state) => state,
+            None => Cell::of(Tone::Muted, "idle"),
+        };
+        let (ended, commits) = self.outcomes(node).counts();
+        let second = if node == self.coordinator {
+            Fact::new("aborts", Cell::plain(ended - commits))
+        } else {
+            Fact::or_none("locks", self.locks(node))
+        };
+        vec![Fact::new("", state), second, Fact::new("commits", Cell::plain(commits))]
+    }
+
+    fn locks(&self, node: u16) -> Option<String> {
+        let mut keys = (self.records)(node).prepared.values().map(|it| it.write.key);
+        keys.next().map(|key| match keys.count() {
+            0 => format!("k{key}"),
+            more => format!("{} keys", more + 1),
+        })
+    }
+
+    fn outcomes(&self, node: u16) -> &Outcomes {
+        if node == self.coordinator { self.told } else { &(self.records)(node).outcomes }
+    }
+
     pub fn diagram(&self, moment: &Moment<'_>) -> Diagram {
         let transaction = self.choose(moment);
         let cells = |node: u16| {
-            let records = (self.records)(node);
-            let mut keys = records.prepared.values().map(|it| it.write.key);
-            let locks = keys.next().map(|key| match keys.count() {
-                0 => Cell::plain(format!("k{key}")),
-                more => Cell::plain(format!("{} keys", more + 1)),
-            });
-            let outcomes = if node == self.coordinator { self.told } else { &records.outcomes };
-            let (ended, commits) = outcomes.counts();
+            let locks = self.locks(node).map(Cell::plain);
+            let (ended, commits) = self.outcomes(node).counts();
             let state = transaction.and_then(|it| self.state(moment, node, it));
             let cells = [state, locks].map(|cell| cell.unwrap_or_else(Cell::none));
             cells.into_iter().chain([commits, ended - commits].map(Cell::plain)).collect()
@@ -117,7 +145,7 @@ impl Transactions<'_> {
         let columns = vec![
             Column::new("state", 13).showing(&[
                 "not voted",
-                "yes, in doubt",
+                IN_DOUBT,
                 "pre-committed",
                 "committed",
                 "aborted",
@@ -132,6 +160,7 @@ impl Transactions<'_> {
             title: name.unwrap_or_else(|| "No recent transaction".to_owned()),
             body: moment.table(columns, cells),
             caption: self.caption(moment, transaction),
+            cards: moment.cards(|node| self.facts(moment, node, transaction)),
             rule: self.rule.to_owned(),
         }
     }

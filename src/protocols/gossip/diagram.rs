@@ -1,7 +1,9 @@
 //! The spread of the newest update over time.
 
 use super::Gossip;
-use crate::protocols::common::diagram::{Body, Curve, Diagram, Moment, POINTS};
+use crate::protocols::common::diagram::{
+    Body, CARD_KEY, Cell, Curve, Diagram, Fact, Moment, POINTS,
+};
 use crate::sim::event_and_timer_text::format_duration;
 use crate::sim::{ProcessState, Span};
 
@@ -53,10 +55,18 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let repair = spec.anti_entropy.then(|| {
         format!("Anti-entropy compares replicas every {}.", format_duration(spec.exchange_period))
     });
+    let facts = |node: u16| {
+        let (state, shown) = (states.state(node), key.unwrap_or(CARD_KEY));
+        let value = state.items.get(&shown).map(|it| it.claim.value);
+        let mut facts = moment.replica_facts(shown, value, key.is_some() && age(node).is_none());
+        facts.extend(spec.rumours.then(|| Fact::new("rumours", Cell::plain(state.hot.len()))));
+        facts
+    };
     Some(Diagram {
         title: "Nodes that have the newest update".to_owned(),
         body: Body::Curve(curve),
         caption,
+        cards: moment.cards(facts),
         rule: rumours.into_iter().chain(repair).collect::<Vec<_>>().join(" "),
     })
 }

@@ -1,13 +1,18 @@
 //! The facts that gossip declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use crate::protocols::facts::{Facts, Notice, Sign};
 use crate::protocols::message_facts::{MessageFacts, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Listener, Role::Spreader],
     diagram: super::diagram::diagram,
     notices,
+    contents,
     label: super::message::label,
     message,
     timer_names: &["rumour", "exchange"],
@@ -33,4 +38,13 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         _ => {}
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let (Message::Rumours { updates, .. } | Message::Updates { updates, .. }) =
+        message.downcast_ref()?
+    else {
+        return None;
+    };
+    Some(Contents::about(updates.iter().map(|it| Item::value(it.claim.value))))
 }

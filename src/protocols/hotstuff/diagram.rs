@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use super::HotStuff;
 use super::message::Phase;
 use crate::protocols::common::blocks_and_mempool::quorum;
-use crate::protocols::common::diagram::Letters;
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, nodes_that};
+use crate::protocols::common::diagram::{Cell, Column, Diagram, Fact, Moment, Tone, nodes_that};
 
 const PHASES: [Phase; 3] = [Phase::Prepare, Phase::PreCommit, Phase::Commit];
 
@@ -21,23 +20,24 @@ fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
     }
     let state = states.state(leader);
     let block = state.proposal.as_ref().filter(|_| members.clone().any(|node| node == leader));
-    if block.is_none() {
+    let Some(block) = block else {
         let has_work = members.clone().any(|node| states.state(node).has_work());
         let awaited = if has_work { format!("n{leader}") } else { "a request".to_owned() };
         return Some(format!("The replicas are waiting for {awaited}."));
-    }
+    };
     let count = |phase: &Phase| state.votes.get(phase).map_or(0, BTreeMap::len);
     let phase = PHASES.into_iter().find(|it| count(it) < needed.into()).unwrap_or(Phase::Commit);
     let (have, phase) = (count(&phase).min(needed.into()), phase.word());
-    Some(format!("n{leader} has {have} of {needed} {phase} votes."))
+    let block = moment.names.of(block.item());
+    Some(format!("n{leader} has {have} of {needed} {phase} votes for block {block}."))
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<HotStuff>()?;
     let view = moment.correct().map(|node| states.state(node).view).max()?;
     let (leader, needed) = (states.protocol().leader(view), quorum(states.protocol().nodes));
-    let locked = |node: u16| Some(states.state(node).promise.locked.as_ref()?.block.id());
-    let letters = Letters::of(moment.all().filter_map(locked));
+    let locked =
+        |node: u16| Some(moment.names.of(states.state(node).promise.locked.as_ref()?.block.item()));
     let cells = |node: u16| {
         let state = states.state(node);
         let voted = state.promise.voted.filter(|_| state.promise.view == view);
@@ -54,17 +54,31 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             Some(last) if last > phase => Cell::of(Tone::Muted, "done"),
             _ => Cell::none(),
         };
-        let lock = locked(node).map(|block| Cell::plain(letters.name(&block)));
+        let lock = locked(node).map(Cell::plain);
         PHASES.map(phase).into_iter().chain([lock.unwrap_or_else(Cell::none)]).collect()
     };
+    let facts = |node: u16| {
+        let state = states.state(node);
+        let decided = state.chain.last().map(|it| &it.block);
+        let newest = state.tree.values().max_by_key(|it| it.height()).or(decided);
+        let [decided, newest] = [decided, newest].map(|it| Some(moment.names.of(it?.item())));
+        vec![
+            Fact::or_none("decided", decided),
+            Fact::or_none("locked", locked(node)),
+            Fact::or_none("newest", newest),
+        ]
+    };
+    let lock = Column::new("lock", 5)
+        .showing(&["b#", "b#.#", "@"])
+        .formerly_lettered("", moment.all().filter_map(locked));
     let columns = PHASES
         .map(|phase| Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]))
         .into_iter();
     Some(Diagram {
         title: format!("View {view}, led by n{leader}"),
-        body: moment
-            .table(columns.chain([Column::new("lock", 5).showing(&["@"])]).collect(), cells),
+        body: moment.table(columns.chain([lock]).collect(), cells),
         caption: caption(moment, view)?,
+        cards: moment.cards(facts),
         rule: format!(
             "{needed} votes form a certificate. Two certificates lock a block, and three decide it."
         ),

@@ -1,11 +1,15 @@
 //! The facts that `HotStuff` declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use super::message::PREPARE;
 use crate::protocols::common::blocks_and_mempool;
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Phase, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -17,6 +21,7 @@ pub(crate) static FACTS: Facts = Facts {
     proposal,
     notices,
     timers: &[("view timeout", TimerPurpose::View)],
+    contents,
     label: super::message::label,
     message,
     timer_names: &["view timeout", "retry"],
@@ -62,4 +67,18 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         facts.claim = Some(Claim::after(1, message));
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    Some(match message.downcast_ref()? {
+        Message::Prepare { block, .. } => Contents::about([block.item()]),
+        Message::Vote(vote) => Contents::about([Item::Hash(vote.value().block.0)]),
+        Message::Certified(certificate) => Contents::about([certificate.block.item()]),
+        Message::NewView { high, .. } => Contents::details(high.iter().map(|it| it.block.item())),
+        Message::Decided { blocks, proof, entry } => {
+            let evidence = (proof.is_some() || entry.is_some()).then_some(Item::word("proof"));
+            Contents::details(blocks.iter().map(|it| it.item()).chain(evidence))
+        }
+        Message::Timeout { .. } | Message::Fetch { .. } | Message::Garbled => return None,
+    })
 }

@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::Pbft;
+use super::facts::digest_item;
 use super::message::{Digest, Phase};
 use super::state::State;
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Letters, Moment, Tone, nodes_that};
+use crate::protocols::common::diagram::{
+    CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, differ, nodes_that,
+};
 
 /// Returns the view and the request that a replica has accepted for a sequence number.
 fn accepted(state: &State, seq: u64) -> Option<(u64, Digest)> {
@@ -27,6 +30,16 @@ fn votes(pbft: &Pbft, state: &State, seq: u64, phase: Phase) -> Option<usize> {
     Some(count.max(certified.map_or(0, |it| it.commits.len())))
 }
 
+/// Says how far a replica is with the next request that it must execute.
+fn activity(pbft: &Pbft, state: &State) -> &'static str {
+    match votes(pbft, state, state.executed + 1, Phase::Prepare) {
+        _ if !state.active => "changing view",
+        None => "awaits a request",
+        Some(prepares) if prepares < pbft.quorum() => "awaits prepares",
+        Some(_) => "awaits commits",
+    }
+}
+
 fn caption(moment: &Moment<'_>, seq: u64) -> Option<String> {
     let states = moment.states::<Pbft>()?;
     let (pbft, replicas) = (states.protocol(), moment.correct().map(|it| (it, states.state(it))));
@@ -35,7 +48,7 @@ fn caption(moment: &Moment<'_>, seq: u64) -> Option<String> {
         replicas.clone().filter(|(_, state)| holds(state)).map(|(node, _)| node).collect()
     };
     let orders = replicas.clone().filter_map(|(_, state)| accepted(state, seq));
-    let has_conflict = Letters::of(orders.filter(|it| it.0 == view)).differ();
+    let has_conflict = differ(orders.filter(|it| it.0 == view));
     let (primary, executed) = (pbft.primary(view), those(&|state| state.executed >= seq));
     let progress = match &executed[..] {
         [] => format!("No correct replica has executed request {seq}."),
@@ -57,20 +70,21 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let (quorum, executed) = (pbft.quorum(), replicas.clone().map(|it| it.executed).max()?);
     let has_next = replicas.clone().any(|state| accepted(state, executed + 1).is_some());
     // A replica that was sent another request than the others is stuck on it, so show that one.
-    let is_disputed = |seq: &u64| {
-        Letters::of(replicas.clone().filter_map(|state| Some(accepted(state, *seq)?.1))).differ()
-    };
+    let is_disputed =
+        |seq: &u64| differ(replicas.clone().filter_map(|state| Some(accepted(state, *seq)?.1)));
     let awaited: BTreeSet<u64> = replicas.clone().map(|state| state.executed + 1).collect();
     let newest = (executed + u64::from(has_next)).max(1);
     let seq = awaited.into_iter().find(is_disputed).unwrap_or(newest);
     let orders =
         moment.correct().chain(moment.all()).filter_map(|it| accepted(states.state(it), seq));
-    let letters = Letters::of(orders.map(|(_, digest)| digest));
+    let name = |digest: Digest| moment.names.of(digest_item(digest));
+    // An order of an earlier view has been replaced, which is no conflict.
+    let first_of = |view: u64| orders.clone().find(|it| it.0 == view);
     let cells = |node: u16| {
         let state = states.state(node);
-        let order = accepted(state, seq).map(|(_, digest)| match letters.name(&digest) {
-            'A' => Cell::plain('A'),
-            other => Cell::of(Tone::Bad, other),
+        let order = accepted(state, seq).map(|order| {
+            let tone = if first_of(order.0) == Some(order) { Tone::Plain } else { Tone::Bad };
+            Cell::of(tone, name(order.1))
         });
         let tally = |phase| votes(pbft, state, seq, phase).map(|have| Cell::votes(have, quorum));
         let view = if state.active { "" } else { "wants " };
@@ -85,19 +99,30 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         .map(|cell| cell.unwrap_or_else(Cell::none))
         .into()
     };
+    let facts = |node: u16| {
+        let state = states.state(node);
+        vec![
+            Fact::new("executed", Cell::plain(state.executed)),
+            Fact::new("", Cell::plain(activity(pbft, state))),
+            moment.stored(state.store.read(CARD_KEY)),
+        ]
+    };
     let columns = vec![
         Column::optional("view", 2).showing(&["#", "wants #"]),
-        Column::new("pre-prepare", 1).showing(&["@"]),
+        Column::new("pre-prepare", 1)
+            .showing(&["$", "read-#", "null"])
+            .formerly_lettered("", orders.clone().map(|it| name(it.1))),
         Column::new("prepare", 3),
         Column::new("commit", 3),
-        Column::optional("executed", 4),
+        Column { is_on_card: true, ..Column::optional("executed", 4) },
     ];
     Some(Diagram {
         title: format!("The three phases of request {seq}"),
         body: moment.table(columns, cells),
         caption: caption(moment, seq)?,
+        cards: moment.cards(facts),
         rule: format!(
-            "The primary proposes (A). A replica executes after {quorum} matching prepares and \
+            "The primary proposes a request. A replica executes after {quorum} matching prepares and \
              {quorum} commits."
         ),
     })

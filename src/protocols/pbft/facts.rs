@@ -1,12 +1,17 @@
 //! The facts that PBFT declares to the rest of the program.
 
+use std::any::Any;
+
 use super::certificates::quorum_size;
+use super::message::Message;
 use super::message::PRE_PREPARE;
+use super::message::{Digest, Request};
 use crate::mechanisms::rules;
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -18,6 +23,7 @@ pub(crate) static FACTS: Facts = Facts {
     proposal,
     notices,
     timers: &[("view timeout", TimerPurpose::View)],
+    contents,
     label: super::message::label,
     message,
     timer_names: &["view timeout", "complete"],
@@ -75,4 +81,34 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     let digest = message.kind.fields.iter().position(|field| *field == "digest");
     facts.claim = digest.map(|place| Claim::after(place, message));
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let about = |item| Contents::about([item]);
+    Some(match message.downcast_ref()? {
+        Message::Request(request) => about(request_item(Some(request))),
+        Message::PrePrepare(order) => about(request_item(order.request.as_ref())),
+        Message::Decision(decision) => about(request_item(decision.request.as_ref())),
+        Message::Vote(vote) => about(digest_item(vote.value().digest)),
+        Message::ViewChange(change) => {
+            let orders = change.value().prepared.iter().map(|it| &it.order);
+            Contents::details(orders.map(|it| request_item(it.request.as_ref())))
+        }
+        Message::NewView(new) => {
+            Contents::details(new.value().orders.iter().map(|it| digest_item(it.value().digest)))
+        }
+        Message::State(snapshot) => {
+            Contents::details(snapshot.store.as_ref()?.values().map(|it| Item::value(it.1)))
+        }
+        Message::Checkpoint(_) | Message::Status(_) | Message::Garbled(_) => return None,
+    })
+}
+
+fn request_item(request: Option<&Request>) -> Item {
+    let digest = Digest::of(request);
+    request.map_or(digest_item(digest), |it| Item::Request { digest: digest.0, op: it.value().1 })
+}
+
+pub(super) fn digest_item(digest: Digest) -> Item {
+    if digest == Digest::NULL { Item::word("null") } else { Item::Hash(digest.0) }
 }

@@ -1,9 +1,18 @@
 //! The curve of phi, as one node computes it for another.
 
-use super::PhiAccrual;
-use crate::protocols::common::diagram::{Body, Curve, Diagram, Moment, POINTS, nodes_that};
+use super::{Peer, PhiAccrual};
+use crate::protocols::common::diagram::{
+    Body, Cell, Curve, Diagram, Fact, Moment, POINTS, nodes_that,
+};
 use crate::sim::event_and_timer_text::format_duration;
 use crate::sim::{ProcessState, Span};
+
+/// Formats a phi below 100. Rounds down, so that a value just below the threshold is not shown as
+/// equal to it.
+fn rounded(phi: f64) -> Option<String> {
+    let level = libm::floor(phi.max(0.0) * 10.0) / 10.0;
+    (level < 100.0).then(|| format!("{level:.1}"))
+}
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PhiAccrual>()?;
@@ -15,9 +24,11 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     };
     let mut subjects = moment.subject.into_iter().chain([2, 1]);
     let (subject, (observer, peer)) = subjects.find_map(|it| Some((it, observers(it).next()?)))?;
-    let ((wall, monotonic), last) = (states.clocks(observer, moment.now), peer.last_heartbeat_at);
-    let silence =
-        if spec.monotonic_clock { monotonic.since(last.monotonic) } else { wall.since(last.wall) };
+    let silence_of = |node: u16, peer: &Peer| {
+        let ((wall, monotonic), last) = (states.clocks(node, moment.now), peer.last_heartbeat_at);
+        if spec.monotonic_clock { monotonic.since(last.monotonic) } else { wall.since(last.wall) }
+    };
+    let silence = silence_of(observer, peer);
     let judge = spec.judge();
     let (patience, threshold) = (judge.patience(&peer.window), spec.threshold.as_thousandths());
     let threshold = f64::from(threshold) / 1e3;
@@ -31,11 +42,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         axis: "time without a heartbeat",
         end,
     };
-    // Round down, so that a value just below the threshold is not shown as equal to it.
-    let level = match libm::floor(phi(silence).max(0.0) * 10.0) / 10.0 {
-        level if level < 100.0 => format!("{level:.1}"),
-        _ => "100 or more".to_owned(),
-    };
+    let level = rounded(phi(silence)).unwrap_or_else(|| "100 or more".to_owned());
     let suspecting: Vec<u16> =
         observers(subject).filter(|(_, peer)| peer.suspected).map(|(node, _)| node).collect();
     let verdict = match &suspecting[..] {
@@ -50,6 +57,19 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         Span::ZERO => mean,
         pause => format!("{mean} plus a {} pause", format_duration(pause)),
     };
+    let facts = |node: u16| {
+        let suspects: Vec<_> = states.state(node).suspects().collect();
+        let suspects = suspects.split_first().map(|(first, others)| match others.len() {
+            0 => first.to_string(),
+            more => format!("{first}+{more}"),
+        });
+        let phi = states.state(node).peer(subject).map(|peer| {
+            let phi = rounded(judge.exact(silence_of(node, peer), &peer.window));
+            Cell::plain(phi.unwrap_or_else(|| "100+".to_owned()))
+        });
+        let phi = Fact::new(format!("phi of n{subject}"), phi.unwrap_or_else(Cell::none));
+        vec![Fact::or_none("suspects", suspects), phi]
+    };
     Some(Diagram {
         title: format!("Phi of n{subject}, as n{observer} computes it"),
         body: Body::Curve(curve),
@@ -57,6 +77,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             "Phi is {level} after {} of silence; it allows for {expected}. {verdict}",
             format_duration(silence)
         ),
+        cards: moment.cards(facts),
         rule: format!("Phi reaches {threshold} after {}.", format_duration(patience)),
     })
 }

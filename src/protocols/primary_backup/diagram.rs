@@ -1,9 +1,9 @@
 //! The holder of the lease, and the fencing token that each replica has seen.
 
 use super::PrimaryBackup;
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone};
-use crate::sim::ProcessState;
+use crate::protocols::common::diagram::{CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone};
 use crate::sim::event_and_timer_text::format_duration;
+use crate::sim::{ProcessState, Role};
 
 fn caption(moment: &Moment<'_>, lock: u16) -> Option<String> {
     let states = moment.states::<PrimaryBackup>()?;
@@ -58,6 +58,25 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
 
         vec![lease.unwrap_or_else(Cell::none), token]
     };
+    let facts = |node: u16| {
+        let state = states.state(node);
+        if node == lock {
+            return vec![
+                Fact::or_none("lease to", state.holder),
+                Fact::new("token", Cell::plain(granted)),
+            ];
+        }
+        // An old token is an error only in a node that acts on it.
+        let token = match &state.lead {
+            Some(lead) if lead.epoch < granted => Cell::of(Tone::Bad, lead.epoch),
+            Some(lead) => Cell::plain(lead.epoch),
+            None => Cell::plain(state.fence),
+        };
+        let is_primary = moment.nodes[usize::from(node - 1)].glance.role == Role::Primary;
+        let lease = is_primary.then(|| Fact::new("lease", cells(node).swap_remove(0)));
+        let facts = [Fact::new("token", token), moment.stored(state.store.read(CARD_KEY))];
+        facts.into_iter().chain(lease).collect()
+    };
     let columns = vec![
         Column::new("lease left", 11).showing(&["#%", "expired", "given to n#"]),
         Column::new("token", 7).showing(&["#", "# (old)"]),
@@ -68,6 +87,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         title: "The lease and its fencing token".to_owned(),
         body: moment.table(columns, cells),
         caption: caption(moment, lock)?,
+        cards: moment.cards(facts),
         rule: format!(
             "A lease lasts {} unless it is renewed.{fencing}",
             format_duration(spec.lease)

@@ -1,10 +1,14 @@
 //! The facts that primary-backup replication declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use super::{PrimaryBackupSpec, replica_majority};
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Quorum, Sign, Switches, TimerPurpose, switch,
 };
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -17,6 +21,7 @@ pub(crate) static FACTS: Facts = Facts {
         ("end of its lease", TimerPurpose::Lease),
         ("lease timeout", TimerPurpose::GrantedLease),
     ],
+    contents,
     label: super::message::label,
     message,
     timer_names: &[
@@ -73,4 +78,12 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         _ => {}
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let (Message::Update { store, .. } | Message::Copy { store, .. }) = message.downcast_ref()?
+    else {
+        return None;
+    };
+    Some(Contents::details(store.values().map(|(_, value)| Item::value(value))))
 }

@@ -1,8 +1,7 @@
 //! Each replica's value of one key, and the quorums of its last read and of the write before it.
 
 use super::QuorumStore;
-use super::message::{KEPT, TELL};
-use crate::protocols::common::diagram::Letters;
+use super::message::{KEPT, PUT, TELL};
 use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, names};
 use crate::protocols::facts::is;
 use crate::sim::{Address, EventId, EventKind, MessageKind, Op, Outcome, Record};
@@ -79,6 +78,32 @@ fn values((read, write): (Served<'_>, Served<'_>)) -> [Option<u64>; 2] {
     }
 }
 
+/// Returns the timestamp and coordinator with which a value was recently sent to the replicas.
+fn version_of(moment: &Moment<'_>, value: u64) -> Option<[u64; 2]> {
+    moment.recent().find_map(|record| match &record.what {
+        EventKind::Sent { detail, .. } if is(detail, &PUT) && detail.values[1] == value => {
+            Some([detail.values[2], detail.values[3]])
+        }
+        _ => None,
+    })
+}
+
+/// Says what was written and then read, and accounts for any other value that is shown.
+fn history(moment: &Moment<'_>, pair: [Option<u64>; 2], latest: Option<u64>) -> String {
+    let name = |value: Option<u64>| value.map_or("nothing".to_owned(), |it| moment.names.value(it));
+    let ([written, found], version) = (pair, |value: Option<u64>| version_of(moment, value?));
+    let is_newer = found != written && version(written).is_some_and(|it| version(found) > Some(it));
+    let newer = if is_newer { "the newer " } else { "" };
+    let is_overwritten = latest.is_some() && !pair.contains(&latest);
+    let since = is_overwritten.then(|| format!("; the newest is now {}", name(latest)));
+    format!(
+        "Wrote {}, then read {newer}{}{}.",
+        name(written),
+        name(found),
+        since.unwrap_or_default()
+    )
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<QuorumStore>()?;
     let store = states.protocol();
@@ -92,11 +117,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let held = |node: u16| states.state(node).store.get(key);
     let newest = moment.correct().filter_map(held).map(|it| it.version).max();
     let pair_values = pair.map(values).unwrap_or_default();
-    let letters = Letters::of(
-        pair_values.into_iter().flatten().chain(moment.all().filter_map(held).map(|it| it.value)),
-    );
-    let [written, found] = pair_values
-        .map(|value| value.map_or("nothing".to_owned(), |it| letters.name(&it).to_string()));
+    let name = |value: u64| moment.names.value(value);
     let cells = |node: u16| {
         let value = held(node).map(|it| {
             let is_stale = Some(it.version) < newest;
@@ -105,15 +126,22 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
                 [Some(_), _] if !pair_values.contains(&Some(it.value)) => (Tone::Plain, " (newer)"),
                 _ => (Tone::Plain, ""),
             };
-            Cell::of(tone, format!("{}{age}", letters.name(&it.value)))
+            Cell::of(tone, format!("{}{age}", name(it.value)))
         });
         let member = |quorum: &[u16], letter: char| {
             if quorum.contains(&node) { Cell::of(Tone::Good, letter) } else { Cell::none() }
         };
         vec![value.unwrap_or_else(Cell::none), member(&writers, 'W'), member(&readers, 'R')]
     };
+    let facts = |node: u16| {
+        let is_behind = held(node).map(|it| it.version) < newest;
+        moment.replica_facts(key, held(node).map(|it| it.value), is_behind)
+    };
+    let stored = moment.all().filter_map(held).map(|it| it.value);
     let columns = vec![
-        Column::new(format!("k{key} now"), 10).showing(&["@", "@ (old)", "@ (newer)"]),
+        Column::new(format!("k{key} now"), 12)
+            .showing(&["$", "$ (old)", "$ (newer)"])
+            .formerly_lettered("", pair_values.into_iter().flatten().chain(stored).map(name)),
         Column::new("write", 1).showing(&["W"]),
         Column::new("later read", 1).showing(&["R"]),
     ];
@@ -131,8 +159,11 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         title: format!("N = {count} replicas, R = {r}, W = {w}"),
         body: moment.table(columns, cells),
         caption: pair.map_or_else(String::new, |_| {
-            format!("Wrote {written}, then read {found}. The quorums share {shared}.")
+            let latest = moment.correct().filter_map(held).max_by_key(|it| it.version);
+            let history = history(moment, pair_values, latest.map(|it| it.value));
+            format!("{history} The quorums share {shared}.")
         }),
+        cards: moment.cards(facts),
         rule: rule.to_owned(),
     })
 }

@@ -1,14 +1,19 @@
 //! The facts that the quorum store declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use super::{PUT, QuorumSpec, REPAIR, TELL};
 use crate::protocols::facts::{Facts, Notice, Quorum, Sign, Switches, is, switch};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Member],
     diagram: super::diagram::diagram,
     notices,
+    contents,
     label: super::message::label,
     message,
     timer_names: &["patience", "anti-entropy"],
@@ -56,4 +61,15 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         (facts.payload, facts.timestamp) = (Some(Payload::Write { key, value }), Some(stamp));
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    Some(match message.downcast_ref()? {
+        Message::Tell { copy, .. } => Contents::about(copy.iter().map(|it| Item::value(it.value))),
+        Message::Put { copy, .. } => Contents::about([Item::value(copy.value)]),
+        Message::Differences { copies, .. } => {
+            Contents::about(copies.iter().map(|(_, it)| Item::value(it.value)))
+        }
+        Message::Ask { .. } | Message::Kept { .. } | Message::Digest { .. } => return None,
+    })
 }

@@ -1,15 +1,20 @@
 //! The facts that Raft declares to the rest of the program.
 
+use std::any::Any;
+
 use super::Raft;
 use super::RaftSpec;
 use super::log::Entry;
+use super::message::Message;
 use super::message::{APPEND_REFUSAL, HEARTBEAT, PRE_VOTE_REPLY, VOTE};
 use crate::mechanisms::rules;
 use crate::protocols::common::diagram::{Moment, Storage};
+use crate::protocols::common::kv_store::Command;
 use crate::protocols::common::vote_set::majority;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 use crate::sim::Op;
+use crate::sim::names::{Contents, Item};
 use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -20,6 +25,7 @@ pub(crate) static FACTS: Facts = Facts {
     is_granted_vote,
     notices,
     storage,
+    contents,
     label: super::message::label,
     message,
     timer_names: &["election timeout", "heartbeat", "check quorum"],
@@ -112,4 +118,12 @@ fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageF
         _ => {}
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let Message::AppendEntries { entries, .. } = message.downcast_ref()? else { return None };
+    let commands = || entries.as_slice().iter().filter_map(|entry| entry.command);
+    let writes_first =
+        commands().filter(Command::writes).chain(commands().filter(|it| !it.writes()));
+    Some(Contents::about(writes_first.map(|it| Item::of_op(it.op))))
 }

@@ -7,7 +7,7 @@ use super::message::Health;
 use super::message::PING;
 use super::message::PING_REQUEST;
 use crate::protocols::common::diagram::names;
-use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Mark, Moment, Tone};
+use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Fact, Mark, Moment, Tone};
 use crate::protocols::facts::is;
 use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::format_duration;
@@ -17,7 +17,7 @@ use crate::sim::{ProcessState, Span};
 /// The largest group that is shown as a table.
 const TABLE_MAX: usize = 9;
 
-const fn mark(health: Health) -> (&'static str, Mark) {
+pub(super) const fn mark(health: Health) -> (&'static str, Mark) {
     match health {
         Health::Alive => ("alive", Mark { tone: Tone::Good, glyph: '●', means: "trusting it" }),
         Health::Suspect => {
@@ -76,6 +76,20 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let says = says.map_or(Cell::BLANK, |(word, mark)| Cell::of(mark.tone, word));
         vec![says, probe.unwrap_or_else(Cell::none)]
     };
+    let facts = |node: u16| {
+        let (state, others) = (states.state(node), moment.nodes.len() - 1);
+        let belief = match mark(state.health(subject)) {
+            _ if node == subject => Cell::of(Tone::Muted, "itself"),
+            (word, Mark { tone: Tone::Good, .. }) => Cell::of(Tone::Good, word),
+            (word, _) => Cell::plain(word),
+        };
+        let trusted = moment.all().filter(|it| *it != node && state.health(*it) == Health::Alive);
+        vec![
+            Fact::new(format!("n{subject} is"), belief),
+            Fact::new("trusts", Cell::plain(format!("{} of {others}", trusted.count()))),
+            Fact::or_none("probes", state.probe.map(|it| Address::Node(it.target))),
+        ]
+    };
     let body = if moment.nodes.len() <= TABLE_MAX {
         let columns = vec![
             Column::new(format!("n{subject} is"), 7).showing(&["alive", "suspect", "dead"]),
@@ -101,6 +115,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         title: format!("What each member believes about n{subject}"),
         body,
         caption: probe(moment, subject).unwrap_or_default(),
+        cards: if moment.nodes.len() <= TABLE_MAX { moment.cards(facts) } else { Vec::new() },
         rule: format!("A member that fails a probe {silent}. Probes carry the news."),
     })
 }

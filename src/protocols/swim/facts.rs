@@ -1,7 +1,11 @@
 //! The facts that SWIM declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use crate::protocols::facts::{Facts, Notice, RefusedWrite, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
+use crate::sim::names::{Contents, Item, Name};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -11,6 +15,7 @@ pub(crate) static FACTS: Facts = Facts {
     reads_clock: false,
     notices,
     timers: &[("period", TimerPurpose::ProbePeriod), ("ack timeout", TimerPurpose::PingTimeout)],
+    contents,
     label: super::message::label,
     message,
     timer_names: &["period", "ack timeout"],
@@ -36,4 +41,12 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         _ => {}
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let news = message.downcast_ref::<Message>()?.news.iter();
+    Some(Contents::details(news.flat_map(|it| {
+        let health = Name::Health(it.of, super::diagram::mark(it.claim.health).0);
+        [health, Name::Field("incarn.", it.claim.incarnation)].map(Item::Named)
+    })))
 }

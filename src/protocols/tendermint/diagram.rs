@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::Tendermint;
+use super::facts::vote_item;
 use super::message::{Vote, VoteKind};
 use super::received_votes::Round;
 use super::state::State;
 use crate::protocols::common::blocks_and_mempool::{BlockId, quorum};
-use crate::protocols::common::diagram::Letters;
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone, names, nodes_that};
+use crate::protocols::common::diagram::{
+    CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, names, nodes_that,
+};
 use crate::sim::Signed;
 use crate::sim::collections::SmallMap;
 
@@ -24,7 +26,12 @@ fn round_at(state: &State, height: u64) -> Option<(u64, Vec<&Signed<Vote>>)> {
 }
 
 /// Shows the choice with the most votes of one kind.
-fn tally(votes: &[&Signed<Vote>], kind: VoteKind, needed: u16, letters: &Letters<BlockId>) -> Cell {
+fn tally(
+    votes: &[&Signed<Vote>],
+    kind: VoteKind,
+    needed: u16,
+    name: &dyn Fn(Option<BlockId>) -> String,
+) -> Cell {
     let mut signers: SmallMap<Option<BlockId>, BTreeSet<_>> = SmallMap::new();
     for vote in votes.iter().filter(|vote| vote.value().kind == kind) {
         signers.entry(vote.value().block).or_default().insert(vote.signer());
@@ -33,11 +40,11 @@ fn tally(votes: &[&Signed<Vote>], kind: VoteKind, needed: u16, letters: &Letters
     best.map_or_else(Cell::none, |(block, signers)| Cell::Votes {
         have: signers.len(),
         needed: needed.into(),
-        label: block.map_or_else(|| "nil".to_owned(), |id| letters.name(&id).to_string()),
+        label: name(block),
     })
 }
 
-fn caption(moment: &Moment<'_>, height: u64, letters: &Letters<BlockId>) -> Option<String> {
+fn caption(moment: &Moment<'_>, height: u64) -> Option<String> {
     let states = moment.states::<Tendermint>()?;
     let validators = moment.correct().map(|node| (node, states.state(node)));
     let decided = validators.clone().filter_map(|(node, it)| Some((node, it.decided(height)?)));
@@ -50,7 +57,8 @@ fn caption(moment: &Moment<'_>, height: u64, letters: &Letters<BlockId>) -> Opti
         let block = first.commit.block.id();
         let same = decided.filter(|(_, it)| it.commit.block.id() == block);
         let nodes = nodes_that(&same.map(|it| it.0).collect::<Vec<_>>(), ["has", "have"]);
-        return Some(format!("{nodes} decided block {}.{evidence}", letters.name(&block)));
+        let block = moment.names.of(first.commit.block.item());
+        return Some(format!("{nodes} decided block {block}.{evidence}"));
     }
     let current = validators.filter(|(_, state)| state.height() == height);
     let round = current.map(|(_, state)| state.round).max()?;
@@ -64,34 +72,48 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     // Until the next height begins, keep showing the one that was decided last.
     let latest = |state: &State| (state.height() - u64::from(!state.begun)).max(1);
     let height = moment.correct().map(|node| latest(states.state(node))).max()?;
-    let letters = Letters::of(moment.all().map(|node| states.state(node)).flat_map(|state| {
+    let name = |block: Option<BlockId>| moment.names.of(vote_item(height, block));
+    let locked = |state: &State| Some(moment.names.of(state.promise.locked.as_ref()?.1.item()));
+    let blocks = moment.all().map(|node| states.state(node)).flat_map(|state| {
         let votes = round_at(state, height).into_iter().flat_map(|(_, votes)| votes);
         votes.filter_map(|vote| vote.value().block).chain(state.locked().map(|(_, block)| block))
-    }));
+    });
     let cells = |node: u16| {
         let state = states.state(node);
         let Some((round, votes)) = round_at(state, height) else {
             return vec![Cell::none(), Cell::of(Tone::Bad, format!("height {}", state.height()))];
         };
-        let lock = match state.locked() {
+        let lock = match locked(state) {
             _ if state.height() > height => Cell::of(Tone::Good, "done"),
-            Some((_, block)) => Cell::plain(letters.name(&block)),
+            Some(block) => Cell::plain(block),
             None => Cell::none(),
         };
-        let [prevotes, precommits] = [VoteKind::Prevote, VoteKind::Precommit]
-            .map(|kind| tally(&votes, kind, needed, &letters));
+        let [prevotes, precommits] =
+            [VoteKind::Prevote, VoteKind::Precommit].map(|kind| tally(&votes, kind, needed, &name));
         vec![Cell::plain(round), prevotes, precommits, lock]
+    };
+    let facts = |node: u16| {
+        let state = states.state(node);
+        let decided = state.chain.last().map(|it| moment.names.of(it.commit.block.item()));
+        vec![
+            Fact::or_none("decided", decided),
+            Fact::or_none("locked", locked(state)),
+            moment.stored(state.store.read(CARD_KEY)),
+        ]
     };
     let columns = vec![
         Column::new("round", 1),
         Column::new("prevotes", 9).showing(&["#", "height #"]),
         Column::new("precommits", 9),
-        Column::new("lock", 5).showing(&["@", "done"]),
+        Column::new("lock", 5)
+            .showing(&["b#", "b#.#", "@", "done"])
+            .formerly_lettered("", blocks.map(|it| name(Some(it)))),
     ];
     Some(Diagram {
         title: format!("Votes and locks at height {height}"),
         body: moment.table(columns, cells),
-        caption: caption(moment, height, &letters)?,
+        caption: caption(moment, height)?,
+        cards: moment.cards(facts),
         rule: format!(
             "{needed} prevotes lock a validator on a block. {needed} precommits decide it. A nil \
              vote is for no block."

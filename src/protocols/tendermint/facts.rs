@@ -1,11 +1,16 @@
 //! The facts that Tendermint declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use super::message::PROPOSAL;
 use crate::protocols::common::blocks_and_mempool;
+use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -21,6 +26,7 @@ pub(crate) static FACTS: Facts = Facts {
         ("prevote timeout", TimerPurpose::Step),
         ("precommit timeout", TimerPurpose::Step),
     ],
+    contents,
     label: super::message::label,
     message,
     timer_names: &["propose timeout", "prevote timeout", "precommit timeout", "resend"],
@@ -72,4 +78,20 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     }
 
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    Some(match message.downcast_ref()? {
+        Message::Propose(proposal) => Contents::about([proposal.value().block.item()]),
+        Message::Vote(vote) => {
+            Contents::about([vote_item(vote.value().height, vote.value().block)])
+        }
+        Message::Testimony { commit, .. } => Contents::about([commit.block.item()]),
+        Message::Decisions(commits) => Contents::details(commits.iter().map(|it| it.block.item())),
+        Message::Status { .. } | Message::Known { .. } | Message::Garbled => return None,
+    })
+}
+
+pub(super) fn vote_item(height: u64, block: Option<BlockId>) -> Item {
+    block.map_or(Item::word("nil"), |id| Item::Block { hash: id.0, height })
 }

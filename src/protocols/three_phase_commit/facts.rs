@@ -1,7 +1,13 @@
 //! The facts that three-phase commit declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Condition;
+use super::message::Message;
+use crate::protocols::common::transaction_participant;
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -16,6 +22,7 @@ pub(crate) static FACTS: Facts = Facts {
         ("decision timeout", TimerPurpose::Silence),
         ("acknowledgement timeout", TimerPurpose::Resend),
     ],
+    contents,
     label: super::message::label,
     message,
     timer_names: &[
@@ -59,4 +66,19 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     }
     facts.transaction = Some((Address::Client(client as u16), serial as u32));
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    match message.downcast_ref()? {
+        Message::Prepare(_, write) => Some(Contents::about([Item::value(write.value)])),
+        Message::StateReply(_, _, Condition::Operational(phase) | Condition::Recovering(phase)) => {
+            let is_in_doubt = *phase == transaction_participant::Phase::Voted;
+            Some(Contents::details([Item::word(if is_in_doubt {
+                "in doubt"
+            } else {
+                "pre-commit"
+            })]))
+        }
+        _ => None,
+    }
 }

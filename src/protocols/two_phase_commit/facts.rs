@@ -1,7 +1,11 @@
 //! The facts that two-phase commit declares to the rest of the program.
 
+use std::any::Any;
+
+use super::message::Message;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -16,6 +20,7 @@ pub(crate) static FACTS: Facts = Facts {
         ("decision timeout", TimerPurpose::Silence),
         ("acknowledgement timeout", TimerPurpose::Resend),
     ],
+    contents,
     label: super::message::label,
     message,
     timer_names: &["vote timeout", "acknowledgement timeout", "decision timeout"],
@@ -55,4 +60,9 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     }
     facts.transaction = Some((Address::Client(client as u16), serial as u32));
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let Message::Prepare(_, write) = message.downcast_ref()? else { return None };
+    Some(Contents::about([Item::value(write.value)]))
 }

@@ -201,6 +201,9 @@ impl Kernel {
                 }
                 ClientEffect::Note(note) => {
                     self.check_client_triggers(&note);
+                    if let Some(names) = &mut self.names {
+                        names.observe_client(&note);
+                    }
                     self.emit(sink, Some(me), because, EventKind::Client(note));
                     self.update_digest(child.0);
                     if self.is_service_graph {

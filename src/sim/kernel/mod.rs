@@ -133,6 +133,8 @@ pub(super) struct Kernel {
     pub director: Option<Box<director::Director>>,
     /// The protocol's rules that a switch can turn off.
     pub rules: &'static [&'static str],
+    /// `None` unless the run is watched.
+    pub names: Option<Box<crate::sim::names::Register>>,
 }
 
 impl Kernel {
@@ -169,6 +171,7 @@ impl Kernel {
             influencing_fault: None,
             director: None,
             rules: &[],
+            names: None,
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
         for k in 1..=kernel.node_count as u16 {

@@ -39,6 +39,9 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
+        if let Some(names) = &mut self.names {
+            names.name_subject(self.program.message(handle));
+        }
         let node = &self.nodes[me.index()];
         let is_honest = node.faults.byzantine_faults.is_empty() && node.faults.flips.is_empty();
         if to.is_node()
@@ -80,10 +83,20 @@ impl Kernel {
             let envelope = Envelope::new(me, to, Payload::Peer(handle), identity);
             return self.send(envelope, (cause, None), sink);
         }
+        let draft = |kernel: &Kernel| {
+            let (names, program) = (kernel.names.as_ref()?, &kernel.program);
+            Some(names.draft(program.message(handle), program.describe(handle)))
+        };
+        let honest = draft(self);
         let altered_by = self.forge_message(me, to, handle);
         self.replay_message(me, to, handle, identity, cause, sink);
         let corrupted_by = self.corrupt_message(me, handle, identity);
         let primitive = altered_by.or(corrupted_by.map(|(primitive, _)| primitive));
+        if let (Some(honest), Some(altered), Some(names)) =
+            (honest, primitive.and_then(|_| draft(self)), &mut self.names)
+        {
+            names.observe_alteration(identity, &honest, &altered);
+        }
         let broken = corrupted_by
             .filter(|(_, is_detectable)| *is_detectable)
             .map(|(primitive, _)| primitive);
@@ -202,7 +215,11 @@ impl Kernel {
         envelope.from = from;
         envelope.sent = if super::causality::keeps_messages(sink) {
             let what = EventKind::Sent { to, detail: self.describe(envelope.payload) };
-            self.emit(sink, Some(from), because, what)
+            let sent = self.emit(sink, Some(from), because, what);
+            if let (Some(names), Payload::Peer(handle)) = (&mut self.names, envelope.payload) {
+                names.observe_send(sent, envelope.identity, self.program.message(handle));
+            }
+            sent
         } else {
             self.skip_record()
         };

@@ -6,7 +6,7 @@ use super::names::explained;
 use super::{Deck, IdleLine, Shown};
 use crate::lessons::story::markup::{self, Phrase};
 use crate::lessons::story::picture::{Actor, Picture, Scene};
-use crate::lessons::story::{WORDS_MAX, untrue};
+use crate::lessons::story::{WORDS_MAX, outdated, untrue};
 use crate::talks::{Phase, TalkPosition};
 
 fn words(text: &str) -> String {
@@ -14,10 +14,11 @@ fn words(text: &str) -> String {
     all.fold(" ".to_owned(), |all, word| all + &word.to_lowercase() + " ")
 }
 
-/// Returns whether the claims of an answer hold, unless it makes none.
-fn holds(answer: &str, picture: &Picture) -> Option<bool> {
+/// Returns whether the claims of an answer contradict its mark, with today's names and with former ones.
+fn is_mismarked((answer, is_right): &(String, bool), picture: &Picture) -> bool {
     let claims: Vec<_> = Phrase::of(answer, picture).pointers.into_iter().flatten().collect();
-    (!claims.is_empty()).then(|| claims.iter().all(|it| it.holds(picture)))
+    let holds = |reading: usize| claims.iter().all(|it| it.readings(picture)[reading]);
+    !claims.is_empty() && [0, 1].map(holds) == [!is_right; 2]
 }
 
 /// Something in a talk that does not go as written.
@@ -92,9 +93,9 @@ impl Deck {
         }
         found
             .extend(untrue(&shown.sentence, picture, &[]).map(|it| Surprise::Error(explained(it))));
-        for (answer, is_right) in
-            slide.answers.iter().filter(|it| holds(&it.0, picture) == Some(!it.1))
-        {
+        let former_names = outdated(&shown.sentence, picture).into_iter();
+        found.extend(former_names.map(|it| Surprise::Layout(explained(it))));
+        for (answer, is_right) in slide.answers.iter().filter(|it| is_mismarked(it, picture)) {
             let (answer, mark, is) = (
                 markup::plain(answer),
                 if *is_right { "right" } else { "wrong" },

@@ -138,7 +138,7 @@ fn describe_finding(
         }
         _ => None,
     });
-    let message = message.unwrap_or("");
+    let message = lab.session.rename(message.unwrap_or(""));
     let (style, word) = match grade {
         Severity::Deviation => (StyleRole::Error, "Error"),
         Severity::Breach => (StyleRole::Error, "Safety violation"),

@@ -159,7 +159,7 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Operation, run: &RunView<
     let Some((_, outcome)) = call.returned else {
         row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up_label(run.words())));
         row.add(StyleRole::Text, latency("after"));
-        return row.add(StyleRole::Muted, format!(": {}", call.op));
+        return row.add(StyleRole::Muted, run.session.rename(&format!(": {}", call.op)));
     };
     let (style, sign) = if has_failed(call, run) {
         (StyleRole::Failure, "✖ ")
@@ -168,7 +168,7 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Operation, run: &RunView<
     };
     let result = if outcome == Outcome::Written { String::new() } else { format!(" {outcome}") };
     row.add(style, sign);
-    row.add(StyleRole::Text, format!("{}{result}", call.op));
+    row.add(StyleRole::Text, run.session.rename(&format!("{}{result}", call.op)));
     row.add(StyleRole::Muted, latency("in"));
 }
 

@@ -12,7 +12,7 @@ use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
 use crate::oracles::Severity;
 use crate::sim::{
     CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId, Instant,
-    MessageClass, ProtocolEvent, Record, Role, Terminology,
+    MessageClass, ProtocolEvent, Record, Role,
 };
 pub use crate::tui::widgets::event_glyphs::describe;
 use crate::tui::widgets::styled_row::{Row, count, rows};
@@ -90,7 +90,7 @@ impl View for Events {
         let first = scroll_offset(&lines, options.event, scroll, height);
         let shown: Vec<&Line<'_>> = lines.iter().skip(first).take(height).collect();
         for (line, place) in shown.iter().rev().zip(rows(inner)) {
-            line.row(run.words(), options).draw(place, buf);
+            line.row(run, options).draw(place, buf);
             let target = Selection::Record(line.id());
             if is_selected(options, target) && !matches!(line, Line::Routine(_)) {
                 styled_row::select(place, options.theme, buf);
@@ -334,7 +334,7 @@ impl Line<'_> {
         }
     }
 
-    fn row<'a>(&self, terms: &Terminology, options: &ViewOptions<'a>) -> Row<'a> {
+    fn row<'a>(&self, run: &RunView<'_>, options: &ViewOptions<'a>) -> Row<'a> {
         let row = Row::new(options.theme);
         match self {
             Line::Routine(quiet) => quiet.row(options),
@@ -362,7 +362,10 @@ impl Line<'_> {
                 let plain = matches!(style, StyleRole::Muted | StyleRole::Message);
                 row.say(StyleRole::Muted, format!("{:>9} ", record.at))
                     .say(style, format!("{glyph} "))
-                    .say(if plain { StyleRole::Text } else { style }, describe(record, terms))
+                    .say(
+                        if plain { StyleRole::Text } else { style },
+                        run.session.rename(&describe(record, run.words())),
+                    )
                     .say(StyleRole::Muted, text)
             }
         }

@@ -13,7 +13,6 @@ use crate::lab::trace_queries::received_messages;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::{Severity, Signal, State, Verdict, display_names};
 use crate::sim::collections::Sort;
-use crate::sim::event_and_timer_text::format_value;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
 use crate::tui::widgets::event_glyphs;
@@ -192,7 +191,7 @@ fn node_rows<'a>(
             .store
             .iter()
             .take(16)
-            .map(|(key, value)| format!("k{key}={}", format_value(*value)));
+            .map(|(key, value)| format!("k{key}={}", run.session.names().value(*value)));
         lines.push(name_value_row(
             options,
             "store",
@@ -280,7 +279,8 @@ fn log_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &Inspection)
             ('…', StyleRole::Candidate, format!("not {settled}"))
         };
         let epoch = letter.map_or_else(String::new, |letter| format!("{letter}{} ", entry.epoch));
-        let text = format!("{glyph} {:>4} {epoch}{:<18}", entry.slot, entry.text);
+        let text =
+            format!("{glyph} {:>4} {epoch}{:<18}", entry.slot, run.session.rename(&entry.text));
         lines.push(name_value_row(options, name, style, text).say(StyleRole::Muted, word));
     }
     lines
@@ -294,7 +294,7 @@ fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, who: Address) -
             Row::new(options.theme).say(StyleRole::Muted, format!(" #{:<6}", call.call.1));
         if call.ended.is_none() {
             clients::append_pending(&mut row, call, run.scene.now);
-            row.add(StyleRole::Text, format!(": {}", call.op));
+            row.add(StyleRole::Text, run.session.rename(&format!(": {}", call.op)));
         } else {
             clients::append_outcome(&mut row, call, run);
         }
@@ -368,7 +368,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
                 options,
                 "event",
                 style,
-                format!("{glyph} {}", event_glyphs::describe(record, named)),
+                format!("{glyph} {}", run.session.rename(&event_glyphs::describe(record, named))),
             ),
             Selection::Nothing,
         ),
@@ -382,7 +382,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
         let known = run.session.record(cause.id());
         let text = known.map_or_else(
             || "no longer recorded".to_owned(),
-            |cause| event_glyphs::describe(cause, named),
+            |cause| run.session.rename(&event_glyphs::describe(cause, named)),
         );
         let row = name_value_row(options, name, StyleRole::Text, format!("{} ", cause.id()))
             .say(StyleRole::Text, text);
@@ -402,7 +402,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
         let text = format!(
             "{glyph} {}: {}",
             display_names::for_property(finding.property).violation,
-            finding.text
+            run.session.rename(&finding.text)
         );
         lines.push((name_value_row(options, "violation", style, text), Selection::Nothing));
     }

@@ -8,7 +8,7 @@ use super::{RECORDS_READ_MAX, is_selected};
 use crate::lab::text::message_label;
 use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
-    Address, DropReason, EventId, EventKind, Flight, Instant, MessageClass, MessageSummary, Span,
+    Address, DropReason, EventId, EventKind, Flight, MessageClass, MessageSummary, Span,
 };
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
@@ -62,7 +62,7 @@ pub(crate) fn draw(
     let fits = if wires.len() > left.len() { left.len().saturating_sub(1) } else { wires.len() };
     for ((flight, number), place) in wires.iter().take(fits).zip(&left) {
         let width = usize::from(area.width);
-        flight_row(flight, *number, run.scene.now, options, width).draw(*place, buf);
+        flight_row(flight, *number, run, options, width).draw(*place, buf);
         register_row(
             options,
             Selection::Link(flight.from, flight.to),
@@ -181,13 +181,13 @@ fn loss_row<'a>(loss: &Loss, options: &ViewOptions<'a>, width: usize) -> Row<'a>
 fn flight_row<'a>(
     flight: &Flight,
     number: usize,
-    now: Instant,
+    run: &RunView<'_>,
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
     let track = arrow_length(width) / 2 * 2 + 1;
     let whole = flight.due.since(flight.sent_at).0.max(1);
-    let gone = now.since(flight.sent_at).0.min(whole);
+    let gone = run.scene.now.since(flight.sent_at).0.min(whole);
     // Place the message's glyph on the line in proportion to how much of its flight time has
     // passed. Flight times are far too short for the multiplication to saturate.
     let slid = (gone.saturating_mul(track as u64 - 1) / whole) as usize;
@@ -202,10 +202,10 @@ fn flight_row<'a>(
     if number > 1 {
         row.add(StyleRole::Text, format!("and {}: ", styled_row::count(number - 1, "other")));
     }
-    row.add(StyleRole::Message, event_glyphs::message(&flight.detail));
+    row.add(StyleRole::Message, run.session.rename(&event_glyphs::message(&flight.detail)));
     row.add(
         StyleRole::Muted,
-        format!(", arrives in {}", event_glyphs::span(flight.due.since(now))),
+        format!(", arrives in {}", event_glyphs::span(flight.due.since(run.scene.now))),
     );
     row
 }

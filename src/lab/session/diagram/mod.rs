@@ -6,7 +6,7 @@ mod tests;
 use super::Session;
 use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
-    Body, Cell, Column, Curve, Diagram, Letters, Mark, NONE, POINTS, Storage, Table, Tone,
+    Body, Cell, Column, Curve, Diagram, Fact, Mark, NONE, POINTS, Storage, Table, Tone,
 };
 use crate::sim::{Address, LogRow, ProcessState, WorldSnapshot};
 
@@ -18,6 +18,15 @@ const NODES_MAX: usize = 9;
 impl Session {
     /// Returns the protocol's own diagram, if it has one. `subject` is the node of most interest.
     pub(crate) fn diagram(
+        &self,
+        scene: &WorldSnapshot,
+        subject: Option<Address>,
+    ) -> Option<Diagram> {
+        self.diagram_with_all_columns(scene, subject).map(Diagram::without_card_columns)
+    }
+
+    /// Returns the diagram with the columns that cards replace, since a lesson may name those too.
+    pub(crate) fn diagram_with_all_columns(
         &self,
         scene: &WorldSnapshot,
         subject: Option<Address>,
@@ -44,6 +53,7 @@ impl Session {
             is_byzantine: &|node| !self.panel().truth().knows(node),
             subject: subject.and_then(Address::node),
             record: &|id| self.record(id),
+            names: self.names(),
         })
     }
 
@@ -79,6 +89,7 @@ impl Session {
                 epoch.unwrap_or("epoch")
             ),
             rule: String::new(),
+            cards: Vec::new(),
         })
     }
 }

@@ -153,21 +153,21 @@ fn majority_quorums_have_their_size_and_overlap() {
             return 0;
         }
         assert_eq!((writers.len(), readers.len()), (3, 3), "{table:?}");
-        // Two replicas show the same letter exactly if they hold the same value.
+        // Two replicas show the same name exactly if they hold the same value.
         let key: u64 = table.columns[0].heading[1..2].parse().expect("a key");
         let held = seen.rows().filter_map(|(node, cells)| {
             let value = seen.notes(node).rev().find_map(|note| match note {
                 E::Holds(it) if it.key == key => Some(it.value),
                 _ => None,
             });
-            Some((value?, text(&cells[0]).chars().next()?))
+            Some((value?, text(&cells[0]).split(' ').next()?))
         });
-        let held: BTreeSet<(u64, char)> = held.collect();
-        let letters: BTreeSet<char> = held.iter().map(|it| it.1).collect();
+        let held: BTreeSet<(u64, &str)> = held.collect();
+        let names: BTreeSet<&str> = held.iter().map(|it| it.1).collect();
         // A replica reports a value only once it is on disk, so a frame can be ahead.
         let values: BTreeSet<u64> = held.iter().map(|it| it.0).collect();
-        assert_eq!([letters.len(), values.len()], [held.len(); 2], "one letter each: {held:?}");
-        usize::from(letters.len() > 1)
+        assert_eq!([names.len(), values.len()], [held.len(); 2], "one name each: {held:?}");
+        usize::from(names.len() > 1)
     });
 }
 

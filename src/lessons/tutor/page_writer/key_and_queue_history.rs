@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PageWriter;
 use crate::lab::Session;
-use crate::lab::session::diagram::Letters;
 use crate::lessons::conditions::predicate::Who;
 use crate::lessons::format::diagrams_and_metrics::LiveData;
 use crate::lessons::page_content::Block;
@@ -97,21 +96,27 @@ fn key_history(session: &Session, key: u64, since: EventId) -> Vec<Block> {
     describe(key, &rows[rows.len().saturating_sub(VALUES_MAX)..])
 }
 
-/// Describes each access, naming the values A, B and so on.
+/// Describes each access. The values are A, B and so on in this list alone, because the prose of
+/// stored lessons calls them that.
 fn describe(key: u64, rows: &[(&Record, Address, Access)]) -> Vec<Block> {
-    let letters = Letters::of(rows.iter().filter_map(|(.., access)| match *access {
-        Access::Write { value, .. } => Some(value),
-        Access::Read(found) => found,
-        Access::IgnoredDuplicate => None,
-    }));
+    let mut values = Vec::new();
+    for (.., access) in rows {
+        if let Access::Write { value, .. } | Access::Read(Some(value)) = *access
+            && !values.contains(&value)
+        {
+            values.push(value);
+        }
+    }
+    let letter =
+        |value: &u64| values.iter().zip('A'..).find(|it| it.0 == value).map_or('?', |it| it.1);
     let event = |(record, client, access): &(&Record, Address, Access)| {
         let text = match access {
             Access::Write { value, is_repeated } => {
                 let by = if *is_repeated { "again, by a duplicate request of" } else { "by" };
-                format!("k{key} = {}, written {by} {client}", letters.name(value))
+                format!("k{key} = {}, written {by} {client}", letter(value))
             }
             Access::IgnoredDuplicate => format!("a duplicate request of {client} is not applied"),
-            Access::Read(Some(value)) => format!("{client} reads {}", letters.name(value)),
+            Access::Read(Some(value)) => format!("{client} reads {}", letter(value)),
             Access::Read(None) => format!("{client} reads nothing"),
         };
         Block::Event { record: record.id, at: record.at, text }

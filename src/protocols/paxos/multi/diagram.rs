@@ -1,8 +1,8 @@
 //! Each acceptor's promise and slots, and the votes that a proposer is collecting.
 
 use super::MultiPaxos;
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone};
-use crate::sim::Role;
+use crate::protocols::common::diagram::{CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone};
+use crate::sim::{Address, Role};
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<MultiPaxos>()?;
@@ -18,6 +18,14 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let tone = if state.promised < highest { Tone::Bad } else { Tone::Plain };
         let promised = Cell::of(tone, format!("ballot {}", state.promised.0));
         vec![promised, Cell::plain(state.last_slot()), Cell::plain(state.decided), votes]
+    };
+    let facts = |node: u16| {
+        let state = states.state(node);
+        vec![
+            Fact::new("chosen", Cell::plain(state.decided)),
+            Fact::or_none("leader", state.leader.map(Address::Node)),
+            moment.stored(state.store.read(CARD_KEY)),
+        ]
     };
     let proposers = moment.correct().map(|node| (node, states.state(node)));
     let proposers = proposers.filter(|(_, it)| matches!(it.role, Role::Leader | Role::Candidate));
@@ -47,6 +55,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         title: "Promises and last slots".to_owned(),
         body: moment.table(columns, cells),
         caption: caption.unwrap_or_else(|| "No correct node is proposing.".to_owned()),
+        cards: moment.cards(facts),
         rule: format!(
             "{} promises make a leader for all slots. Each slot then needs {} acceptances.",
             quorums.prepare, quorums.accept

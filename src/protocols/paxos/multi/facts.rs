@@ -1,9 +1,14 @@
 //! The facts that Multi-Paxos declares to the rest of the program.
 
+use std::any::Any;
+
 use super::MultiPaxosSpec;
+use super::message::Message;
 use super::message::{ACCEPT, PROMISE};
+use crate::protocols::common::kv_store::Command;
 use crate::protocols::facts::{Facts, Leadership, Proposal, Quorum, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{MessageSummary, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -15,6 +20,7 @@ pub(crate) static FACTS: Facts = Facts {
     timers: &[("election timeout", TimerPurpose::Election), ("heartbeat", TimerPurpose::Heartbeat)],
     is_granted_vote: |message| is(message, &PROMISE),
     proposal,
+    contents,
     label: super::message::label,
     message,
     timer_names: &["election timeout", "heartbeat"],
@@ -47,4 +53,16 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         _ => {}
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let item =
+        |command: Option<Command>| command.map_or(Item::word("no-op"), |it| Item::of_op(it.op));
+    match message.downcast_ref()? {
+        Message::Accept { command, .. } => Some(Contents::about([item(*command)])),
+        Message::Promise { accepted: entries, .. } | Message::Teach { entries } => {
+            Some(Contents::details(entries.as_slice().iter().map(move |(_, it)| item(it.command))))
+        }
+        _ => None,
+    }
 }

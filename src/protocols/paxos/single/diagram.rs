@@ -2,20 +2,13 @@
 
 use super::Paxos;
 use super::state::{Phase, Round};
-use crate::protocols::common::diagram::Letters;
-use crate::protocols::common::diagram::{Cell, Column, Diagram, Moment, Tone};
-use crate::sim::{ClientReport, EventKind, Op};
+use crate::protocols::common::diagram::{Cell, Column, Diagram, Fact, Moment, Tone};
+use crate::sim::names::RunNames;
 
-/// The number of writes whose values keep their letters throughout a run.
-const NAMED_WRITES: usize = 12;
-
-/// Names the values in the order in which clients first wrote them.
-fn letters(moment: &Moment<'_>) -> Option<Letters<u64>> {
+/// Lists the values in the order in which they were lettered up to 0.4.0.
+fn former_order(moment: &Moment<'_>) -> Option<Vec<String>> {
     let states = moment.states::<Paxos>()?;
-    let written = moment.earliest().filter_map(|record| match record.what {
-        EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) => Some(value),
-        _ => None,
-    });
+    let written = moment.names.lettered.iter().take(12).filter_map(|it| it.1);
     let held = moment.all().map(|node| states.state(node)).flat_map(|state| {
         let proposed = state.round.as_ref().and_then(|round| match round.phase {
             Phase::Accept { value, .. } => Some(value),
@@ -23,10 +16,11 @@ fn letters(moment: &Moment<'_>) -> Option<Letters<u64>> {
         });
         [state.decided.map(|it| it.value), state.accepted.map(|it| it.value), proposed]
     });
-    Some(Letters::of(written.take(NAMED_WRITES).chain(held.flatten().map(|it| it.value))))
+    let values = written.chain(held.flatten().map(|it| it.value));
+    Some(values.map(|it| moment.names.value(it)).collect())
 }
 
-fn describe_round(paxos: &Paxos, node: u16, round: &Round, letters: &Letters<u64>) -> String {
+fn describe_round(paxos: &Paxos, node: u16, round: &Round, names: RunNames<'_>) -> String {
     let (ballot, quorums) = (round.ballot.0, paxos.quorums());
     match &round.phase {
         Phase::Prepare { promises, .. } => {
@@ -35,20 +29,20 @@ fn describe_round(paxos: &Paxos, node: u16, round: &Round, letters: &Letters<u64
         }
         Phase::Accept { value, accepted, .. } => format!(
             "n{node} proposes {} in ballot {ballot}, and has {} of {} acceptances.",
-            letters.name(&value.value),
+            names.value(value.value),
             accepted.count(),
             quorums.accept
         ),
     }
 }
 
-fn caption(moment: &Moment<'_>, letters: &Letters<u64>) -> Option<String> {
-    let states = moment.states::<Paxos>()?;
+fn caption(moment: &Moment<'_>) -> Option<String> {
+    let (states, names) = (moment.states::<Paxos>()?, moment.names);
     let learned = moment.correct().filter_map(|it| Some((it, states.state(it).decided?.value)));
     if let Some((first, value)) = learned.clone().next() {
-        let text = letters.name(&value.value);
+        let text = names.value(value.value);
         if let Some((second, other)) = learned.clone().find(|(_, other)| *other != value) {
-            let other = letters.name(&other.value);
+            let other = names.value(other.value);
             return Some(format!(
                 "n{first} has learned {text}, but n{second} has learned {other}."
             ));
@@ -63,21 +57,21 @@ fn caption(moment: &Moment<'_>, letters: &Letters<u64>) -> Option<String> {
     {
         let was_learned = moment.all().any(|node| states.state(node).decided.is_some());
         let but = if was_learned { "" } else { ", but not learned yet" };
-        return Some(format!("{} is chosen{but}.", letters.name(&chosen.value.value)));
+        return Some(format!("{} is chosen{but}.", names.value(chosen.value.value)));
     }
     let rounds = moment.correct().filter_map(|it| Some((it, states.state(it).round.as_ref()?)));
     let (node, round) = rounds.max_by_key(|(_, round)| round.ballot)?;
-    Some(describe_round(states.protocol(), node, round, letters))
+    Some(describe_round(states.protocol(), node, round, names))
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Paxos>()?;
-    let (quorums, letters) = (states.protocol().quorums(), letters(moment)?);
+    let (quorums, names) = (states.protocol().quorums(), moment.names);
     let cells = |node: u16| {
         let state = states.state(node);
         let promised = Some(state.promised.0).filter(|ballot| *ballot > 0);
-        let accepted = state.accepted.map(|it| (letters.name(&it.value.value), it.ballot.0));
-        let learned = state.decided.map(|it| Cell::of(Tone::Good, letters.name(&it.value.value)));
+        let accepted = state.accepted.map(|it| (names.value(it.value.value), it.ballot.0));
+        let learned = state.decided.map(|it| Cell::of(Tone::Good, names.value(it.value.value)));
         let votes = state.round.as_ref().map(|round| match &round.phase {
             Phase::Prepare { promises, .. } => Cell::votes(promises.count(), quorums.prepare),
             Phase::Accept { accepted, .. } => Cell::votes(accepted.count(), quorums.accept),
@@ -90,16 +84,26 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         .map(|cell| cell.unwrap_or_else(Cell::none))
         .into()
     };
+    let facts = |node: u16| {
+        let state = states.state(node);
+        vec![
+            Fact::or_none("accepted", state.accepted.map(|it| names.value(it.value.value))),
+            Fact::or_none("learned", state.decided.map(|it| names.value(it.value.value))),
+        ]
+    };
+    let former = former_order(moment)?;
     let columns = vec![
         Column::new("promised", 9),
-        Column::new("accepted", 8).showing(&["@ in #"]),
-        Column::new("learned", 3).showing(&["@", "#"]),
+        Column::new("accepted", 8)
+            .showing(&["$ in #"])
+            .formerly_lettered("", former.iter().cloned()),
+        Column::new("learned", 3).showing(&["$", "#"]).formerly_lettered("", former.into_iter()),
     ];
     Some(Diagram {
         title: "Ballots and values".to_owned(),
         body: moment.table(columns, cells),
-        caption: caption(moment, &letters)
-            .unwrap_or_else(|| "No value is known to be chosen.".to_owned()),
+        caption: caption(moment).unwrap_or_else(|| "No value is known to be chosen.".to_owned()),
+        cards: moment.cards(facts),
         rule: format!(
             "A proposer needs {} promises. A value is chosen once {} accept it in one ballot.",
             quorums.prepare, quorums.accept

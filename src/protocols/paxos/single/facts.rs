@@ -1,12 +1,16 @@
 //! The facts that single-decree Paxos declares to the rest of the program.
 
+use std::any::Any;
+
 use super::PaxosSpec;
+use super::message::Message;
 use super::message::{ACCEPT, PROMISE, PROMISE_BOUND};
 use crate::mechanisms::rules;
 use crate::protocols::facts::{
     Facts, Notice, Proposal, Quorum, RefusedWrite, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Phase, Tally};
+use crate::sim::names::{Contents, Item};
 use crate::sim::{EventKind, MessageSummary, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -19,6 +23,7 @@ pub(crate) static FACTS: Facts = Facts {
     proposal,
     notices,
     timers: &[("round timeout", TimerPurpose::Step)],
+    contents,
     label: super::message::label,
     message,
     timer_names: &["round timeout", "back-off"],
@@ -66,4 +71,15 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
         facts.claim = Some(Claim { instance_fields: 1, value });
     }
     facts
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let (Message::Accept(proposal)
+    | Message::Accepted(proposal)
+    | Message::Learn(proposal)
+    | Message::Promise { accepted: Some(proposal), .. }) = message.downcast_ref()?
+    else {
+        return None;
+    };
+    Some(Contents::about([Item::value(proposal.value.value)]))
 }

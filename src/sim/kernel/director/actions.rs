@@ -55,7 +55,9 @@ impl Direction<'_> {
                     node,
                     &mut kernel.client_outbox,
                 );
+                kernel.names.iter_mut().for_each(|names| names.is_scripted = true);
                 kernel.apply_client_effects(client, cause, identity, self.sink);
+                kernel.names.iter_mut().for_each(|names| names.is_scripted = false);
             }
             Sentence::Fire { who, timer } if who.is_node() => {
                 self.fire_at_node(who, timer.as_deref(), cue.fault)?;

@@ -132,6 +132,8 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
 
     /// Returns a summary of a message.
     fn describe(&self, handle: MessageHandle) -> MessageSummary;
+    /// Returns the message itself, which is a `Protocol::Msg`.
+    fn message(&self, handle: MessageHandle) -> &dyn Any;
     /// Converts a protocol message that is addressed to a client or monitor into a health message,
     /// and releases `handle`. Returns `None` if the message has no such equivalent.
     fn take_health_message(&mut self, handle: MessageHandle) -> Option<HealthMessage>;

@@ -170,6 +170,10 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         P::describe(&self.outbox.messages[handle.0])
     }
 
+    fn message(&self, handle: MessageHandle) -> &dyn std::any::Any {
+        &self.outbox.messages[handle.0]
+    }
+
     fn take_health_message(&mut self, handle: MessageHandle) -> Option<HealthMessage> {
         P::aside(&self.outbox.messages.remove(handle.0))
     }

@@ -39,7 +39,7 @@ pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
     [
         section("FAULT", StyleRole::Active, fault(lab, chain)),
         section("ERROR", StyleRole::Error, error(lab, &run, chain)),
-        section("FAILURE", StyleRole::Failure, failure(&run, chain)),
+        section("FAILURE", StyleRole::Failure, failure(lab, &run, chain)),
     ]
 }
 
@@ -102,7 +102,12 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
         let is_checked = finding.is_from_oracle();
         let name =
             if is_checked { display_names::error_name(finding.property) } else { "contained" };
-        steps.push(Step { at: finding.at, name, text: finding.text.clone(), is_term: is_checked });
+        steps.push(Step {
+            at: finding.at,
+            name,
+            text: lab.session().rename(&finding.text),
+            is_term: is_checked,
+        });
     }
     // If the chain is about the assessed fault, the assessed error is the heading, as it is on the
     // overview. Rows about another error may begin with its name.
@@ -121,13 +126,14 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     (detailed.map_or(name, |(_, text)| text), events)
 }
 
-fn failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
+fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     let explained = chain.filter(|chain| {
         matches!(chain.finding.grade, Severity::Failure | Severity::Stall)
             && !run.is_error(&chain.finding)
             && !explain_pending_request::is_of_one(chain)
     });
-    let example = explained.map(|chain| (Some(chain.finding.at), chain.finding.text.clone()));
+    let example =
+        explained.map(|chain| (Some(chain.finding.at), lab.session().rename(&chain.finding.text)));
     let requests = &run.current.requests;
     // The user can ask about a failure from before the assessed period, which has its own name.
     let is_listed = |finding: &Finding| {

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use super::ShownFault;
 use crate::faults::FaultSpec;
 use crate::lab::Session;
-use crate::lab::text::message_label;
 use crate::sim::{Address, EventId, EventKind, Op, ProtocolEvent, Record};
 use crate::tui::views::RECORDS_READ_MAX;
 
@@ -19,7 +18,7 @@ pub struct Equivocation {
     pub sequence_number: u64,
     /// The Byzantine nodes.
     pub byzantine: Vec<Address>,
-    /// The write that each correct node received, such as `k1=10`.
+    /// The name of the value, request or block that each correct node received, such as `10b`.
     pub received: BTreeMap<Address, String>,
 }
 
@@ -47,16 +46,14 @@ impl Equivocation {
             let of_number = received.entry(sequence_number).or_default();
             of_number.entry(who).or_insert((fingerprint, record));
             let differs = of_number.values().any(|(other, _)| *other != fingerprint);
-            let is_written =
-                || of_number.values().all(|received| format_write(session, *received).is_some());
-            if first_conflict.is_none() && differs && is_written() {
+            let is_named = || of_number.values().all(|received| name(session, *received).is_some());
+            if first_conflict.is_none() && differs && is_named() {
                 first_conflict = Some(sequence_number);
             }
         }
         let sequence_number = first_conflict?;
         let of_number = received.remove(&sequence_number)?.into_iter();
-        let writes =
-            of_number.filter_map(|(who, received)| Some((who, format_write(session, received)?)));
+        let writes = of_number.filter_map(|(who, received)| Some((who, name(session, received)?)));
         Some(Equivocation {
             sequence_number,
             byzantine: byzantine_nodes.to_vec(),
@@ -90,25 +87,15 @@ fn received_fingerprint(session: &Session, record: &Record) -> Option<(u64, u64)
     }
 }
 
-/// Formats a value that a node received as a client write, such as `k1=10`. Returns `None` if the
-/// value is not a write.
-fn format_write(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
-    let op = match &record.what {
-        EventKind::Noted(_) => {
-            let history = session.panel().truth().history();
-            let call = (Address::Client((fingerprint >> 32) as u16), fingerprint as u32);
-            history.open().chain(history.recent().rev()).find(|known| known.call == call)?.op
-        }
-        _ => originating_op(session, record)?,
+/// Names what a node received, as the rest of the screen does.
+fn name(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
+    let EventKind::Noted(_) = record.what else {
+        return session.carried_name(record.because.first()?.id());
     };
-    matches!(op, Op::Write { .. }).then(|| message_label::asked(op))
-}
-
-/// Finds the client operation that led to the proposal message delivered in the record `delivered`.
-fn originating_op(session: &Session, delivered: &Record) -> Option<Op> {
-    let cause = |record: &Record| session.record(record.because.first()?.id());
-    match &cause(cause(delivered)?)?.what {
-        EventKind::Delivered { detail, .. } => detail.asks(),
-        _ => None,
+    let history = session.panel().truth().history();
+    let call = (Address::Client((fingerprint >> 32) as u16), fingerprint as u32);
+    match history.open().chain(history.recent().rev()).find(|known| known.call == call)?.op {
+        Op::Write { value, .. } => Some(session.names().value(value)),
+        Op::Read { .. } => None,
     }
 }

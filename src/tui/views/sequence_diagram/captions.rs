@@ -19,12 +19,9 @@ pub(super) fn names_and_payload(
     window: &TraceWindow<'_>,
 ) -> ([String; 2], Option<String>) {
     let (detail, cause) = (&message.detail, message.in_reply_to());
-    let short = message_label::short_name(detail, cause);
+    let [full, short] = message_label::both_names(detail, cause, &window.values);
     if window.shows_values {
-        return (
-            [message_label::word(detail, cause), short],
-            message_label::payload(detail, cause),
-        );
+        return ([full, short], message_label::payload(detail, cause, &window.values));
     }
     let is_value = matches!(detail.answers(), Some(Outcome::Read(Some(_))));
     let short = if is_value { "response".to_owned() } else { short };

@@ -226,7 +226,7 @@ impl Painter<'_> {
             RowContent::LocalEvent(record) => {
                 self.local_event(record, row);
                 let (style, caption) = captions::local_event_caption(record, caption_area);
-                ((style, vec![caption]), None)
+                ((style, vec![self.window.values.rename(&caption)]), None)
             }
             RowContent::Annotation(remark) => {
                 for who in &remark.marked_lifelines {

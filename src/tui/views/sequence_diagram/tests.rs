@@ -133,6 +133,7 @@ impl TraceBuilder {
             annotations: self.remarks.clone(),
             chain_records: Vec::new(),
             shows_values: true,
+            values: crate::lab::text::values::ValueNames::default(),
         }
     }
 

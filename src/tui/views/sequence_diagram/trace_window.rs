@@ -3,6 +3,7 @@
 use crate::lab::scenario::facts::Quorum;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions;
+use crate::lab::text::values::ValueNames;
 use crate::lab::{FaultStatus, MilestoneEvent, Session};
 use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::collections::{SmallMap, Sort};
@@ -105,6 +106,7 @@ pub(super) struct TraceWindow<'a> {
     pub(super) chain_records: Vec<EventId>,
     /// Whether labels include the values that are read and written, which need a legend.
     pub(super) shows_values: bool,
+    pub(super) values: ValueNames,
 }
 
 impl<'a> TraceWindow<'a> {
@@ -137,6 +139,7 @@ impl<'a> TraceWindow<'a> {
             annotations: annotations(run, EventId(first), EventId(until)),
             chain_records: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
             shows_values: true,
+            values: ValueNames::of_run(session),
         }
     }
 

@@ -1,0 +1,159 @@
+//! The names of a run's values, blocks, reads and orders. Every view asks for them here.
+//!
+//! | Thing | Name |
+//! |---|---|
+//! | A value that a script or the user wrote | `A`, `B` |
+//! | Any other value | `5b`, as in `format_value` |
+//! | A forged value | `A*`, `5b^` |
+//! | The first block at height 12, and its rivals | `b12`, `b12.2` |
+//! | A general's order, and rival orders of the same number | `retreat`, `attack`, `plan-2` |
+//! | A read that PBFT orders, and its null request | `read-7`, `null` |
+//! | A hash of nothing that any node proposed | `fake-3` |
+//!
+//! A name depends only on what happened before its first use, so it never changes.
+
+mod register;
+
+use std::any::Any;
+
+pub(crate) use register::{Register, Write};
+
+use super::Op;
+use super::client::DELETED;
+use super::event_and_timer_text::{VALUES_PER_CLIENT, format_value_with};
+
+/// A name that is not yet text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Name {
+    Value(u64),
+    /// A read in a log, where its position identifies it.
+    ReadOf {
+        key: u64,
+    },
+    /// A read that nodes identify by its digest. Reads are numbered from 1, like the things below.
+    Read(u32),
+    Block {
+        height: u64,
+        number: u32,
+    },
+    Attack(u32),
+    Fake(u32),
+    Word(&'static str),
+    /// What a message says about a node's health.
+    Health(u16, &'static str),
+    /// A field of a message that has no value.
+    Field(&'static str, u64),
+    /// An altered message has become one of another kind.
+    OtherKind,
+}
+
+/// Something that a message or a node holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Item {
+    /// Its name does not depend on the other items of the run.
+    Named(Name),
+    Request {
+        digest: u64,
+        op: Op,
+    },
+    Block {
+        hash: u64,
+        height: u64,
+    },
+    Attack {
+        hash: u64,
+        slot: u64,
+    },
+    /// A request or a block, of which only the hash is known.
+    Hash(u64),
+}
+
+impl Item {
+    pub const fn value(value: u64) -> Item {
+        Item::Named(Name::Value(value))
+    }
+
+    pub const fn word(word: &'static str) -> Item {
+        Item::Named(Name::Word(word))
+    }
+
+    pub const fn of_op(op: Op) -> Item {
+        match op {
+            Op::Write { value, .. } => Item::value(value),
+            Op::Read { key } => Item::Named(Name::ReadOf { key }),
+        }
+    }
+}
+
+/// The items in a message.
+pub(crate) struct Contents<'a> {
+    items: Box<dyn Iterator<Item = Item> + 'a>,
+    /// Whether the first item is what the message is about.
+    has_subject: bool,
+}
+
+/// Lists the contents of a protocol's message.
+pub(crate) type ReadContents = fn(&dyn Any) -> Option<Contents<'_>>;
+
+impl<'a> Contents<'a> {
+    /// Creates the contents of a message that is about its first item.
+    pub fn about(items: impl IntoIterator<Item = Item> + 'a) -> Contents<'a> {
+        Contents { items: Box::new(items.into_iter()), has_subject: true }
+    }
+
+    /// Creates contents of which an item is worth naming only if a fault has altered it.
+    pub fn details(items: impl IntoIterator<Item = Item> + 'a) -> Contents<'a> {
+        Contents { has_subject: false, ..Contents::about(items) }
+    }
+}
+
+/// Returns the letter of a value, given the writes that have letters.
+pub(crate) fn letter(lettered: &[Write], value: u64) -> Option<char> {
+    lettered.iter().zip('A'..='Z').find(|(write, _)| write.1 == Some(value)).map(|it| it.1)
+}
+
+/// Names a value, given the writes that have letters.
+pub(crate) fn value_name(lettered: &[Write], value: u64) -> String {
+    match letter(lettered, value) {
+        Some(letter) => letter.to_string(),
+        None if value == DELETED => "deleted".to_owned(),
+        // No client writes these. The mark keeps them apart from the first client's values.
+        None if value < VALUES_PER_CLIENT => format!("~{value}"),
+        None => format_value_with(value, &|original| letter(lettered, original)),
+    }
+}
+
+/// The names of one run.
+#[derive(Clone, Copy)]
+pub(crate) struct RunNames<'a> {
+    pub register: &'a Register,
+    pub lettered: &'a [Write],
+}
+
+impl RunNames<'_> {
+    pub fn value(self, value: u64) -> String {
+        value_name(self.lettered, value)
+    }
+
+    pub fn of(self, item: Item) -> String {
+        self.text(self.register.name(item))
+    }
+
+    pub fn text(self, name: Name) -> String {
+        match name {
+            Name::Value(value) => self.value(value),
+            Name::ReadOf { key } => format!("read k{key}"),
+            Name::Read(number) => format!("read-{number}"),
+            Name::Block { height, number: 1 } => format!("b{height}"),
+            Name::Block { height, number } => format!("b{height}.{number}"),
+            Name::Attack(1) => "attack".to_owned(),
+            Name::Attack(number) => format!("plan-{number}"),
+            Name::Fake(number) => format!("fake-{number}"),
+            Name::Word(word) => word.to_owned(),
+            Name::Health(node, health) => format!("n{node} {health}"),
+            Name::Field(field, value @ ..1_000) => format!("{} {value}", field.replace('_', " ")),
+            Name::Field(field, _) => format!("bad {}", field.replace('_', " ")),
+            Name::OtherKind => "altered".to_owned(),
+        }
+    }
+}
