@@ -331,6 +331,13 @@ impl Claim {
         self.test.as_ref().map(|(sign, value)| (*sign, &**value))
     }
 
+    /// Returns whether it claims that a node is crashed or paused.
+    pub fn is_about_stopped_node(&self) -> bool {
+        let is_stopped =
+            |(sign, value): (Sign, &str)| sign == Sign::Equal && STATES[1..].contains(&value);
+        self.target.rsplit('.').next() == Some("state") && self.test().is_some_and(is_stopped)
+    }
+
     pub const fn has_test(&self) -> bool {
         self.test.is_some()
     }

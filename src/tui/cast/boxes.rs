@@ -129,49 +129,57 @@ fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> {
 
 fn stage(scene: &Scene) -> Stage {
     let has_nodes = scene.actors.iter().any(is_node);
-    let outsiders = scene.actors.iter().take_while(|it| has_nodes && !is_node(it)).count();
+    let outsiders = (0..scene.actors.len()).filter(|it| has_nodes && !is_node(&scene.actors[*it]));
     let cards = scene.actors.iter().map(|actor| card(scene, actor)).collect();
-    Stage { cards, outsiders, fences: walls(scene), ..Stage::default() }
+    Stage { cards, outsiders: outsiders.collect(), fences: walls(scene), ..Stage::default() }
 }
 
 /// Seats the cards on a ring that is no larger than they need, if one fits.
 fn ring(scene: &Scene, stage: &Stage, area: Rect, is_roomy: bool) -> Option<Seating> {
     let sizes = || stage.cards.iter().map(|card| card.size);
-    let (count, tallest) = (stage.cards.len() as u16, sizes().map(|it| it.height).max()?);
-    let (widest, gap) =
-        (sizes().map(|it| it.width).max()?, if scene.rows.is_some() { ARROWS.1 } else { ARROWS.0 });
-    let (columns, height) = match count {
-        1 | 2 if stage.outsiders < 2 => (count, tallest),
-        _ => {
-            let between = if is_roomy || scene.rows.is_some() { RING_ROWS.1 } else { RING_ROWS.0 };
-            let levels = if count > 4 || count - stage.outsiders as u16 == 3 { 3 } else { 2 };
-            (count.div_ceil(2).max(2), levels * tallest + between - (levels - 2) * 2)
-        }
+    let (widest, tallest) =
+        sizes().map(|it| it.width).max().zip(sizes().map(|it| it.height).max())?;
+    let has_messages = scene.rows.is_some();
+    // The outsiders share one seat.
+    let seats = (stage.cards.len() - stage.outsiders.len().saturating_sub(1)) as u16;
+    let on_left: u16 = stage.outsiders.iter().map(|it| stage.cards[*it].size.height).sum();
+    let between = if is_roomy || has_messages { RING_ROWS.1 } else { RING_ROWS.0 };
+    let height = match seats {
+        ..=2 => tallest,
+        3 => 2 * tallest + between,
+        _ => 2 * tallest + (tallest + 2).max(between),
     };
+    let gap = if has_messages { ARROWS.1 } else { ARROWS.0 };
+    let columns = if seats > 4 { seats / 2 + 1 } else { seats.min(2) + u16::from(seats == 4) };
     let width = (columns * (widest + gap) - gap).min(area.width);
-    let needed = if scene.rows.is_some() { 2 * widest + ARROWS.0 } else { 0 };
-    let area = Rect { height: height.min(area.height), ..area }
-        .centered_horizontally(Constraint::Length(width));
-    stage
-        .ring(area)
-        .filter(|_| width >= needed.min(sizes().map(|it| it.width).sum::<u16>() + ARROWS.0))
+    let has_room =
+        !has_messages || width >= sizes().take(2).map(|it| it.width).sum::<u16>() + ARROWS.0;
+    let area = Rect { height: height.max(on_left).min(area.height), ..area };
+    stage.ring(area.centered_horizontally(Constraint::Length(width))).filter(|_| has_room)
+}
+
+/// Returns whether the cards fit in one row, with room for messages between neighbours.
+fn is_one_row(scene: &Scene, stage: &Stage, area: Rect) -> bool {
+    let gap = if scene.rows.is_some() { ARROWS.0 } else { 1 };
+    stage.cards.iter().map(|card| card.size.width + gap).sum::<u16>() <= area.width + gap
 }
 
 /// Returns whether a scene fits in an area, as a ring or as one row.
 pub(super) fn fits(scene: &Scene, area: Rect) -> bool {
     let stage = stage(scene);
-    let tallest = stage.cards.iter().map(|card| card.size.height).max().unwrap_or(0);
-    let is_row = scene.rows.is_none() && stage.rows(area).height() <= tallest;
-    stage.cards.is_empty() || is_row || ring(scene, &stage, area, false).is_some()
+    is_one_row(scene, &stage, area) || ring(scene, &stage, area, false).is_some()
 }
 
 /// Returns the number of rows used.
 pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let (scene, mut stage) = (painter.scene, stage(painter.scene));
-    let on_ring = ring(scene, &stage, area, painter.is_roomy).filter(|_| !painter.is_stacked);
+    // Places that are not nodes, such as users and data centres, form a chain.
+    let is_chain = !scene.actors.iter().any(is_node) && is_one_row(scene, &stage, area);
+    let on_ring = ring(scene, &stage, area, painter.is_roomy);
+    let on_ring = on_ring.filter(|_| !painter.is_stacked && !is_chain);
+    let has_passing = scene.rows.is_some() && scene.actors.len() > 2 && !is_chain;
     // In a row, a message passes beneath the cards between its ends.
-    let passes =
-        if on_ring.is_none() && scene.rows.is_some() && scene.actors.len() > 2 { 2 } else { 0 };
+    let passes = if on_ring.is_none() && has_passing { 2 } else { 0 };
     let seating = on_ring.unwrap_or_else(|| {
         let height = (stage.rows(area).height() + passes).min(area.height);
         stage.rows(Rect { height, ..area })

@@ -35,7 +35,9 @@ pub(crate) struct Anchors {
 /// Returns the colour that a pointer's words share with what they name.
 pub(crate) fn ink(index: usize, claims: &[Claim]) -> StyleRole {
     let stage = |it: &Claim| {
-        STAGES.iter().position(|stage| it.target.rsplit(['.', '/']).next() == Some(stage))
+        let part = it.target.rsplit(['.', '/']).next();
+        let is_fault = it.is_about_stopped_node() || part == Some("'╳'");
+        STAGES.iter().position(|stage| part == Some(stage)).or(is_fault.then_some(0))
     };
     let other = if index.is_multiple_of(2) { StyleRole::Accent } else { StyleRole::Title };
     claims.iter().find_map(stage).map_or(other, |stage| STAGE_INKS[stage])
@@ -98,11 +100,13 @@ impl Anchors {
 
     fn dim(&self, canvas: &mut Canvas<'_>) {
         let [muted, border] = [StyleRole::Muted, StyleRole::Border].map(|it| canvas.theme.ink(it));
+        // A fault, an error and a failure keep their colours.
+        let kept = [border.fg].into_iter().chain(STAGE_INKS.map(|it| canvas.theme.ink(it).fg));
+        let kept: Vec<_> = kept.flatten().collect();
         for position in
             canvas.area.positions().filter(|at| !self.kept.iter().any(|it| it.contains(*at)))
         {
-            if let Some(cell) = canvas.buf.cell_mut(position).filter(|it| Some(it.fg) != border.fg)
-            {
+            if let Some(cell) = canvas.buf.cell_mut(position).filter(|it| !kept.contains(&it.fg)) {
                 cell.modifier = ratatui::style::Modifier::empty();
                 cell.set_style(muted);
             }

@@ -48,16 +48,16 @@ fn each_check_of_the_screen_can_fail() {
         ("(n1.role = leader)", "('write Z')", "`'write Z'`, which is not on the screen"),
         ("\"c1\": \"client\"", "\"c1\": \"quorum\"", "the term \"quorum\" before"),
         ("\"client\"}", &format!("\"{}\"}}", "x".repeat(90)), "at 80x24, this does not fit"),
-        (
-            "All([Role, Memory])",
-            "Node(\"n1\", [Role]), Node(\"n2\", []), Messages([\"write\"])",
-            "not neighbours",
-        ),
     ] {
         assert!(START.contains(old), "{old}");
         let found = warnings(&START.replacen(old, new, 1));
         assert!(found.iter().any(|it| it.contains(error)), "{error}: {found:?}");
     }
+    let cast = "Node(\"n1\", [Role]), Messages([\"write\"])";
+    let crowded = START.replacen("All([Role, Memory])", cast, 1);
+    assert_eq!(warnings(&crowded), [""; 0]);
+    let found = warnings(&crowded.replacen("\"client\"}", &format!("\"{}\"}}", "x".repeat(54)), 1));
+    assert!(found.iter().any(|it| it.contains("no room for its label")), "{found:?}");
 }
 
 #[test]

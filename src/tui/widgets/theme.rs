@@ -346,6 +346,23 @@ mod tests {
     }
 
     #[test]
+    fn all_that_a_fault_does_has_the_faults_colour() {
+        use StyleRole::{Active, Dormant, Down, Error, Failure, Leader, Lost, Paused};
+        for (name, _) in THEMES {
+            let theme = Theme::named(name).expect("it is in the list");
+            let [fault, error, failure, good] =
+                [Active, Error, Failure, Leader].map(|it| theme.ink(it).fg);
+            assert_eq!(
+                [Dormant, Down, Paused, Lost].map(|it| theme.ink(it).fg),
+                [fault; 4],
+                "{name}"
+            );
+            let colours = [fault, error, failure, good];
+            assert!((1..4).all(|index| !colours[..index].contains(&colours[index])), "{name}");
+        }
+    }
+
+    #[test]
     fn missing_role_is_named_in_the_error() {
         let wrong = Theme::read("(name: \"x\", inks: {Text: ()})");
         assert_eq!(wrong, Err("`x` leaves out the ink Muted".to_owned()));

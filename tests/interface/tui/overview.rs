@@ -486,11 +486,9 @@ fn the_generals_traitor_gives_different_orders() {
     press(&mut state, "66");
     advance(&mut state, 1_000);
     let frame = Frame::of(&mut state, SIZES[0]);
-    let told: Vec<&str> = frame
-        .text
-        .split("lieutenant ")
-        .skip(1)
-        .filter_map(|row| row.split_whitespace().next())
-        .collect();
+    // The first column of the table has what the commander told each lieutenant.
+    let rows =
+        ["n2  ", "n3  ", "n4  "].map(|name| frame.text.rsplit(name).next().unwrap_or_default());
+    let told = rows.map(|row| row.split_whitespace().next().unwrap_or_default());
     frame.check(told.contains(&"attack") && told.contains(&"retreat"), "the orders differ");
 }

@@ -68,7 +68,8 @@ fn grid(scene: &WorldSnapshot, size: (u16, u16)) -> String {
 fn grid_shows_the_leader_and_followers() {
     let drawn = grid(&cluster(3), (80, 12));
     assert!(drawn.contains("n1 leader") && drawn.contains("n2 follower"), "{drawn}");
-    assert!(drawn.contains("3 nodes") && drawn.contains("term 3  log 7"), "{drawn}");
+    assert!(drawn.contains("3 nodes") && drawn.contains("term 3"), "{drawn}");
+    assert!(drawn.lines().any(|row| row.contains("log ■") && row.contains(" 7 ")), "{drawn}");
 }
 
 #[test]
@@ -96,6 +97,6 @@ fn message_in_flight_is_drawn_between_its_endpoints() {
     let summary = MessageSummary::new(&APPEND, [3, 0, 0, 0]);
     scene.flights.push(Flight { from, to, detail: summary, sent_at, due, sent: EventId(0) });
     let drawn = grid(&scene, (120, 14));
-    let row = drawn.lines().find(|row| row.contains("AppendEntries")).expect("it has a row");
+    let row = drawn.lines().rfind(|row| row.contains("AppendEntries")).expect("it has a row");
     assert!(row.contains("n1") && row.contains("n3"), "{row}");
 }

@@ -37,7 +37,7 @@ fn every_diagram_is_shown_whole_at_every_size() {
         let lab = run.state.lab.as_ref().expect("an open run");
         let hit = lab.faults.last().and_then(|(it, _)| lab.session().targets_of(it.id));
         let diagram = lab.session().diagram(&lab.scene, hit.and_then(|all| all.first().copied()));
-        assert_eq!(diagram.is_some(), *name != "steady", "Raft's boxes are its diagram");
+        assert_eq!(diagram.is_some(), *name != "steady", "Raft's cards are its diagram");
         for size in [(80, 24), (120, 36), (200, 60)] {
             let screen = run.screen(size);
             // No check replaces looking at them. Run the test with `--nocapture` to do so.
@@ -176,7 +176,11 @@ fn three_faults_move_no_node_and_cut_no_text() {
                 println!("== {name} {count} {size:?}\n{screen}");
                 assert!(!screen.contains('…'));
             }
-            assert_eq!(places(&run), before, "{name}");
+            // A card may grow by a line about its fault.
+            for (now, before) in places(&run).iter().flatten().zip(before.iter().flatten()) {
+                assert_eq!((now.target, now.area.x), (before.target, before.area.x), "{name}");
+                assert_eq!(now.area.intersection(before.area), before.area, "{name}");
+            }
         }
     }
 }

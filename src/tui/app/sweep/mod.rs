@@ -7,6 +7,8 @@ mod claims;
 mod diagrams;
 mod frame;
 mod manual;
+mod stage;
+mod waiting;
 mod witness;
 
 use std::collections::BTreeMap;

@@ -274,10 +274,12 @@ fn draw_traffic(places: Vec<Rect>, area: Rect, frame: &mut Frame<'_>) -> KeyRow 
             (packet.labels, packet.is_whole) = (Vec::new(), false);
         }
     }
-    packets.retain(|it| it.is_whole || it.progress < 1.0 || it.fate != Fate::Arrives);
+    let is_moving = frame.options.pace.running && !frame.options.reduced_motion;
+    let all = packets.len();
+    packets.retain(|it| is_moving || it.is_whole || it.progress < 1.0);
     packets.order_by_key(|it| it.labels.is_empty());
     let room = usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE;
-    let omitted = if packets.len() > room { Omitted::Sampled } else { omitted };
+    let omitted = if all > room.min(packets.len()) { Omitted::Sampled } else { omitted };
     packets.truncate(room);
     let unlabelled = stage::draw_traffic(places, &packets, area, &mut frame.canvas);
     KeyRow::explaining(&packets, &unlabelled, omitted)
@@ -299,6 +301,7 @@ fn draw(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
     let ((wide, high), frames) = lay_out(&groups, area);
     let is_walled = wide > 1 && scene.nodes.len() * scene.links.len() <= WALL_STEPS_MAX;
     let partition = is_walled.then(|| Partition::of(summary.moment)).unwrap_or_default();
+    let largest = groups.iter().map(|group| group.nodes.len()).max().unwrap_or(0);
     let failed = fences::failed_domains(summary.moment);
     for (group, zone) in groups.iter().zip(frames) {
         let has_failed = failed.iter().any(|(_, members)| {
@@ -311,7 +314,7 @@ fn draw(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
             frame.canvas.put(zone.x + 2, zone.y, &format!(" zone {} ", group.name), name);
         }
         let per_row = nodes_per_row(zone.width, wide);
-        let rows = (group.nodes.len() as u16).div_ceil(per_row);
+        let rows = (largest as u16).div_ceil(per_row);
         let used = (per_row.min(group.nodes.len() as u16) - 1) * wide + wide.min(NAMED_FROM - 1);
         let left = zone.x + zone.width.saturating_sub(used).div_ceil(2).max(2);
         let top = zone.y + (zone.height.saturating_sub((rows - 1) * high + 1) / 2).max(1);

@@ -31,7 +31,7 @@ use crate::lab::session::diagram::{Body, Diagram};
 use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::stage::Stage;
+use crate::tui::widgets::stage::{Card, Stage};
 
 /// The largest cluster whose nodes are cards.
 const CARDS_MAX: usize = 9;
@@ -121,48 +121,47 @@ pub(super) fn draw(
 fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     let (summary, run) = (frame.summary, frame.summary.moment);
     let dissent = outsiders::dissent(summary).filter(|_| !frame.options.asks);
-    let mut stage = Stage::default();
-    let plan = Plan::find(frame, dissent.is_some(), area);
-    let Some(plan) = plan else {
+    let Some(plan) = Plan::find(frame, dissent.is_some(), area) else {
         draw_list(area, frame);
         return KeyRow { notes: fences::note(run).into_iter().collect(), ..KeyRow::default() };
     };
-    let monitor = dissent.as_ref().zip(plan.monitor);
+    let nodes = run.scene.nodes.len();
+    let cards = run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node));
+    let mut stage = Stage { cards: cards.collect(), ..Stage::default() };
+    let mut add = |card: Card| {
+        stage.outsiders.push(stage.cards.len());
+        stage.cards.push(card);
+        stage.cards.len() - 1
+    };
     let clients = plan.clients.map(|size| outsiders::Clients::read(summary, size));
-    stage.cards.extend(clients.as_ref().map(|clients| clients.card.clone()));
+    let clients_at = clients.as_ref().map(|clients| add(clients.card.clone()));
+    let monitor_at = dissent.zip(plan.monitor).map(|(dissent, size)| add(dissent.card(size)));
     // The monitor stands at the far side from the node that it probes, to leave its probe room.
-    let is_above = monitor.is_some_and(|(it, _)| 2 * it.node.index() >= run.scene.nodes.len());
-    let monitor_at = if is_above { 0 } else { stage.cards.len() };
-    let clients_at = usize::from(is_above);
-    if let Some((dissent, size)) = monitor {
-        stage.cards.insert(monitor_at, dissent.card(size));
+    if dissent.is_some_and(|it| 2 * it.node.index() >= nodes) {
+        stage.outsiders.reverse();
     }
-    stage.outsiders = stage.cards.len();
-    stage.cards.extend(run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node)));
-    let first_node = stage.outsiders;
     let card_of = |who: Address| match who {
-        Address::Node(_) => Some(first_node + who.index()),
-        Address::Client(_) => plan.clients.map(|_| clients_at),
-        Address::Monitor(_) => monitor.map(|_| monitor_at),
+        Address::Node(_) => Some(who.index()),
+        Address::Client(_) => clients_at,
+        Address::Monitor(_) => monitor_at,
     };
     (stage.fences, stage.cuts) = fences::read(run, &card_of);
-    let probed = monitor.map(|(dissent, _)| dissent.node);
-    let traffic =
-        packets::Traffic::read(frame, &card_of, probed, plan.arrows(run.scene.nodes.len()));
-    (stage.packets, stage.links) = (traffic.packets, traffic.links);
+    let probed = dissent.map(|dissent| dissent.node);
+    let traffic = packets::Traffic::read(frame, &card_of, probed, plan.arrows(nodes));
+    stage.packets = traffic.packets;
+    // In a low ring, a link is too short to be seen as a line.
+    stage.links = if plan.is_low() { Vec::new() } else { traffic.links };
 
     let Some(seating) = stage.ring(plan.area) else { return KeyRow::default() };
     let drawing = stage.draw(&seating, &mut frame.canvas);
-    for (node, places) in run.scene.nodes.iter().zip(&drawing.cards[first_node..]) {
-        frame.add_hit(places.frame, node.address);
-    }
-    if monitor.is_some() {
-        frame.add_hit(drawing.cards[monitor_at].frame, Address::Monitor(1));
+    let members = run.scene.nodes.iter().map(|node| node.address).chain([Address::Monitor(1)]);
+    for (who, card) in members.filter_map(|who| Some((who, card_of(who)?))) {
+        frame.add_hit(drawing.cards[card].frame, who);
     }
     let mut key = KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.omitted);
     key.notes.extend(fences::note(run));
-    if let Some(clients) = clients {
-        for (client, at) in clients.listed.iter().zip(&drawing.cards[clients_at].lines) {
+    if let Some((clients, card)) = clients.zip(clients_at) {
+        for (client, at) in clients.listed.iter().zip(&drawing.cards[card].lines) {
             frame.add_hit(*at, *client);
         }
         key.has_clients = clients.listed.len() < usize::from(run.scene.clients);

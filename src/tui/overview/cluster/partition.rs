@@ -41,9 +41,9 @@ impl Partition {
         cuts.retain(|(from, to)| side_of(from) == side_of(to));
         let senders = Vec::from_iter(cuts.iter().map(|cut| cut.0).collect::<BTreeSet<_>>());
         let receivers = Vec::from_iter(cuts.iter().map(|cut| cut.1).collect::<BTreeSet<_>>());
-        let side = senders.first().and_then(side_of).map(|side| &sides[side]);
-        let is_one_way = cuts.len() == senders.len() * receivers.len()
-            && side.is_some_and(|side| side.len() == senders.len() + receivers.len());
+        let mut ends = [&senders[..], &receivers].concat();
+        ends.order_by_key(|node| *node);
+        let is_one_way = cuts.len() == senders.len() * receivers.len() && sides.contains(&ends);
         let one_way = is_one_way.then(|| {
             cuts.clear();
             if senders.len() <= receivers.len() {

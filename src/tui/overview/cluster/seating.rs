@@ -35,7 +35,7 @@ pub(super) struct Plan {
 /// Returns the least width at which a ring of this many nodes leaves room for messages.
 pub(super) fn ring_width_min(nodes: usize) -> u16 {
     let per_row = (nodes as u16 / 2).max(2);
-    per_row * (WIDTH.0 + 3) + if nodes.is_multiple_of(2) { 0 } else { 3 }
+    per_row * (WIDTH.0 + 3)
 }
 
 impl Plan {
@@ -56,9 +56,9 @@ impl Plan {
         let lines = lines.min(frame.nodes.usual_lines()).min(LINES_MAX);
         let widest = if frame.nodes.has_facts() { WIDTH.1 } else { WIDTH.2 };
         let per_row = (count / 2).max(1);
-        let shared = ((area.width + 4) / per_row).saturating_sub(4);
+        let shared = ((area.width + 1) / per_row).saturating_sub(1);
         let share = match (is_narrow, frame.nodes.has_facts()) {
-            (true, true) => area.width / 4 + 6,
+            (true, true) => (area.width / 4 + 6).max(frame.nodes.title_width() + 2),
             (true, false) => area.width / 2 - 2,
             (false, _) => (area.width / 4 + 3).max(20),
         };
@@ -93,19 +93,24 @@ impl Plan {
         None
     }
 
+    pub const fn is_low(&self) -> bool {
+        self.area.height < LOW_BELOW
+    }
+
     /// Returns how many arrows can be told apart in the room between the cards.
     pub fn arrows(&self, nodes: usize) -> usize {
         let cells = |size: Size| usize::from(size.width * size.height);
         let outsiders: usize = self.clients.into_iter().chain(self.monitor).map(cells).sum();
         let free = cells(self.area.as_size()).saturating_sub(nodes * cells(self.node) + outsiders);
-        (free / if self.area.height < LOW_BELOW { CELLS_PER_ARROW.1 } else { CELLS_PER_ARROW.0 })
-            .max(nodes - 1)
+        (free / if self.is_low() { CELLS_PER_ARROW.1 } else { CELLS_PER_ARROW.0 }).max(nodes - 1)
     }
 
     fn fits(&self, nodes: u16) -> bool {
         let outsiders = self.monitor.into_iter().chain(self.clients);
         let sizes = outsiders.clone().chain(std::iter::repeat_n(self.node, nodes.into()));
         let cards = sizes.map(|size| Card::new(String::new(), size)).collect();
-        Stage { cards, outsiders: outsiders.count(), ..Stage::default() }.ring(self.area).is_some()
+        Stage { cards, outsiders: (0..outsiders.count()).collect(), ..Stage::default() }
+            .ring(self.area)
+            .is_some()
     }
 }

@@ -77,11 +77,23 @@ impl Ground {
         area.positions().for_each(|at| self.set(at, to));
     }
 
-    /// Returns whether a line between two cards should avoid a cell: it is on a third card, or
-    /// behind a wall that encloses neither of the two.
-    pub fn is_in_the_way(&self, at: Position, ends: [usize; 2]) -> bool {
+    /// Returns how much a line between two cards should avoid a cell. The worst is a third card,
+    /// or the yard of a wall around neither of the two. Running along a third card is bad too.
+    pub fn hindrance(&self, at: Position, ends: [usize; 2]) -> usize {
         let is_foreign = |members: &[usize]| ends.iter().all(|end| !members.contains(end));
         let mut foreign = self.yards.iter().filter(|(members, _)| is_foreign(members));
-        self.get(at) == Use::Card || foreign.any(|(_, yard)| yard.iter().any(|it| it.contains(at)))
+        if self.get(at) == Use::Card
+            || foreign.any(|(_, yard)| yard.iter().any(|it| it.contains(at)))
+        {
+            return 12;
+        }
+        let is_third = |at: Position| {
+            self.get(at) == Use::Card
+                && self.area.contains(at)
+                && !ends.iter().any(|end| self.frames[*end].contains(at))
+        };
+        usize::from(
+            [at.y.wrapping_sub(1), at.y + 1].into_iter().any(|y| is_third(Position::new(at.x, y))),
+        )
     }
 }

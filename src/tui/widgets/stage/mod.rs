@@ -38,8 +38,8 @@ pub(crate) fn width(spans: &[(StyleRole, String)]) -> usize {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stage {
     pub cards: Vec<Card>,
-    /// How many of the first cards are clients or monitors. They share the left of the ring.
-    pub outsiders: usize,
+    /// The clients and monitors, which share the left of the ring, from the top.
+    pub outsiders: Vec<usize>,
     /// The most important first, as they get the first choice of a place for their label.
     pub packets: Vec<Packet>,
     /// The pairs of cards between which a faint line is drawn.
@@ -73,7 +73,7 @@ impl Stage {
         let order = self.order();
         let sizes: Vec<Size> = order.iter().map(|card| self.cards[*card].size).collect();
         let mut seats = vec![Rect::default(); order.len()];
-        for (card, seat) in order.iter().zip(ring::around(area, &sizes, self.outsiders)?) {
+        for (card, seat) in order.iter().zip(ring::around(area, &sizes, self.outsiders.len())?) {
             seats[*card] = seat;
         }
         Some(Seating { area, seats, middle: area })
@@ -94,8 +94,8 @@ impl Stage {
     /// Lists the cards in the order of their seats. The members of a fence move up to its first
     /// one, so that one line can enclose them.
     fn order(&self) -> Vec<usize> {
-        let mut order: Vec<usize> = (0..self.outsiders).collect();
-        for card in self.outsiders..self.cards.len() {
+        let mut order: Vec<usize> = self.outsiders.clone();
+        for card in 0..self.cards.len() {
             let fence = self.fences.iter().find(|fence| fence.members.contains(&card));
             for member in fence.map_or(std::slice::from_ref(&card), |fence| &fence.members) {
                 if !order.contains(member) {

@@ -29,9 +29,16 @@ fn centre(of: Rect) -> Point {
 /// Returns the point of a card at which a path to `other` aims. On a wide card, the middle would
 /// make every path run along its border.
 fn anchor(card: Rect, other: Rect) -> Point {
-    let ((x, y), (towards, _)) = (centre(card), centre(other));
-    let reach = (f32::from(card.width) - f32::from(card.height) * 2.0).max(0.0);
-    (x + ((towards - x) / 4.0).clamp(-reach, reach), y)
+    let ((x, y), towards) = (centre(card), centre(other));
+    let across = (f32::from(card.width) - f32::from(card.height) * 2.0).max(0.0);
+    let down = (f32::from(card.height) * 2.0 - 4.0).max(0.0);
+    let moved = |from: f32, to: f32, most: f32| from + ((to - from) / 4.0).clamp(-most, most);
+    // Cards of different heights in one row are joined by a level line.
+    let is_beside = card.y < other.bottom() && other.y < card.bottom();
+    let level =
+        centre(if (card.height, card.x) < (other.height, other.x) { card } else { other }).1;
+    let is_level = is_beside && (y - towards.1).abs() <= 4.0;
+    (moved(x, towards.0, across), if is_level { level } else { moved(y, towards.1, down) })
 }
 
 #[derive(Clone, Debug)]
@@ -53,10 +60,9 @@ impl Path {
         for (rank, points) in candidates(one, other, ground.middle).into_iter().enumerate() {
             let mut dots = curve(in_lane(points, lane));
             dots.retain(|dot| !one.contains(cell(*dot)) && !other.contains(cell(*dot)));
-            let is_blocked = |dot: &&Dot| ground.is_in_the_way(cell(**dot), ends);
-            let flaws =
-                4 * dots.iter().filter(is_blocked).count() + least.saturating_sub(dots.len());
-            let cost = flaws + 2 * rank;
+            let hindrance: usize = dots.iter().map(|dot| ground.hindrance(cell(*dot), ends)).sum();
+            let flaws = hindrance + 2 * least.saturating_sub(dots.len());
+            let cost = flaws + 3 * rank;
             if best.as_ref().is_none_or(|(lowest, _)| cost < *lowest) {
                 best = Some((cost, dots));
             }

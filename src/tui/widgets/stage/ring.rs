@@ -8,7 +8,7 @@ use ratatui::layout::{Rect, Size};
 use super::{Card, Seating};
 
 /// The least and the preferred number of columns between two cards.
-const GAP: (u16, u16) = (2, 6);
+const GAP: (u16, u16) = (1, 6);
 /// The most columns between two cards in a row.
 const ROW_GAP_MAX: u16 = 28;
 /// How far the first card of a row is from the side, as a share of the distance between two cards.

@@ -150,10 +150,10 @@ fn put(
     ground: &mut Ground,
     canvas: &mut Canvas<'_>,
 ) {
-    // A cross may replace another mark, but not a letter of a label.
+    // A cross may replace another mark, but nothing replaces a letter.
     let is_letter =
         || canvas.buf.cell(at).is_some_and(|it| it.symbol().contains(char::is_alphanumeric));
-    if ground.get(at) <= over && !(ground.get(at) == Use::Text && is_letter()) {
+    if ground.get(at) <= over && !is_letter() {
         canvas.glyph(at.x, at.y, glyph, style);
         ground.set(at, Use::Text);
     }

@@ -51,7 +51,7 @@ pub(super) fn fits(diagram: &Diagram, nodes: usize, area: Rect) -> bool {
 /// Divides an area between the ring and the diagram: side by side, or else one above the other.
 /// It goes by the table's columns and not by the caption, so that the ring stays in place.
 pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Rect, Rect)> {
-    let gap = if area.width < 100 { 2 } else { 4 };
+    let gap = if area.width < 100 { 1 } else { 4 };
     let most = area.width.saturating_sub(ring_width_min(nodes.min(CARDS_MAX)) + gap);
     let (least, whole, wanted) = match &diagram.body {
         Body::Table(table) => {

@@ -210,6 +210,15 @@ impl<'a> Nodes<'a> {
         (width(&line) <= room).then_some(line)
     }
 
+    /// Returns the width of the longest name and role.
+    pub fn title_width(&self) -> u16 {
+        let run = self.summary.moment;
+        let title = |node: &NodeSnapshot| {
+            format!("{} {}", node.address, run.words().role(node.glance.role))
+        };
+        run.scene.nodes.iter().map(|node| title(node).width() as u16).max().unwrap_or(0)
+    }
+
     pub fn has_facts(&self) -> bool {
         self.diagram.is_some()
     }

@@ -40,6 +40,8 @@ fn is_forged(frame: &Frame<'_>, path: &MessagePath) -> bool {
         let EventKind::Pulled { fault, lever } = &cause.what else { return false };
         let alters = match **lever {
             FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
+            // An equivocating node tells each peer its own story, but its clients the truth.
+            FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } => path.to.is_node(),
             FaultPrimitive::Lie { .. } | FaultPrimitive::Corrupt { .. } => true,
             FaultPrimitive::Content { .. } => true,
             _ => false,
@@ -103,8 +105,8 @@ impl Look {
                 (StyleRole::Muted, StyleRole::Lost)
             }
             _ if self.is_outsiders() => (StyleRole::Border, StyleRole::Muted),
-            (_, MessageClass::Control) => (StyleRole::Message, StyleRole::Title),
-            (_, MessageClass::Reply) => (StyleRole::Muted, StyleRole::Message),
+            (_, MessageClass::Control) => (StyleRole::Text, StyleRole::Title),
+            (_, MessageClass::Reply) => (StyleRole::Muted, StyleRole::Text),
             (_, MessageClass::Request | MessageClass::Probe) => {
                 (StyleRole::Accent, StyleRole::Accent)
             }
@@ -147,9 +149,9 @@ impl Look {
                 names = vec![format!("{full} {value}"), format!("{short} {value}")];
                 [&names[..], &[value]].concat()
             }
-            (Trouble::Late, _) => vec![format!("{full}, late"), format!("{short}, late"), short],
-            (Trouble::Queued, _) => {
-                vec![format!("{full}, queued"), format!("{short}, queued"), short]
+            (Trouble::Late | Trouble::Queued, _) => {
+                let word = if self.trouble == Trouble::Late { "late" } else { "queued" };
+                vec![format!("{full}, {word}"), format!("{short}, {word}"), word.to_owned()]
             }
             (_, Some(value)) => vec![format!("{full} {value}"), format!("{short} {value}"), short],
             (_, None) => names.clone(),

@@ -1,7 +1,7 @@
 //! The messages that the stage shows: every one in motion, or the recent ones in a still picture.
 
 mod look;
-mod motion;
+pub(super) mod motion;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use look::{Look, Trouble};
 use motion::Motion;
 
 use super::Frame;
-use super::playback::CROSSING_US;
+use super::playback::{CROSSING_US, RealClock};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, Span};
@@ -84,7 +84,10 @@ impl Traffic {
     ) -> Traffic {
         let (run, options) = (frame.summary.moment, frame.options);
         let is_still = !options.pace.running || options.reduced_motion;
-        let (motion, now) = (Motion::new(frame), run.scene.now);
+        let now = run.scene.now;
+        let clock = frame.summary.playback.map(|it| it.clock(now, options.glow));
+        let motion =
+            Motion::new(run.session, clock.unwrap_or(RealClock::steady(options.glow)), now);
         let read = |since: Instant| {
             let mut paths = travelling(run.session, run.scene, since);
             paths.retain(|it| {
@@ -250,11 +253,17 @@ fn keep_broadcasts(shown: &mut Vec<Shown>, limit: usize) {
     let key = |it: &Shown| (it.look.path.from, it.look.path.detail.kind.name);
     // A lost message has half the weight, as it seldom gets far.
     let weight = |it: &Shown| if it.look.trouble == Trouble::Lost { 1 } else { 2 };
+    let is_all_hit = |arrow: &Shown| {
+        shown.iter().all(|it| key(it) != key(arrow) || it.look.trouble != Trouble::None)
+    };
+    let (hit, others): (Vec<&Shown>, Vec<&Shown>) = shown.iter().partition(|it| is_all_hit(it));
     let (mut kept, mut used) = (BTreeMap::new(), 0);
-    for arrow in shown.iter() {
+    // The first of each part is always kept, so that the picture has both the fault and the work.
+    for (index, arrow) in hit.into_iter().enumerate().chain(others.into_iter().enumerate()) {
         kept.entry(key(arrow)).or_insert_with(|| {
             let size: usize = shown.iter().filter(|it| key(it) == key(arrow)).map(weight).sum();
-            let fits = used == 0 || used + size <= limit.saturating_mul(2);
+            let is_first = index == 0 && used <= limit;
+            let fits = is_first || used + size <= limit.saturating_mul(2);
             used += if fits { size } else { 0 };
             fits
         });

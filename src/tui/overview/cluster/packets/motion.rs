@@ -3,7 +3,6 @@
 //! A slow message is where the simulation has it. One that is too fast to follow takes
 //! `CROSSING_US` instead, and so arrives a little after its effect.
 
-use super::super::Frame;
 use super::super::playback::{CROSSING_US, RealClock};
 use crate::lab::Session;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
@@ -17,7 +16,7 @@ const CAUSES_MAX: usize = 3;
 /// The most messages that wait in line on one link.
 const QUEUE_MAX: usize = 8;
 
-pub(super) struct Motion<'a> {
+pub(in super::super) struct Motion<'a> {
     session: &'a Session,
     clock: RealClock<'a>,
     now: Instant,
@@ -34,11 +33,8 @@ pub(super) fn place_in_queue(place: usize) -> Option<f32> {
 }
 
 impl<'a> Motion<'a> {
-    pub fn new(frame: &Frame<'a>) -> Motion<'a> {
-        let (run, crossing) = (frame.summary.moment, frame.options.glow);
-        let clock = frame.summary.playback.map(|it| it.clock(run.scene.now, crossing));
-        let clock = clock.unwrap_or(RealClock::steady(crossing));
-        Motion { session: run.session, clock, now: run.scene.now }
+    pub const fn new(session: &'a Session, clock: RealClock<'a>, now: Instant) -> Motion<'a> {
+        Motion { session, clock, now }
     }
 
     pub fn real_us(&self, at: Instant) -> i64 {

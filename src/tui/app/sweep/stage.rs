@@ -1,0 +1,244 @@
+//! Checks that the lab's picture shows each node, each column and each class of fault.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Color;
+
+use super::{Run, SCENARIOS, Tally, all_variants, default_variants, in_every_protocol};
+use crate::faults::{self, Variant};
+use crate::lab::session::diagram::Body;
+use crate::lab::text::fault_descriptions::mark;
+use crate::share::share;
+use crate::sim::{Address, ProcessState};
+use crate::tui::app::draw::draw;
+use crate::tui::app::{input, tick};
+use crate::tui::input::{Event, Mouse};
+use crate::tui::views::view_inputs::{Drawn, Selection};
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+const USUAL: (u16, u16) = (120, 36);
+
+struct Screen {
+    buf: Buffer,
+    drawn: Drawn,
+}
+
+impl Screen {
+    fn of(run: &Run<'_>, (width, height): (u16, u16)) -> Screen {
+        let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
+        let drawn = draw(&run.state, buf.area, &mut buf);
+        Screen { buf, drawn }
+    }
+
+    fn text_in(&self, area: Rect) -> String {
+        let row = |row: Rect| row.positions().map(|at| self.buf[at].symbol()).collect::<String>();
+        area.rows().map(|it| row(it) + "\n").collect()
+    }
+
+    fn text(&self) -> String {
+        self.text_in(self.buf.area)
+    }
+
+    fn card(&self, who: Address) -> Rect {
+        let hit = self.drawn.hits.iter().find(|hit| hit.target == Selection::Member(who));
+        hit.unwrap_or_else(|| panic!("{who} has no card\n{}", self.text())).area
+    }
+
+    /// Lists the places at which a text begins.
+    fn find(&self, text: &str) -> Vec<Position> {
+        let is_here = |at: &Position| {
+            let mut cells = (at.x..).map(|x| self.buf.cell((x, at.y)).map_or("", |it| it.symbol()));
+            text.chars().all(|glyph| cells.next().is_some_and(|it| it.starts_with(glyph)))
+        };
+        self.buf.area.positions().filter(is_here).collect()
+    }
+
+    /// Returns how far each cross is from a node's card, in cells.
+    fn crosses(&self, node: u16) -> Vec<u16> {
+        let card = self.card(Address::Node(node));
+        let distance = |at: Position| {
+            let across = at.x.abs_diff(at.x.clamp(card.x, card.right() - 1));
+            across.max(at.y.abs_diff(at.y.clamp(card.y, card.bottom() - 1)))
+        };
+        self.find("╳").into_iter().map(distance).collect()
+    }
+}
+
+fn fault_colour() -> Option<Color> {
+    Theme::default().ink(StyleRole::Active).fg
+}
+
+/// Presses keys in a scenario, and returns the screen some milliseconds later.
+fn after(name: &str, keys: &str, millis: u64) -> Screen {
+    let mut tally = Tally::default();
+    let mut run = Run::open(name, 1, &mut tally);
+    run.press(keys);
+    run.advance(millis);
+    Screen::of(&run, USUAL)
+}
+
+fn check_cards(run: &Run<'_>, size: (u16, u16)) {
+    let (lab, screen) = (run.state.lab.as_ref().expect("an open run"), Screen::of(run, size));
+    let (session, text) = (lab.session(), screen.text());
+    let context = format!("{} at {size:?}\n{text}", run.name);
+    for node in &lab.scene.nodes {
+        let card = screen.text_in(screen.card(node.address));
+        let role = match node.life {
+            ProcessState::Up => session.scenario().protocol.entry().words.role(node.glance.role),
+            ProcessState::Paused => "PAUSED",
+            ProcessState::Down => "CRASHED",
+        };
+        let has_role = card.contains(&role[..role.len().min(4)]);
+        assert!(card.contains(&format!("{} ", node.address)) && has_role, "{context}");
+        let (fault, stage) = &lab.faults[0];
+        let is_hit = session.targets_of(fault.id).is_some_and(|all| all.contains(&node.address));
+        let names = [faults::class(&fault.spec).title(), fault.spec.title(), mark(&fault.spec)];
+        let is_named = names.iter().any(|name| card.contains(name));
+        assert!(is_named || !is_hit || *stage == crate::lab::FaultStatus::Healed, "{context}");
+    }
+    assert!(lab.scene.clients == 0 || text.contains("clients"), "{context}");
+    let hit = session.targets_of(lab.faults[0].0.id).and_then(|all| all.first().copied());
+    if let Some(Body::Table(table)) = session.diagram(&lab.scene, hit).map(|it| it.body) {
+        let is_whole = table.columns.iter().all(|column| text.contains(&column.heading));
+        assert!(is_whole || text.contains(" more column"), "{context}");
+    }
+}
+
+fn check_all(variants: &[&'static Variant]) {
+    let mut tally = Tally::default();
+    for (name, variant) in share(in_every_protocol(variants)) {
+        let mut run = Run::open(name, 1, &mut tally);
+        if run.lab().scene.nodes.len() <= 7 && run.inject(variant, 0) {
+            run.advance(613);
+            [(80, 24), USUAL].into_iter().for_each(|size| check_cards(&run, size));
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_card_names_its_node_role_and_fault() {
+    check_all(&all_variants());
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_size_and_theme_can_be_drawn_in_motion() {
+    let (mut tally, variants) = (Tally::default(), default_variants());
+    for (index, name) in SCENARIOS.into_iter().enumerate() {
+        let mut run = Run::open(name, 1, &mut tally);
+        run.inject(variants[index % variants.len()], 0);
+        run.state.theme = Theme::default().without_colour().with_ascii(true);
+        run.lab().running = true;
+        for frame in 0..60 {
+            tick(&mut run.state, 100_000, &mut || false);
+            run.state.options.reduced_motion = frame % 3 == 0;
+            let screen = Screen::of(&run, (40 + frame * 37 % 161, 12 + frame * 11 % 49));
+            let text = screen.text();
+            assert!(text.is_ascii(), "{text}");
+            let is_on_screen = |at: Rect| at.intersection(screen.buf.area) == at || at.is_empty();
+            assert!(screen.drawn.hits.iter().all(|hit| is_on_screen(hit.area)), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_message_dies_at_the_sender_the_wall_or_the_receiver() {
+    let (sender, wall) = (after("steady", "3s", 130), after("steady", "88", 130));
+    assert!(
+        sender.crosses(1).iter().all(|it| *it == 1) && !sender.crosses(1).is_empty(),
+        "{}",
+        sender.text()
+    );
+    assert!(
+        wall.crosses(1).iter().all(|it| (2..=7).contains(it)) && wall.crosses(1).len() > 1,
+        "{}",
+        wall.text()
+    );
+    let receiver = after("steady", "l1", 130);
+    assert!(
+        receiver.crosses(2).contains(&1) && receiver.crosses(2).iter().all(|it| *it == 1),
+        "{}",
+        receiver.text()
+    );
+}
+
+#[test]
+fn a_lie_has_the_faults_colour_and_shows_its_value() {
+    let screen = after("pbft-steady", "6e", 384);
+    let lies = screen.find("! PrePrepare ");
+    let value = |at: &Position| screen.text_in(Rect::new(at.x + 13, at.y, 3, 1));
+    assert!(lies.iter().all(|at| Some(screen.buf[*at].fg) == fault_colour()), "{}", screen.text());
+    assert!(lies.iter().any(|at| value(at) != value(&lies[0])), "{}", screen.text());
+}
+
+#[test]
+fn a_gray_node_answers_the_monitor_and_not_the_client() {
+    let screen = after("steady", "55", 2_000);
+    let (monitor, text) = (screen.text_in(screen.card(Address::Monitor(1))), screen.text());
+    assert!(
+        monitor.contains("n1 healthy") && text.contains("ping") && text.contains("pong"),
+        "{text}"
+    );
+    assert_eq!(screen.crosses(1), [1], "{text}");
+}
+
+#[test]
+fn a_failed_zone_stands_together_in_one_frame() {
+    let screen = after("steady", "7z", 100);
+    let [one, four, two] = [1, 4, 2].map(|node| screen.card(Address::Node(node)));
+    assert!(one.y == four.y && two.y > four.y, "{}", screen.text());
+    let is_amber = |at: &Position| Some(screen.buf[*at].fg) == fault_colour();
+    assert!(screen.find("zone a").iter().any(is_amber), "{}", screen.text());
+}
+
+#[test]
+fn a_queue_grows_and_a_late_message_says_so() {
+    let bar = |millis| {
+        let screen = after("steady", "4s", millis);
+        let card = screen.text_in(screen.card(Address::Node(1)));
+        card.lines().find(|line| line.contains("queue")).map_or(0, |line| line.matches('■').count())
+    };
+    assert!(0 < bar(120) && bar(120) < bar(600), "{} {}", bar(120), bar(600));
+    let screen = after("steady", "4l", 120);
+    assert!(
+        screen
+            .find("late")
+            .iter()
+            .any(|at| Some(screen.buf[*at].fg) == fault_colour() && at.y < 24),
+        "{}",
+        screen.text()
+    );
+}
+
+/// Clicks on the last place where the screen has a text.
+fn click(run: &mut Run<'_>, size: (u16, u16), text: &str) {
+    let screen = Screen::of(run, size);
+    let at = *screen.find(text).last().unwrap_or_else(|| panic!("{}", screen.text()));
+    (run.state.size, run.state.drawn) = (size, screen.drawn);
+    input(&mut run.state, Event::Mouse(Mouse::Press, Position::new(at.x + 1, at.y)));
+    run.advance(1);
+}
+
+#[test]
+fn the_cards_the_fault_keys_and_the_hint_can_be_clicked() {
+    for size in [USUAL, (80, 24)] {
+        let mut tally = Tally::default();
+        let mut run = Run::open("steady", 1, &mut tally);
+        let class = |run: &mut Run<'_>| {
+            faults::class(&run.lab().faults.last().expect("a fault").0.spec).digit
+        };
+        click(&mut run, size, "n4 follower");
+        click(&mut run, size, "Crash n4");
+        assert_eq!((class(&mut run), run.lab().scene.nodes[3].life), ('1', ProcessState::Down));
+        click(&mut run, size, "0 heal");
+        run.advance(500);
+        (run.state.toast, run.lab().event) = (None, None);
+        click(&mut run, size, "Partition n4");
+        assert_eq!(class(&mut run), '8', "the hint has two keys");
+        // A class with variants opens its menu, whose items are not taken for keys.
+        click(&mut run, size, "3 omission");
+        click(&mut run, size, "receive omission");
+        assert_eq!(run.lab().faults[2].0.spec.title(), "receive omission");
+    }
+}
