@@ -131,7 +131,7 @@ const MARKS_MAX: u32 = 3;
 /// request's number. Views use `sim::names`, which knows the letters of a run.
 ///
 /// Request 5 writes `5` for the first client, `5b` for the second and `5c` for the third. Request 5
-/// of a load spike writes `+5`, and that of a monitor `m5`. A forgery of `5b` is `5b*` or `5b^`.
+/// of a load spike writes `+5`, and that of a monitor `test5`. A forgery of `5b` is `5b*` or `5b^`.
 /// Any other value is shown in base 36, as in `~zik0zj`.
 pub(crate) fn format_value(value: u64) -> String {
     format_value_with(value, &|_| None)
@@ -162,7 +162,7 @@ fn format_forged(value: u64, marks: u32, letter: &dyn Fn(u64) -> Option<char>) -
     let series = match round {
         0 => "",
         // Monitors are numbered from 10,000, so their values have `round` 10.
-        10 => "m",
+        10 => "test",
         100 => "+",
         _ => return None,
     };

@@ -109,7 +109,7 @@ impl Talk {
         }
         let mut session = before.unwrap_or_else(|| {
             let run = self.run(&self.beats[stop.beat].run).expect("reading a talk finds its runs");
-            Session::new(run.scenario().clone(), run.seed)
+            Session::new(run.scenario().clone(), run.seed).in_lesson()
         });
         let start = Start { at_us: self.at(stop).0, ..Start::default() };
         // Skip the commands that the session has already applied.

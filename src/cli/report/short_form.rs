@@ -50,6 +50,8 @@ impl ReportContext<'_> {
         let mut notes = vec![Note { text: brief.confirmation.clone(), ..self.confirmation(worst) }];
         let others: Vec<String> = others.iter().map(also).collect();
         notes.extend((!others.is_empty()).then(|| Note::new("also", others.join(". ") + ".")));
+        let legend = lines.iter().rev().find_map(|line| brief.values.legend(&line.text));
+        notes.extend(legend.map(|it| Note::new("notation", it)));
         Some(ShortForm { question, lines, notes })
     }
 }

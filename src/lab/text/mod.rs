@@ -12,6 +12,7 @@ mod fault_primitives;
 pub(crate) mod findings;
 pub mod message_label;
 pub(crate) mod narration;
+mod sent_messages;
 pub(crate) mod service_events;
 pub(crate) mod service_explanations;
 pub(crate) mod service_levels;

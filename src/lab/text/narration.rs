@@ -205,6 +205,16 @@ mod tests {
     }
 
     #[test]
+    fn a_scripted_value_is_called_by_its_letter() {
+        let said = steps(
+            r#"Scenario(title: "t", protocol: QuorumStore(), nodes: 3, until: "1s",
+            script: ["c1 writes k1 at n1", "c2 writes k1 at n2"])"#,
+        );
+        assert!(said.iter().any(|it| it.contains("write k1 := B")), "{said:#?}");
+        assert!(!said.iter().any(|it| it.contains("= 1")), "{said:#?}");
+    }
+
+    #[test]
     fn the_step_that_truncates_a_log_names_the_entries() {
         let said = steps(
             r#"Scenario(title: "t", protocol: Raft(), nodes: 3, until: "2500ms", faults: [

@@ -76,6 +76,18 @@ impl ValueNames {
         self.known_writes().find(|it| it.0 == write).map(|it| it.1)
     }
 
+    /// Explains the first name such as `5b` that a text has.
+    pub fn legend(&self, text: &str) -> Option<String> {
+        let unlettered = self.writes.iter().filter(|it| self.letter(it.1).is_none());
+        let named: Vec<_> =
+            unlettered.map(|(request, value)| (self.name(*value), request)).collect();
+        let mut words = text.split([' ', ',', '.']);
+        let (name, (client, _)) = words.find_map(|word| named.iter().find(|it| it.0 == word))?;
+        let number: String = name.chars().take_while(char::is_ascii_digit).collect();
+        (!number.is_empty())
+            .then(|| format!("{name} is the value that request {number} of {client} wrote."))
+    }
+
     /// Names a request without its id: `the write of B`, or `the request of c1`.
     pub fn request(&self, request: Request) -> String {
         match self.value_of(request) {
@@ -104,5 +116,12 @@ impl ValueNames {
             value.map_or_else(|| word.to_owned(), |it| format!("{}{rest}", self.name(it)))
         });
         words.collect::<Vec<_>>().join(" ")
+    }
+}
+
+impl Session {
+    /// Puts the run's names into a text that was written without them, such as a finding's.
+    pub(crate) fn rename(&self, text: &str) -> String {
+        ValueNames::of_run(self).rename(text)
     }
 }

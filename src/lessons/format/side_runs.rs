@@ -116,7 +116,7 @@ impl Scene {
         let world = self.scenario.as_ref().unwrap_or(&lesson.scenario);
         let mut scenario = world.scenario().clone();
         scenario.faults.extend(self.faults.iter().cloned());
-        let mut session = Session::new(scenario, self.seed);
+        let mut session = Session::new(scenario, self.seed).in_lesson();
         session.advance_to(Instant(self.at.0), u64::MAX);
         session
     }

@@ -59,7 +59,7 @@ fn strip<'a>(form: &str, text: &'a str) -> Option<&'a str> {
         '@' => text.strip_prefix(|c: char| c.is_ascii_uppercase() || c == '?'),
         '$' => {
             let is_mark = |c: char| "*^".contains(c);
-            let is_numbered = text.starts_with(|c: char| c.is_ascii_digit() || "+~m".contains(c));
+            let is_numbered = text.starts_with(|c: char| c.is_ascii_digit() || "+~t".contains(c));
             let numbered = || text[1..].trim_start_matches(|c: char| c.is_ascii_alphanumeric());
             let rest = strip("@", text).or_else(|| is_numbered.then(numbered));
             rest.map(|it| it.trim_start_matches(is_mark)).or_else(|| text.strip_prefix("deleted"))

@@ -61,7 +61,7 @@ impl Beside {
 pub(crate) fn create_comparison_run(run: &Run, base: &Session) -> Session {
     let changed = run.with.as_ref().and_then(|with| overrides::set(&as_written(base), with).ok());
     let mut session = match changed {
-        Some(scenario) => Session::new(scenario, base.seed()),
+        Some(scenario) => Session::new(scenario, base.seed()).in_lesson(),
         None => base.clone(),
     };
     session.advance_to(base.clock(), u64::MAX);

@@ -124,7 +124,7 @@ impl Tutor {
         let chosen = incident.what_ifs_named(&names, &[]).unwrap_or_default();
         let scenario =
             incident.scenario_with(&chosen).map_err(|_| "these changes cannot be combined")?;
-        *session = Session::new(scenario, self.lesson.seed);
+        *session = Session::new(scenario, self.lesson.seed).in_lesson();
         session.advance_to(incident.end(), u64::MAX);
         let is_met =
             describe_unmet_goals(task, &IncidentRun::from_session(incident, session)).is_empty();

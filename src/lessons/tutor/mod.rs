@@ -130,7 +130,7 @@ impl Tutor {
 
     /// Starts a lesson exactly as written, without shuffling an exam.
     pub(super) fn start_unshuffled(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
-        let mut session = Session::new(lesson.scenario().clone(), lesson.seed);
+        let mut session = Session::new(lesson.scenario().clone(), lesson.seed).in_lesson();
         if lesson.starts > Span::ZERO {
             session.advance_to(Instant(lesson.starts.0), u64::MAX);
         }

@@ -1,7 +1,11 @@
 //! The facts that the phi accrual failure detector declares to the rest of the program.
 
+use std::any::Any;
+
+use super::Heartbeat;
 use crate::protocols::facts::{Facts, RefusedWrite, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
+use crate::sim::names::{Contents, Item, Name};
 use crate::sim::{MessageSummary, Role};
 
 pub(crate) static FACTS: Facts = Facts {
@@ -11,6 +15,7 @@ pub(crate) static FACTS: Facts = Facts {
     uses_disk: false,
     has_invertible_messages: false,
     timers: &[("heartbeat", TimerPurpose::Heartbeat)],
+    contents,
     label: super::label,
     message,
     timer_names: &["heartbeat", "look", "silence"],
@@ -19,4 +24,9 @@ pub(crate) static FACTS: Facts = Facts {
 
 fn message(_: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     MessageFacts { purpose: Purpose::Heartbeat, ..MessageFacts::default() }
+}
+
+fn contents(message: &dyn Any) -> Option<Contents<'_>> {
+    let boot = Name::Field("boot id", message.downcast_ref::<Heartbeat>()?.life);
+    Some(Contents::details([Item::Named(boot)]))
 }

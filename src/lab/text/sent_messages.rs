@@ -1,0 +1,58 @@
+//! The labels of a run's messages, and the names of what they carry.
+
+use super::message_label;
+use super::values::ValueNames;
+use crate::lab::Session;
+use crate::protocols::message_facts::{MessageFacts, Payload};
+use crate::sim::names::Name;
+use crate::sim::{CausalParent, EventId, EventKind, MessageSummary, Op, Outcome};
+
+impl Session {
+    /// Returns the message that was sent in a record, and the one whose arrival caused it.
+    fn message_and_cause(
+        &self,
+        sent: EventId,
+    ) -> Option<(&MessageSummary, Option<&MessageSummary>)> {
+        let record = self.record(sent)?;
+        let EventKind::Sent { detail, .. } = &record.what else { return None };
+        let cause = record.because.iter().find_map(|because| {
+            match (because, &self.record(because.id())?.what) {
+                (CausalParent::Of(_), EventKind::Delivered { detail, .. }) => Some(detail),
+                _ => None,
+            }
+        });
+        Some((detail, cause))
+    }
+
+    /// Returns the full and the short label of a message. `sent` is the record of its sending.
+    pub(crate) fn message_name(&self, sent: EventId) -> Option<[String; 2]> {
+        let (message, cause) = self.message_and_cause(sent)?;
+        Some(message_label::both_names(message, cause, &ValueNames::of_run(self)))
+    }
+
+    /// Names the value, order or block that a message carries. Of a message that a fault has
+    /// altered, it names what is false.
+    pub(crate) fn carried_name(&self, sent: EventId) -> Option<String> {
+        let (message, cause) = self.message_and_cause(sent)?;
+        let names = self.names();
+        let facts = || MessageFacts::of(message, cause);
+        if let Some(name) = self.carried(sent) {
+            let is_in_label = name == Name::OtherKind
+                || matches!(name, Name::Field(..)) && facts().is_label_complete;
+            let label = || message_label::short_name(message, cause);
+            return Some(if is_in_label { label() } else { names.text(name) });
+        }
+        let written = |message: &MessageSummary| match message.asks()? {
+            Op::Write { value, .. } => Some(value),
+            Op::Read { .. } => None,
+        };
+        let value = match message.answers() {
+            _ if self.scenario().services().is_some() => None,
+            Some(Outcome::Read(None)) => return Some("not found".to_owned()),
+            Some(Outcome::Read(value)) => value,
+            _ if facts().payload == Some(Payload::Cause) => cause.and_then(written),
+            _ => written(message),
+        };
+        value.map(|it| names.value(it))
+    }
+}
