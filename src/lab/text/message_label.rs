@@ -130,6 +130,8 @@ fn response_names(outcome: Outcome, values: &ValueNames) -> (String, String) {
     let (full, short) = match outcome {
         Outcome::IN_PART => ("partial response", "partial"),
         Outcome::OLD => ("stale response", "stale"),
+        Outcome::CONNECTION_REFUSED => ("connection refused", "refused"),
+        Outcome::CONNECTION_LIMIT => ("too many connections", "refused"),
         Outcome::Read(Some(found)) => return (format!("value {}", value(found)), value(found)),
         Outcome::Read(None) => ("not found", "not found"),
         Outcome::Written => ("ok", "ok"),
