@@ -13,7 +13,7 @@ const HEIGHT_MIN: u16 = 8;
 const LINES_MAX: u16 = 3;
 const NARROW_BELOW: u16 = 54;
 const LOW_BELOW: u16 = 15;
-/// The least width of a node's card, and the most with a protocol's facts and with a log.
+/// The least width of a node's card, and the usual one with a protocol's facts and with a log.
 const WIDTH: (u16, u16, u16) = (13, 20, 26);
 /// The width of the clients' card with each request and its result, and with only one of the two.
 const CLIENTS_WIDTHS: [u16; 2] = [22, 14];
@@ -54,7 +54,8 @@ impl Plan {
         // In a narrow ring, the messages need the rows more than the cards do.
         let lines = ((height - 2) / 3 - 2).max(1) - u16::from(is_narrow && height < LOW_BELOW);
         let lines = lines.min(frame.nodes.usual_lines()).min(LINES_MAX);
-        let widest = if frame.nodes.has_facts() { WIDTH.1 } else { WIDTH.2 };
+        let usual = if frame.nodes.has_facts() { WIDTH.1 } else { WIDTH.2 };
+        let widest = usual.max(area.width * 2 / 9);
         let per_row = (count / 2).max(1);
         let shared = ((area.width + 1) / per_row).saturating_sub(1);
         let share = match (is_narrow, frame.nodes.has_facts()) {

@@ -26,7 +26,7 @@ pub(super) fn draw(
             continue;
         }
         let glyph = if canvas.theme.ascii {
-            if step > 1 { '.' } else { stroke(path.heading(index)) }
+            if step > 1 { '.' } else { stroke(dot, path.heading(index)) }
         } else {
             with_dot(dot, at, canvas)
         };
@@ -45,10 +45,10 @@ fn with_dot((x, y): Dot, at: Position, canvas: &Canvas<'_>) -> char {
     char::from_u32(BRAILLE + (bits.unwrap_or(0) | 1 << bit)).unwrap_or(' ')
 }
 
-/// Returns the ASCII character that is closest to a direction.
-const fn stroke((dx, dy): Dot) -> char {
+/// Returns the ASCII character that is closest to a line through a dot.
+const fn stroke((_, y): Dot, (dx, dy): Dot) -> char {
     if dx.abs() > 2 * dy.abs() {
-        '-'
+        ['`', '-', '-', '.'][(y & 3) as usize]
     } else if dy.abs() > 3 * dx.abs() {
         '|'
     } else if (dx > 0) == (dy > 0) {

@@ -51,8 +51,7 @@ pub(super) fn fits(diagram: &Diagram, nodes: usize, area: Rect) -> bool {
 /// Divides an area between the ring and the diagram: side by side, or else one above the other.
 /// It goes by the table's columns and not by the caption, so that the ring stays in place.
 pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Rect, Rect)> {
-    let gap = if area.width < 100 { 1 } else { 4 };
-    let most = area.width.saturating_sub(ring_width_min(nodes.min(CARDS_MAX)) + gap);
+    let most = area.width.saturating_sub(ring_width_min(nodes.min(CARDS_MAX)) + 1);
     let (least, whole, wanted) = match &diagram.body {
         Body::Table(table) => {
             (table::width_min(table), table::width_whole(table), table::width_max(table))
@@ -60,6 +59,7 @@ pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Re
         _ => (WIDTH_MIN, WIDTH_MIN, area.width * 2 / 5),
     };
     let beside = |width: u16| {
+        let gap = if area.width < 100 { 1 } else { (most - width + 1).min(4) };
         let ring = Rect { width: area.width - width - gap, ..area };
         (ring, Rect { x: area.right() - width, width, ..area })
     };

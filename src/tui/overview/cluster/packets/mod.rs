@@ -121,11 +121,17 @@ impl Traffic {
             0 => Omitted::None,
             more => Omitted::ForRoom(more),
         };
+        let mut delayed = BTreeSet::new();
         let packet = |it: &Shown| {
             let cards = card_of(it.look.path.from).zip(card_of(it.look.path.to))?;
             let mut packet = it.look.packet(frame, cards, (it.progress, it.is_whole));
             if it.others > 0 {
                 packet.labels.insert(0, format!("{} ×{}", packet.labels.first()?, it.others + 1));
+            }
+            // Late messages follow each other closely, and one label does for a link's whole line.
+            let is_delayed = matches!(it.look.trouble, Trouble::Late | Trouble::Queued);
+            if is_delayed && !delayed.insert(cards) {
+                packet.labels.clear();
             }
             Some(packet)
         };
@@ -191,9 +197,17 @@ fn still(frame: &Frame<'_>, paths: &[MessagePath], card_of: CardOf<'_>) -> Vec<S
     let healed = frame.summary.assessment.faults.iter().filter_map(|fault| fault.healed).max();
     let injected = run.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
     let is_sparse = frame.summary.assessment.cluster.only_detects;
+    // What a node has sent to several others is recent for as long as any of it is.
+    let broadcast = |path: &MessagePath| (path.from, path.detail.kind.name, path.sent_at);
+    let mut last_ends: BTreeMap<_, Instant> = BTreeMap::new();
+    for path in paths.iter().filter(|path| path.sent_at >= ago(last_exchange, RECENT)) {
+        let end = last_ends.entry(broadcast(path)).or_default();
+        *end = path.ended_at().unwrap_or(now).max(*end);
+    }
     let mut arrows: BTreeMap<_, ((bool, bool), Shown)> = BTreeMap::new();
     for path in paths {
-        let ended = path.ended_at().unwrap_or(now);
+        let own_end = path.ended_at().unwrap_or(now);
+        let ended = last_ends.get(&broadcast(path)).copied().unwrap_or(own_end);
         let recent = if is_between_nodes(path) { last_exchange } else { ago(now, window) };
         let lately = match () {
             () if is_sparse => LOOKBACK,
@@ -206,7 +220,7 @@ fn still(frame: &Frame<'_>, paths: &[MessagePath], card_of: CardOf<'_>) -> Vec<S
         let look = Look::of(frame, *path);
         let is_hit = look.trouble != Trouble::None;
         // What arrived before a fault would seem to defy it.
-        if !is_hit && (ended < recent || path.ended().is_some() && ended <= injected) {
+        if !is_hit && (ended < recent || path.ended().is_some() && own_end <= injected) {
             continue;
         }
         let is_open = path.ended().is_none();
