@@ -40,7 +40,8 @@ fn frame(session: &Session, theme: &Theme, controls: Option<&Controls<'_>>, buff
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
     let chains = &[];
     let run_view = RunView { session, scene: &scene, standing: &active, faults: &faults, chains };
-    let (options, hits) = (ViewOptions::at_rest(theme), &mut Vec::new());
+    let (mut options, hits) = (ViewOptions::at_rest(theme), &mut Vec::new());
+    (options.pace.running, options.glow) = (true, Span(STEP.0 * 9));
     match controls {
         Some(controls) => overview::draw(&run_view, &options, controls, buffer.area, buffer, hits),
         None => views::draw(&run_view, &options, buffer.area, buffer, hits),

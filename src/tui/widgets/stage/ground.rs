@@ -45,13 +45,14 @@ impl Ground {
     /// A mark may pass over what is there, except for the `frames`.
     pub fn around_text(area: Rect, frames: Vec<Rect>, canvas: &Canvas<'_>) -> Ground {
         let mut ground = Ground::new(area, frames);
-        // A single blank is part of the text around it.
-        let is_taken = |x: u16, y: u16| !canvas.is_blank(x, y);
-        let is_text = |&Position { x, y }: &Position| {
-            is_taken(x, y) || is_taken(x.wrapping_sub(1), y) && is_taken(x + 1, y)
-        };
-        for at in area.positions().filter(is_text) {
-            ground.set(at, ground.get(at).max(Use::Fence));
+        for row in area.rows() {
+            let taken: Vec<bool> = row.positions().map(|at| !canvas.is_blank(at.x, at.y)).collect();
+            for (x, at) in row.positions().enumerate() {
+                // A single blank is part of the text around it.
+                if taken[x] || x > 0 && taken[x - 1] && taken.get(x + 1) == Some(&true) {
+                    ground.set(at, ground.get(at).max(Use::Fence));
+                }
+            }
         }
         ground
     }

@@ -60,6 +60,10 @@ impl Path {
         for (rank, points) in candidates(one, other, ground.middle).into_iter().enumerate() {
             let mut dots = curve(in_lane(points, lane));
             dots.retain(|dot| !one.contains(cell(*dot)) && !other.contains(cell(*dot)));
+            if ground.middle.is_none() {
+                best = Some((0, dots));
+                break;
+            }
             let hindrance: usize = dots.iter().map(|dot| ground.hindrance(cell(*dot), ends)).sum();
             let flaws = hindrance + 2 * least.saturating_sub(dots.len());
             let cost = flaws + 3 * rank;

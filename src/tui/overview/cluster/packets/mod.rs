@@ -13,6 +13,7 @@ use super::Frame;
 use super::playback::{CROSSING_US, RealClock};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
 use crate::sim::collections::Sort;
+use crate::sim::rng::mix;
 use crate::sim::{Address, Instant, Span};
 use crate::tui::widgets::stage::Packet;
 
@@ -24,6 +25,8 @@ const LATELY: Span = Span::millis(110);
 const LOOKBACK: Span = Span::millis(1_200);
 /// From this speed on, as the simulated time of one crossing, a link shows one message at a time.
 const SAMPLED_FROM: Span = Span::millis(40);
+/// At such a speed, about this many of the latest messages are considered. A quarter is in motion.
+const SAMPLE_SIZE: usize = 96;
 const PACKETS_MAX: usize = 64;
 /// The most arrows of clients in a still picture, which is about the nodes.
 const CLIENT_ARROWS_MAX: usize = 3;
@@ -159,7 +162,13 @@ fn moving(
     let (mut shown, mut sampled) = (Vec::<Shown>::new(), BTreeSet::new());
     let mut queued: BTreeMap<(Address, Address), usize> = BTreeMap::new();
     let since = motion.since();
+    // A power of two keeps most of the same messages when the traffic grows or shrinks.
+    let stride =
+        if is_sampled { (paths.len() / SAMPLE_SIZE).next_power_of_two() as u64 } else { 1 };
     for path in paths.iter().filter(|path| path.ended_at().is_none_or(|at| at >= since)) {
+        if !mix(path.sent.0.into()).is_multiple_of(stride) {
+            continue;
+        }
         let is_lost = matches!(path.end, End::Lost { .. });
         let period = motion.real_us(path.sent_at).div_euclid(CROSSING_US as i64);
         if is_sampled && !sampled.insert((path.from, path.to, is_lost, period)) {
