@@ -85,7 +85,8 @@ pub(crate) enum Body {
     Table(Table),
     Curve(Curve),
     /// One mark for each node of a large cluster, or `None` if it keeps its usual mark.
-    Marks(Vec<Option<Mark>>),
+    /// The pair are the nodes whose exchange the caption describes.
+    Marks(Vec<Option<Mark>>, Option<[Address; 2]>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use crate::sim::{ProcessState, Span};
 /// Formats a phi below 100. Rounds down, so that a value just below the threshold is not shown as
 /// equal to it.
 fn rounded(phi: f64) -> Option<String> {
-    let level = libm::floor(phi.max(0.0) * 10.0) / 10.0;
+    let level = libm::floor(phi.max(0.0).abs() * 10.0) / 10.0;
     (level < 100.0).then(|| format!("{level:.1}"))
 }
 

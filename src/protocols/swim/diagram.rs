@@ -6,6 +6,7 @@ use super::Swim;
 use super::message::Health;
 use super::message::PING;
 use super::message::PING_REQUEST;
+use super::state::Probe;
 use crate::protocols::common::diagram::names;
 use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Fact, Mark, Moment, Tone};
 use crate::protocols::facts::is;
@@ -27,12 +28,16 @@ pub(super) const fn mark(health: Health) -> (&'static str, Mark) {
     }
 }
 
-/// Draws one member's current probe: of `subject` if there is one, and an unanswered one first.
-fn probe(moment: &Moment<'_>, subject: u16) -> Option<String> {
+/// Returns one member and its current probe: of `subject` if there is one, and an unanswered one first.
+fn current_probe(moment: &Moment<'_>, subject: u16) -> Option<(u16, Probe)> {
     let states = moment.states::<Swim>()?;
     let running = moment.correct().filter(|node| moment.life(*node) == ProcessState::Up);
     let probes = running.filter_map(|node| Some((node, states.state(node).probe?)));
-    let (node, probe) = probes.min_by_key(|(_, it)| (it.target != subject, it.answered))?;
+    probes.min_by_key(|(_, it)| (it.target != subject, it.answered))
+}
+
+fn probe(moment: &Moment<'_>, subject: u16) -> Option<String> {
+    let (node, probe) = current_probe(moment, subject)?;
     let ping = format!("n{node} ─ping─► n{}", probe.target);
     if probe.answered {
         return Some(format!("{ping} ─ack─► n{node}"));
@@ -98,11 +103,15 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         moment.table(columns, cells)
     } else {
         let itself = |node| {
-            (node == subject)
-                .then_some(Mark { tone: Tone::Good, glyph: '■', means: "in question" })
+            (node == subject).then_some(Mark {
+                tone: Tone::Good,
+                glyph: '■',
+                means: "named in the title",
+            })
         };
         Body::Marks(
             moment.all().map(|node| itself(node).or_else(|| Some(mark(belief(node)?).1))).collect(),
+            current_probe(moment, subject).map(|(node, it)| [node, it.target].map(Address::Node)),
         )
     };
     let patience = format_duration(Span(swim.spec.period.0 * swim.patience()));

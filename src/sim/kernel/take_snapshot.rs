@@ -47,6 +47,11 @@ impl MessageSummary {
         (*self.kind == CALL).then_some(op)
     }
 
+    /// If this is the summary of a client's request, returns its serial number.
+    pub(crate) fn request_serial(&self) -> Option<u32> {
+        self.asks().map(|_| self.values[0] as u32)
+    }
+
     /// If this is the summary of a response to a client, returns the response's outcome.
     pub fn answers(&self) -> Option<Outcome> {
         let [_, what, number, _] = self.values;

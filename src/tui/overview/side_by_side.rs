@@ -68,7 +68,11 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     };
     let say = |session: &Session, id: Option<EventId>| {
         let record = session.record(id?)?;
-        Some(sentence(record, &session.scenario().protocol.entry().words, Tense::Past))
+        Some(session.rename(&sentence(
+            record,
+            &session.scenario().protocol.entry().words,
+            Tense::Past,
+        )))
     };
     let [here, there] = parting.records;
     let then = match (say(run.session, here), say(&comparison.session, there)) {

@@ -104,7 +104,7 @@ fn phi_is_over_the_threshold_exactly_when_its_observer_suspects() {
 #[ignore = "slow"]
 fn a_member_that_has_declared_another_dead_is_marked() {
     sweep("swim-steady", |seen| {
-        let Body::Marks(marks) = &seen.diagram.body else { panic!("no marks") };
+        let Body::Marks(marks, _) = &seen.diagram.body else { panic!("no marks") };
         let subject = Address::Node(seen.subject() as u16);
         let about = [E::Suspects(subject), E::Trusts(subject), E::Buries(subject)];
         let others = seen.running.iter().filter(|node| **node != subject);

@@ -5,21 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::layout::Rect;
 
-use super::key_row::KeyRow;
-use super::packets::{Omitted, Traffic};
 use super::partition::Partition;
-use super::{Frame, diagram, fences};
+use super::{Frame, diagram, fences, grid_traffic};
 use crate::lab::FaultStatus;
 use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
 use crate::oracles::Subject;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::RowAllocator;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::event_glyphs::are_equals;
-use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::stage::{self, Fate, Ink, Packet};
+use crate::tui::widgets::paragraphs::{wrap_pieces, wrapped};
+use crate::tui::widgets::stage::{self, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Candidate cell sizes per node as (width, height), largest first. Only the widest cells show the
@@ -42,12 +40,6 @@ const SIZES: [(u16, u16); 14] = [
 ];
 /// The cell width from which a node's name is shown.
 const NAMED_FROM: u16 = 6;
-/// The largest cluster whose messages are drawn.
-const TRAFFIC_NODES_MAX: usize = 256;
-/// The most messages that have a label, and in a still picture a whole arrow.
-const LABELS_MAX: usize = 6;
-/// More messages than one in this many cells would hide the nodes.
-const CELLS_PER_MESSAGE: usize = 90;
 
 /// Finding the sides of a partition takes one step for each node and link, so it has this limit.
 const WALL_STEPS_MAX: usize = 50_000;
@@ -111,7 +103,7 @@ impl Squares {
         Squares {
             faulty: faulty.copied().collect(),
             marks: match summary.diagram.as_ref().map(|diagram| &diagram.body) {
-                Some(Body::Marks(marks)) => marks.clone(),
+                Some(Body::Marks(marks, _)) => marks.clone(),
                 _ => Vec::new(),
             },
             is_leaderless: are_equals(nodes),
@@ -192,7 +184,7 @@ struct Group {
 pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut Frame<'_>) {
     let (summary, nodes) = (frame.summary, frame.summary.moment.scene.nodes.len());
     let own = own.filter(|own| diagram::fits(own, nodes, area));
-    let is_beside = |own: &&Diagram| area.width >= 76 && !matches!(own.body, Body::Marks(_));
+    let is_beside = |own: &&Diagram| area.width >= 76 && !matches!(own.body, Body::Marks(..));
     let beside =
         own.filter(is_beside).and_then(|it| Some((it, diagram::arrange(it, nodes, area)?)));
     let mut rows = RowAllocator { remaining: area };
@@ -203,11 +195,19 @@ pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut F
     let key_at = rows.bottom(u16::from(area.height > 9));
     if !frame.options.asks {
         let counts = Squares::of(summary).counts(&summary.moment.scene.nodes);
-        let items = counts.iter().map(|(it, count)| format!("{} {count} {}", it.glyph, it.means));
-        let legend = lines(&items.collect::<Vec<_>>().join(", "));
+        let item = |(it, count): (&Square, &usize)| {
+            vec![
+                (it.ink(), it.glyph.to_string()),
+                (StyleRole::Muted, format!(" {count} {}", it.means)),
+            ]
+        };
+        let measure = |item: &Spans| (3, stage::width(item));
+        let legend = wrap_pieces(counts.iter().map(item), measure, area.width.into(), (0, 0));
         // A narrow legend has two rows even if it needs one, so that the grid stays in place.
         let at = rows.bottom(if area.width < 76 { 2 } else { legend.len() as u16 });
-        put(at, &legend, StyleRole::Muted, frame);
+        for (at, items) in at.rows().zip(legend) {
+            frame.canvas.line(at, &items.join(&(StyleRole::Muted, "   ".to_owned())));
+        }
     }
     match (own, beside) {
         (_, Some((own, (grid, panel)))) => {
@@ -216,7 +216,8 @@ pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut F
             diagram::draw(own, false, panel.intersection(above), frame);
         }
         (Some(own), _) if matches!(own.body, Body::Table(_)) => {
-            return diagram::draw(own, true, rows.remaining, frame);
+            diagram::draw(own, true, rows.remaining, frame);
+            return;
         }
         (Some(own), _) => {
             let [title, caption, rule] = [&own.title, &own.caption, &own.rule].map(|it| lines(it));
@@ -229,60 +230,11 @@ pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut F
         (None, _) => {}
     }
     let places = draw(rows.remaining, frame);
-    let mut key = draw_traffic(places, rows.remaining, frame);
-    key.notes.extend(fences::note(summary.moment).filter(|_| nodes <= TRAFFIC_NODES_MAX));
+    let pair = own.and_then(|own| if let Body::Marks(_, pair) = own.body { pair } else { None });
+    let mut key = grid_traffic::draw(places, pair, rows.remaining, frame);
+    key.notes.extend(fences::note(summary.moment).filter(|_| nodes <= grid_traffic::NODES_MAX));
     key.has_clients = true;
     key.draw(key_at, frame);
-}
-
-/// Draws the messages between the nodes at these places. Only a few have a label: first those that
-/// a fault has hit, and those of the fault's target.
-fn draw_traffic(places: Vec<Rect>, area: Rect, frame: &mut Frame<'_>) -> KeyRow {
-    if places.len() > TRAFFIC_NODES_MAX {
-        return KeyRow::default();
-    }
-    let place_of = |who: Address| {
-        Some(who.index())
-            .filter(|it| who.is_node() && places.get(*it).is_some_and(|at| !at.is_empty()))
-    };
-    let labels = (usize::from(area.height) / 3).min(LABELS_MAX);
-    let Traffic { mut packets, omitted, .. } = Traffic::read(frame, &place_of, None, usize::MAX);
-    let subject = frame
-        .summary
-        .fault
-        .as_ref()
-        .and_then(|it| frame.summary.moment.session.targets_of(it.fault.id)?.first().copied());
-    let subject = subject.or(frame.target).map(Address::index);
-    let is_notable = |it: &Packet| {
-        it.is_whole || it.fate != Fate::Arrives || [Some(it.from), Some(it.to)].contains(&subject)
-    };
-    let mut labelled = 0;
-    for packet in &mut packets {
-        // The nodes have these shapes and the accent colour.
-        packet.mark = match packet.mark {
-            '●' => '•',
-            '○' => '◦',
-            '■' | '□' | '▣' => '+',
-            other => other,
-        };
-        if packet.ink.line == StyleRole::Accent {
-            packet.ink = Ink { line: StyleRole::Muted, label: StyleRole::Title };
-        }
-        if labelled < labels && is_notable(packet) {
-            labelled += 1;
-        } else {
-            (packet.labels, packet.is_whole) = (Vec::new(), false);
-        }
-    }
-    let is_moving = frame.options.pace.running && !frame.options.reduced_motion;
-    let all = packets.len();
-    packets.retain(|it| is_moving || it.is_whole || it.progress < 1.0);
-    packets.order_by_key(|it| it.labels.is_empty());
-    let room = usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE;
-    let omitted = if all > room.min(packets.len()) { Omitted::Sampled } else { omitted };
-    packets.truncate(room);
-    let unlabelled = stage::draw_traffic(places, &packets, area, &mut frame.canvas);
-    KeyRow::explaining(&packets, &unlabelled, omitted)
 }
 
 /// Draws each node as one glyph, inside a frame for its zone. Returns the place of each.

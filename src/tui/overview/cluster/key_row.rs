@@ -7,6 +7,8 @@ use super::packets::Omitted;
 use super::{Frame, outsiders};
 use crate::oracles::finding::format_count;
 use crate::sim::Address;
+use crate::tui::overview::RowAllocator;
+use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::stage::{self, Packet, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -16,10 +18,12 @@ const GAP: usize = 3;
 pub(super) struct KeyRow {
     /// Sentences about faults, each in wordings from longest to shortest.
     pub notes: Vec<Vec<String>>,
+    /// What the arrows show.
+    pub sentence: Option<String>,
     /// The mark of each kind of message that has no label, with its colour and its wordings.
     pub marks: Vec<(char, StyleRole, Vec<String>)>,
     pub omitted: Omitted,
-    /// Whether to list the clients, because their card does not.
+    /// Whether to list the clients, because they have no card.
     pub has_clients: bool,
 }
 
@@ -54,10 +58,10 @@ impl KeyRow {
         };
         let omitted = match self.omitted {
             Omitted::None => [String::new(), String::new()],
-            Omitted::ForRoom(more) => [
-                format!("  +{}", format_count(more, "more message")),
-                format!("  +{more} messages"),
-            ],
+            Omitted::ForRoom(more) => {
+                [format!("  +{}", format_count(more, "more message")), format!("  +{more} more")]
+            }
+            Omitted::All => ["  messages show while it runs", ""].map(String::from),
             Omitted::Sampled => ["  a sample of the messages", "  sampled"].map(String::from),
         };
         let [long, short] = omitted.map(|text| vec![(StyleRole::Muted, text)]);
@@ -70,19 +74,51 @@ impl KeyRow {
             .unwrap_or_default()
     }
 
-    /// Draws a note or the clients on the left, and the legend on the right.
+    /// Draws the notes and the sentence beneath a diagram, as far as they fit there.
+    pub fn draw_text(&mut self, area: Rect, frame: &mut Frame<'_>) {
+        let mut rows = RowAllocator { remaining: area };
+        let mut draw = |text: &str, style: StyleRole| {
+            let lines = wrapped(&frame.canvas.theme.tell(text), area.width.into());
+            let fits = lines.len() <= rows.remaining.height.into();
+            for (at, line) in rows.top(if fits { lines.len() as u16 } else { 0 }).rows().zip(lines)
+            {
+                frame.canvas.put(at.x, at.y, &line, style);
+            }
+            fits
+        };
+        self.notes.retain(|wordings| !wordings.iter().any(|it| draw(it, StyleRole::Lost)));
+        let Some(sentence) = &self.sentence else { return };
+        let counted = match self.omitted {
+            Omitted::ForRoom(more) => {
+                format!("{sentence} Not drawn: {}.", format_count(more, "message"))
+            }
+            _ => sentence.clone(),
+        };
+        if draw(&counted, StyleRole::Text) {
+            (self.sentence, self.omitted) = (None, Omitted::None);
+        } else if draw(sentence, StyleRole::Text) {
+            self.sentence = None;
+        }
+    }
+
+    /// Draws a note, the sentence or the clients on the left, and the legend on the right.
     pub fn draw(&self, at: Rect, frame: &mut Frame<'_>) {
         if at.is_empty() {
             return;
         }
         let (room, is_ascii) = (usize::from(at.width), frame.canvas.theme.ascii);
         let wanted = stage::width(&self.legend(room / 2, is_ascii));
+        let least = if self.marks.is_empty() { wanted.min("  +99 more".len()) } else { wanted };
         let mut used = 0;
         if let Some(wordings) = self.notes.first() {
             let fitting = |room: usize| wordings.iter().find(|note| note.width() <= room);
             if let Some(note) = fitting(room - wanted).or(fitting(room)) {
                 used = frame.canvas.put(at.x, at.y, note, StyleRole::Lost) - at.x;
             }
+        } else if let Some(sentence) =
+            self.sentence.as_ref().filter(|it| it.width() + least <= room)
+        {
+            used = frame.canvas.put(at.x, at.y, sentence, StyleRole::Text) - at.x;
         } else if self.has_clients {
             used = draw_clients(Rect { width: (room - wanted) as u16, ..at }, frame);
         }

@@ -6,6 +6,7 @@
 pub mod dense_grid;
 pub(crate) mod diagram;
 mod fences;
+mod grid_traffic;
 mod key_row;
 pub mod node_box;
 mod outsiders;
@@ -73,6 +74,11 @@ impl<'a> Frame<'a> {
         Frame { summary, options, target, nodes, canvas, hits }
     }
 
+    /// Returns whether messages are drawn as whole arrows, and not in motion.
+    const fn is_still(&self) -> bool {
+        !self.options.pace.running || self.options.reduced_motion
+    }
+
     fn add_hit(&mut self, area: Rect, who: Address) {
         let pane = if who.is_node() { Pane::Grid } else { Pane::Clients };
         self.hits.push(Hit { area, pane, target: Selection::Member(who) });
@@ -104,7 +110,8 @@ pub(super) fn draw(
     match own.map(|own| (own, diagram::arrange(own, nodes, rows.remaining))) {
         Some((own, Some((ring, panel)))) => {
             key = draw_stage(ring, frame);
-            diagram::draw(own, false, panel, frame);
+            let rest = diagram::draw(own, false, panel, frame);
+            key.draw_text(rest, frame);
         }
         // The table and the roles come first.
         Some((own, None)) if diagram::fits(own, nodes, area) => {
@@ -133,11 +140,12 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
         stage.cards.push(card);
         stage.cards.len() - 1
     };
-    let clients = plan.clients.map(|size| outsiders::Clients::read(summary, size));
+    let clients =
+        plan.clients.map(|size| outsiders::Clients::read(summary, size, plan.has_bare_clients()));
     let clients_at = clients.as_ref().map(|clients| add(clients.card.clone()));
     let monitor_at = dissent.zip(plan.monitor).map(|(dissent, size)| add(dissent.card(size)));
     // The monitor stands at the far side from the node that it probes, to leave its probe room.
-    if dissent.is_some_and(|it| 2 * it.node.index() >= nodes) {
+    if dissent.is_some_and(|it| 2 * it.node.index() >= nodes && !nodes.is_multiple_of(2)) {
         stage.outsiders.reverse();
     }
     let card_of = |who: Address| match who {
@@ -147,7 +155,7 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     };
     (stage.fences, stage.cuts) = fences::read(run, &card_of);
     let probed = dissent.map(|dissent| dissent.node);
-    let traffic = packets::Traffic::read(frame, &card_of, probed, plan.arrows(nodes));
+    let traffic = packets::Traffic::read(frame, &card_of, probed, plan.room(nodes));
     stage.packets = traffic.packets;
     // In a low ring, a link is too short to be seen as a line.
     stage.links = if plan.is_low() { Vec::new() } else { traffic.links };
@@ -160,11 +168,15 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     }
     let mut key = KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.omitted);
     key.notes.extend(fences::note(run));
+    key.sentence = traffic.sentence.or(dissent.map(outsiders::Dissent::sentence));
+    if key.sentence.is_some() && frame.is_still() && plan.room(nodes) == packets::Room::OneExchange
+    {
+        key.marks.clear();
+    }
     if let Some((clients, card)) = clients.zip(clients_at) {
         for (client, at) in clients.listed.iter().zip(&drawing.cards[card].lines) {
             frame.add_hit(*at, *client);
         }
-        key.has_clients = clients.listed.len() < usize::from(run.scene.clients);
     }
     key
 }

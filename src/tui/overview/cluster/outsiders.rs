@@ -6,18 +6,23 @@ use crate::faults::{self, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{FaultEffect, properties};
 use crate::lab::session::outage_or_gray_failure::is_plain_outage;
-use crate::oracles::Subject;
 use crate::oracles::errors::{false_alarm, gray_failure};
+use crate::oracles::finding::format_count;
+use crate::oracles::{Operation, Subject};
 use crate::sim::collections::Sort;
-use crate::sim::{Address, Op};
+use crate::sim::{Address, EventKind, Op};
 use crate::tui::overview::client_status::{self, result, shown_request};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::stage::{self, Card, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The width of the longest line for one client: `c1 write timed out`.
-pub(super) const LINE_MAX: usize = 18;
+/// The width of the longest line for one client: `c1 write →n1 timed out`.
+pub(super) const LINE_MAX: usize = 22;
+/// The width from which a client's line names the node that got its request.
+const NODE_FROM: usize = 14;
+/// The number of trace records that are searched for the latest attempt of a request.
+const RECORDS_MAX: usize = 2_000;
 
 /// Returns the style and the word for how a client is doing. The word is `None` if it is served.
 fn trouble(summary: &RunSummary<'_>, client: Address) -> (StyleRole, Option<&'static str>) {
@@ -28,22 +33,33 @@ fn trouble(summary: &RunSummary<'_>, client: Address) -> (StyleRole, Option<&'st
     }
 }
 
-/// Returns a client's request and its result, or only the result if `room` is too small for both.
+/// Returns the node that got the latest attempt of a client's request.
+fn contacted(summary: &RunSummary<'_>, request: &Operation) -> Option<Address> {
+    let (client, serial) = request.call;
+    let records = summary.moment.session.newest_records().take(RECORDS_MAX);
+    records.filter(|it| it.who == Some(client)).find_map(|record| match record.what {
+        EventKind::Sent { to, detail } if detail.request_serial() == Some(serial) => Some(to),
+        _ => None,
+    })
+}
+
+/// Returns a client's request, its node and its result, as far as they fit in `room`.
 pub(super) fn line(summary: &RunSummary<'_>, client: Address, room: usize) -> Spans {
-    let (style, word) = trouble(summary, client);
-    let verb = shown_request(summary, client).map(|request| match request.op {
-        Op::Read { .. } => "read ",
-        Op::Write { .. } => "write ",
-    });
-    let mut line = vec![
-        (StyleRole::Title, format!("{client} ")),
-        (StyleRole::Text, verb.unwrap_or_default().to_owned()),
-        (style, word.unwrap_or("✓").to_owned()),
-    ];
-    if stage::width(&line) > room {
-        line.remove(1);
-    }
-    line
+    let ((style, word), request) = (trouble(summary, client), shown_request(summary, client));
+    let verb = request.map(|it| if matches!(it.op, Op::Read { .. }) { "read " } else { "write " });
+    let node = request.filter(|_| room >= NODE_FROM).and_then(|it| contacted(summary, it));
+    let (verb, node) =
+        (verb.unwrap_or_default(), node.map(|it| format!("→{it} ")).unwrap_or_default());
+    let line = |(verb, node): (&str, &str)| {
+        vec![
+            (StyleRole::Title, format!("{client} ")),
+            (StyleRole::Text, verb.to_owned()),
+            (StyleRole::Muted, node.to_owned()),
+            (style, word.unwrap_or("✓").to_owned()),
+        ]
+    };
+    let mut lines = [(verb, &node[..]), ("", &node), (verb, "")].into_iter().map(line);
+    lines.find(|it| stage::width(it) <= room).unwrap_or_else(|| line(("", "")))
 }
 
 pub(super) struct Clients {
@@ -53,42 +69,41 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    pub fn read(summary: &RunSummary<'_>, size: Size) -> Clients {
-        let mut card = Card::new("clients", size);
-        let mut all: Vec<Address> =
+    pub fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Clients {
+        let mut card = Card { is_bare, ..Card::new("clients", size) };
+        let unhealed = summary.moment.faults.iter().filter(|it| it.1 != FaultStatus::Healed);
+        let mut specs = unhealed.map(|(fault, _)| &fault.spec);
+        let load = specs.find(|it| FaultEffect::from_fault(it) == FaultEffect::ExtraLoad);
+        card.fault.extend(load.map(|spec| faults::class(spec).title().to_owned()));
+        card.border.1 = if load.is_some() { StyleRole::Active } else { card.border.1 };
+
+        let mut listed: Vec<Address> =
             (1..=summary.moment.scene.clients).map(Address::Client).collect();
-        let rows = usize::from(size.height - 2);
-        // Those without a line are counted in the bottom border, so the worst off come first.
-        all.order_by_cached_key(|client| match trouble(summary, *client) {
+        let (all, mut rows) =
+            (listed.len(), usize::from(size.height - if is_bare { 0 } else { 2 }));
+        // Without a border, the count of the others and the fault need a line.
+        let has_last_line = is_bare && (all > rows || load.is_some());
+        rows -= usize::from(has_last_line);
+        listed.order_by_cached_key(|client| match trouble(summary, *client) {
             (StyleRole::Failure, _) => 0,
             (StyleRole::Text, _) => 1,
             (_, None) => 2,
             _ => 3,
         });
-        let mut listed = all[..rows.min(all.len())].to_vec();
+        listed.truncate(rows);
         listed.order_by_key(|client| *client);
-        card.lines = listed.iter().map(|it| line(summary, *it, Card::room(size.width))).collect();
-        if let Some(worst) = all.get(rows) {
-            let (style, word) = trouble(summary, *worst);
-            let alike = all[rows..].iter().filter(|it| trouble(summary, **it).1 == word).count();
-            let (word, rest) = (word.unwrap_or("ok"), all.len() - rows);
-            let wordings = match rows {
-                0 if alike < rest => {
-                    vec![format!("{alike} of {rest} {word}"), format!("{alike} {word}")]
-                }
-                0 => vec![format!("{alike} {word}")],
-                _ => vec![format!("{rest} more")],
-            };
-            let mut fitting = wordings.into_iter().filter(|it| it.len() + 2 <= size.width.into());
-            let text = fitting.next().unwrap_or(word.to_owned());
-            card.lines.push(vec![(if rows > 0 { StyleRole::Muted } else { style }, text)]);
-        }
-        let unhealed = summary.moment.faults.iter().filter(|it| it.1 != FaultStatus::Healed);
-        let mut specs = unhealed.map(|(fault, _)| &fault.spec);
-        if let Some(spec) = specs.find(|it| FaultEffect::from_fault(it) == FaultEffect::ExtraLoad) {
-            card.fault = vec![faults::class(spec).title().to_owned()];
-            card.border.1 = StyleRole::Active;
-        }
+        let room = if is_bare { size.width.into() } else { Card::room(size.width) + 1 };
+        card.lines = listed.iter().map(|it| line(summary, *it, room)).collect();
+        let more = (all > rows)
+            .then(|| (StyleRole::Muted, format!("+{}", format_count(all - rows, "client"))));
+        let last = match card.fault.first().filter(|_| is_bare) {
+            Some(fault) => vec![
+                (StyleRole::Active, fault.clone()),
+                (StyleRole::Muted, format!(" +{}", all - rows.min(all))),
+            ],
+            None => more.into_iter().collect(),
+        };
+        card.lines.extend((!last.is_empty()).then_some(last));
         Clients { card, listed }
     }
 }
@@ -103,6 +118,19 @@ pub(super) struct Dissent {
 }
 
 impl Dissent {
+    pub fn sentence(self) -> String {
+        let node = self.node;
+        match (self.is_healthy, self.is_error) {
+            (true, true) => {
+                format!("The monitor reports {node} as healthy, although its clients suffer.")
+            }
+            (true, false) => format!("The monitor still reports {node} as healthy."),
+            (false, _) => {
+                format!("The monitor reports {node} as down, although it serves its clients.")
+            }
+        }
+    }
+
     pub fn card(self, size: Size) -> Card {
         let (border, style) = if self.is_error {
             (StyleRole::Error, StyleRole::Error)

@@ -4,25 +4,29 @@
 use ratatui::layout::{Constraint, Rect, Size};
 
 use super::Frame;
+use super::packets::Room;
 use crate::tui::widgets::stage::{Card, Stage};
 
 /// A larger area centres a ring of this size, so that the eye need not travel far.
 const RING_MAX: (u16, u16) = (132, 34);
 /// The least height of a ring. Below it, a list says more.
 const HEIGHT_MIN: u16 = 8;
-const LINES_MAX: u16 = 3;
+/// The height from which a card has a third line.
+const TALL_FROM: u16 = 24;
 const NARROW_BELOW: u16 = 54;
+const WIDE_FROM: u16 = 90;
 const LOW_BELOW: u16 = 15;
 /// The least width of a node's card, and the usual one with a protocol's facts and with a log.
 const WIDTH: (u16, u16, u16) = (13, 20, 26);
-/// The width of the clients' card with each request and its result, and with only one of the two.
-const CLIENTS_WIDTHS: [u16; 2] = [22, 14];
-/// The clients' card without a line for each.
-const CLIENTS_SUMMARY: Size = Size::new(11, 2);
+/// The width of the clients' card with each request, its node and its result, and with less.
+const CLIENTS_WIDTHS: [u16; 2] = [23, 17];
+/// The width of the clients' lines in a low ring, where they have no border.
+const CLIENTS_BARE: u16 = 12;
 const CLIENT_LINES_MAX: u16 = 6;
-const MONITOR_WIDTH: u16 = 14;
-/// The free cells that an arrow needs: usually, and in a low ring, where lines run close together.
-const CELLS_PER_ARROW: (usize, usize) = (80, 120);
+const MONITOR: Size = Size::new(12, 3);
+/// The free cells from which a still picture has more than one node's arrows, and what each needs.
+const SPACIOUS_FROM: usize = 2_000;
+const CELLS_PER_ARROW: usize = 180;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Plan {
@@ -34,8 +38,32 @@ pub(super) struct Plan {
 
 /// Returns the least width at which a ring of this many nodes leaves room for messages.
 pub(super) fn ring_width_min(nodes: usize) -> u16 {
-    let per_row = (nodes as u16 / 2).max(2);
-    per_row * (WIDTH.0 + 3)
+    (nodes as u16 / 2).max(2) * (WIDTH.0 + 3)
+}
+
+/// Returns the widest card that leaves the messages their room.
+fn card_width(frame: &Frame<'_>, area: Rect) -> u16 {
+    let (has_facts, titles) = (frame.nodes.has_facts(), frame.nodes.title_width());
+    let wanted = match (area.width < NARROW_BELOW, has_facts) {
+        (true, true) => (area.width / 4 + 6).max(titles + 2),
+        (true, false) => area.width / 2 - 2,
+        (false, true) => WIDTH.1.max(area.width * 2 / 9),
+        (false, false) => WIDTH.2.min(area.width / 4 + 3).max(WIDTH.1).max(area.width * 2 / 9),
+    };
+    let per_row = (frame.summary.moment.scene.nodes.len() as u16 / 2).max(1);
+    wanted.min(((area.width + 1) / per_row).saturating_sub(1)).max(WIDTH.0)
+}
+
+/// Lists the sizes that the clients' card can have, largest first.
+fn client_sizes(clients: u16, area: Rect) -> Vec<Option<Size>> {
+    if clients == 0 {
+        return vec![None];
+    }
+    let all = (clients.min(2)..=clients.min(CLIENT_LINES_MAX)).rev();
+    let widths = CLIENTS_WIDTHS.into_iter().filter(|width| width * 4 <= area.width + 6);
+    let framed = all.clone().filter(|rows| *rows >= clients.min(3) && area.height >= LOW_BELOW);
+    let framed = framed.flat_map(|rows| widths.clone().map(move |it| Size::new(it, rows + 2)));
+    framed.chain(all.map(|rows| Size::new(CLIENTS_BARE, rows))).map(Some).collect()
 }
 
 impl Plan {
@@ -48,44 +76,25 @@ impl Plan {
         }
         // One or two nodes have nothing to show in a tall area.
         let height = area.height.min(if count < 3 { RING_MAX.1 / 2 } else { RING_MAX.1 });
-        let area = area
-            .centered(Constraint::Length(area.width.min(RING_MAX.0)), Constraint::Length(height));
-        let is_narrow = area.width < NARROW_BELOW;
-        // In a narrow ring, the messages need the rows more than the cards do.
-        let lines = ((height - 2) / 3 - 2).max(1) - u16::from(is_narrow && height < LOW_BELOW);
-        let lines = lines.min(frame.nodes.usual_lines()).min(LINES_MAX);
-        let usual = if frame.nodes.has_facts() { WIDTH.1 } else { WIDTH.2 };
-        let widest = usual.max(area.width * 2 / 9);
-        let per_row = (count / 2).max(1);
-        let shared = ((area.width + 1) / per_row).saturating_sub(1);
-        let share = match (is_narrow, frame.nodes.has_facts()) {
-            (true, true) => (area.width / 4 + 6).max(frame.nodes.title_width() + 2),
-            (true, false) => area.width / 2 - 2,
-            (false, _) => (area.width / 4 + 3).max(20),
-        };
-        let widest = widest.min(share).min(shared).max(WIDTH.0);
-
-        let mut forms: Vec<Option<Size>> = Vec::new();
-        if scene.clients > 0 {
-            let rows = (1..=scene.clients.min(CLIENT_LINES_MAX))
-                .rev()
-                .take_while(|rows| *rows >= scene.clients.min(3));
-            let widths = CLIENTS_WIDTHS.into_iter().filter(|width| width * 5 <= area.width + 12);
-            let sizes = rows.flat_map(|rows| widths.clone().map(move |it| Size::new(it, rows + 2)));
-            forms.extend(sizes.chain([CLIENTS_SUMMARY]).map(Some));
-        } else {
-            forms.push(None);
-        }
+        let width = area.width.min(RING_MAX.0);
+        let area = area.centered(Constraint::Length(width), Constraint::Length(height));
+        // A log and a timer need two lines, whereas the facts are in the table too.
+        let is_wide = !frame.nodes.has_facts() && area.width >= NARROW_BELOW;
+        let lines = if is_wide { height / 3 } else { (height - 2) / 3 }.saturating_sub(2);
+        let lines = lines.max(u16::from(count.is_multiple_of(2) && height > 9));
+        let lines =
+            lines.min(frame.nodes.usual_lines()).min(if height < TALL_FROM { 2 } else { 3 });
+        let widest = card_width(frame, area);
+        let monitors = [MONITOR, Size { height: 2, ..MONITOR }].map(|it| has_monitor.then_some(it));
         for lines in (0..=lines).rev() {
             // The nodes' cards give up a few columns before the clients lose their lines.
-            for narrowest in [widest.saturating_sub(3).max(WIDTH.0), WIDTH.0] {
-                for clients in &forms {
-                    let monitor_rows = if clients.is_some_and(|it| it.height > 2) { 3 } else { 2 };
-                    let monitor = has_monitor.then_some(Size::new(MONITOR_WIDTH, monitor_rows));
+            for narrowest in [widest.saturating_sub(4).max(WIDTH.0), WIDTH.0] {
+                for clients in client_sizes(scene.clients, area) {
                     let sizes = (narrowest..=widest).rev().map(|it| Size::new(it, lines + 2));
-                    let mut plans =
-                        sizes.map(|node| Plan { area, node, clients: *clients, monitor });
-                    if let Some(plan) = plans.find(|plan| plan.fits(count)) {
+                    let plans = sizes.flat_map(|node| {
+                        monitors.map(|monitor| Plan { area, node, clients, monitor })
+                    });
+                    if let Some(plan) = plans.into_iter().find(|plan| plan.fits(count)) {
                         return Some(plan);
                     }
                 }
@@ -98,16 +107,25 @@ impl Plan {
         self.area.height < LOW_BELOW
     }
 
+    pub fn has_bare_clients(&self) -> bool {
+        self.clients.is_some_and(|size| size.width == CLIENTS_BARE)
+    }
+
     /// Returns how many arrows can be told apart in the room between the cards.
-    pub fn arrows(&self, nodes: usize) -> usize {
+    pub fn room(&self, nodes: usize) -> Room {
         let cells = |size: Size| usize::from(size.width * size.height);
-        let outsiders: usize = self.clients.into_iter().chain(self.monitor).map(cells).sum();
-        let free = cells(self.area.as_size()).saturating_sub(nodes * cells(self.node) + outsiders);
-        (free / if self.is_low() { CELLS_PER_ARROW.1 } else { CELLS_PER_ARROW.0 }).max(nodes - 1)
+        match cells(self.area.as_size()).saturating_sub(nodes * cells(self.node)) {
+            _ if self.area.width < NARROW_BELOW => Room::OneExchange,
+            _ if self.is_low() => Room::Flat,
+            // Slanted arrows in both directions need a wide ring to be told apart.
+            _ if nodes > 4 && self.area.width < WIDE_FROM => Room::Narrow,
+            ..SPACIOUS_FROM => Room::OneHub,
+            free => Room::Arrows(free / CELLS_PER_ARROW),
+        }
     }
 
     fn fits(&self, nodes: u16) -> bool {
-        let outsiders = self.monitor.into_iter().chain(self.clients);
+        let outsiders = self.clients.into_iter().chain(self.monitor);
         let sizes = outsiders.clone().chain(std::iter::repeat_n(self.node, nodes.into()));
         let cards = sizes.map(|size| Card::new(String::new(), size)).collect();
         Stage { cards, outsiders: (0..outsiders.count()).collect(), ..Stage::default() }

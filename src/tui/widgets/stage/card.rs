@@ -15,6 +15,8 @@ pub(crate) struct Card {
     /// The size of its seat, with the border.
     pub size: Size,
     pub border: (BorderStyle, StyleRole),
+    /// Whether it is only its lines, without a border or a name.
+    pub is_bare: bool,
     pub name: (StyleRole, String),
     /// The wordings of its role, longest first.
     pub role: (StyleRole, Vec<String>),
@@ -43,6 +45,7 @@ impl Card {
         Card {
             size,
             border: (BorderStyle::Round, StyleRole::Border),
+            is_bare: false,
             name: (StyleRole::Title, name.into()),
             role: (StyleRole::Text, Vec::new()),
             epoch: String::new(),
@@ -65,6 +68,9 @@ impl Card {
     /// Returns the height at which every line is shown. The last one can take the bottom border,
     /// unless a fault has it.
     pub(super) fn full_height(&self) -> u16 {
+        if self.is_bare {
+            return self.size.height;
+        }
         self.lines.len() as u16 + 1 + u16::from(!self.fault.is_empty())
     }
 
@@ -73,6 +79,10 @@ impl Card {
     }
 
     pub(super) fn draw(&self, at: Rect, canvas: &mut Canvas<'_>) -> CardPlaces {
+        if self.is_bare {
+            at.rows().zip(&self.lines).for_each(|(row, line)| canvas.line(row, line));
+            return CardPlaces { frame: at, lines: at.rows().collect(), ..CardPlaces::default() };
+        }
         canvas.draw_box(at, self.border.0, self.border.1);
         let edge = |y: u16| Rect::new(at.x + 1, y, at.width - 2, 1);
         let (name, has_epoch) = self.draw_top(edge(at.y), canvas);
@@ -165,12 +175,13 @@ fn put_in_border(
     canvas: &mut Canvas<'_>,
 ) -> Rect {
     let length = (width(text) as u16).min(edge.width);
-    let padding = u16::from(length + 2 <= edge.width);
-    let x = if side == Side::Left { edge.x + padding } else { edge.right() - padding - length };
+    let (before, after) = (u16::from(length < edge.width), u16::from(length + 2 <= edge.width));
+    let x = if side == Side::Left { edge.x + before } else { edge.right() - after - length };
     let at = Rect { x, width: length, ..edge };
-    if padding > 0 {
-        canvas.glyph(at.x - 1, at.y, ' ', StyleRole::Text);
-        canvas.glyph(at.right(), at.y, ' ', StyleRole::Text);
+    for (x, is_blank) in [(at.x - 1, before > 0), (at.right(), after > 0)] {
+        if is_blank {
+            canvas.glyph(x, at.y, ' ', StyleRole::Text);
+        }
     }
     canvas.line(at, text);
     at

@@ -37,6 +37,28 @@ pub(super) fn draw(
     }
 }
 
+/// Draws a path up to the dot `end`. A level or upright one is a solid line, which is crisper.
+pub(super) fn draw_whole(
+    path: &Path,
+    end: usize,
+    style: StyleRole,
+    ground: &mut Ground,
+    canvas: &mut Canvas<'_>,
+) {
+    let (first, cells) = (path.cell(0), || (0..=end).map(|index| path.cell(index)));
+    let glyph = match (cells().all(|at| at.y == first.y), cells().all(|at| at.x == first.x)) {
+        (true, false) => '─',
+        (false, true) => '│',
+        _ => return draw(path, (0..end + 1, 1), style, ground, canvas),
+    };
+    for at in cells() {
+        if ground.get(at) <= Use::Line {
+            canvas.glyph(at.x, at.y, glyph, style);
+            ground.set(at, Use::Line);
+        }
+    }
+}
+
 /// Returns the pattern of a cell with one more dot.
 fn with_dot((x, y): Dot, at: Position, canvas: &Canvas<'_>) -> char {
     let old = canvas.buf.cell(at).and_then(|cell| cell.symbol().chars().next());

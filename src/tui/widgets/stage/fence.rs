@@ -18,6 +18,9 @@ const THIN: &str = "────│╯╰┴│╮╭┬│┤├┼";
 /// The most columns and rows from a card to a wall, which leave a message some way to be seen.
 const WALL_MARGIN: (u16, u16) = (7, 3);
 const FRAME_MARGIN: (u16, u16) = (2, 1);
+/// The height below which a gate would take too much of its wall.
+const GATES_FROM: u16 = 15;
+const GATE_LABEL: &str = " not blocked ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FenceKind {
@@ -58,7 +61,8 @@ pub(super) fn lay(stage: &Stage, ground: &mut Ground) -> Vec<BTreeSet<Position>>
             FenceKind::Frame => FRAME_MARGIN,
             _ => (WALL_MARGIN.0, WALL_MARGIN.1.min(ground.area.height / 6).max(1)),
         };
-        let yard = yard(fence, margin, ground);
+        let yard =
+            straddled(fence, margin, ground).unwrap_or_else(|| yard(fence, margin, None, ground));
         outlines.push(outline(&yard, ground.area));
         if fence.kind != FenceKind::Frame {
             ground.yards.push((fence.members.clone(), yard));
@@ -81,6 +85,8 @@ fn widened(frame: Rect, (columns, rows): (u16, u16), others: &[Rect]) -> Rect {
         Rect::new(left, top, right - left, bottom - top)
     };
     [rows, rows, columns, columns].into_iter().enumerate().fold(frame, |at, (side, most)| {
+        // A card that the fence already touches is no reason to keep the other sides tight.
+        let others: Vec<&Rect> = others.iter().filter(|it| !it.intersects(at)).collect();
         let is_clear =
             |by: &u16| !others.iter().any(|it| it.intersects(extend(at, side, 2 * by - 1)));
         extend(at, side, (1..=most).rfind(is_clear).unwrap_or(1))
@@ -88,8 +94,10 @@ fn widened(frame: Rect, (columns, rows): (u16, u16), others: &[Rect]) -> Rect {
 }
 
 /// Returns the areas that a fence encloses: one around each member, and those that join them.
-fn yard(fence: &Fence, margin: (u16, u16), ground: &Ground) -> Vec<Rect> {
-    let others = (0..ground.frames.len()).filter(|card| !fence.members.contains(card));
+/// It may run through the card `ignored`.
+fn yard(fence: &Fence, margin: (u16, u16), ignored: Option<usize>, ground: &Ground) -> Vec<Rect> {
+    let others = (0..ground.frames.len())
+        .filter(|card| !fence.members.contains(card) && Some(*card) != ignored);
     let others: Vec<Rect> = others.map(|card| ground.frames[card]).collect();
     let around = |card: &usize| widened(ground.frames[*card], margin, &others);
     let mut yard: Vec<Rect> = fence.members.iter().map(around).collect();
@@ -105,6 +113,20 @@ fn yard(fence: &Fence, margin: (u16, u16), ground: &Ground) -> Vec<Rect> {
         yard.push(Rect { x: inner.x, width: inner.width, ..both });
     }
     yard
+}
+
+/// Returns a yard whose wall ends at the card that has a gate in it, if that card is level with the
+/// wall. The card then touches both sides, and needs no gate.
+fn straddled(fence: &Fence, margin: (u16, u16), ground: &Ground) -> Option<Vec<Rect>> {
+    let (outsider, _) = *fence.gates.first()?;
+    let (card, mut yard) = (ground.frames[outsider], yard(fence, margin, Some(outsider), ground));
+    let is_level = |y: u16| card.y < y && y + 1 < card.bottom();
+    let meets = |part: &&mut Rect| {
+        part.x <= card.right() + margin.0 && (is_level(part.y) || is_level(part.bottom() - 1))
+    };
+    let part = yard.iter_mut().find(meets)?;
+    *part = Rect { x: card.x.min(part.x), width: part.right() - card.x.min(part.x), ..*part };
+    Some(yard)
 }
 
 /// Lists the cells at the edge of a yard. The edge of the stage needs no line.
@@ -140,8 +162,13 @@ pub(super) fn draw(
     canvas: &mut Canvas<'_>,
 ) {
     for (fence, cells) in stage.fences.iter().zip(outlines) {
+        let is_needed = |(outsider, _): &&(usize, usize)| {
+            let touches = cells.iter().any(|at| ground.frames[*outsider].contains(*at));
+            ground.area.height >= GATES_FROM && !touches
+        };
+        let gates = fence.gates.iter().filter(is_needed);
         let gates: Vec<Path> =
-            fence.gates.iter().filter_map(|(a, b)| Path::between(ground, *a, *b, 0.0)).collect();
+            gates.filter_map(|ends| Path::between(ground, *ends, 0.0, true)).collect();
         let gaps: BTreeSet<Position> = gates.iter().flat_map(|it| gap(it, cells)).collect();
         let (glyphs, used_as) = match fence.kind {
             FenceKind::Wall => (SOLID, Use::Wall),
@@ -169,6 +196,13 @@ pub(super) fn draw(
         }
         for gate in &gates {
             dots::draw(gate, (0..gate.dots.len(), 3), StyleRole::Muted, ground, canvas);
+            let (at, width) = (gate.cell(gate.index_at(0.25)), GATE_LABEL.len() as u16);
+            let label =
+                Rect::new(at.x.saturating_sub(width / 2).max(ground.area.x), at.y, width, 1);
+            if label.positions().all(|at| ground.get(at) == Use::Free) {
+                canvas.put(label.x, label.y, GATE_LABEL, StyleRole::Muted);
+                ground.fill(label, Use::Line);
+            }
         }
         draw_label(fence, cells, used_as, ground, canvas);
     }
@@ -217,7 +251,7 @@ fn draw_label(
 
 /// Draws a link with a short wall across it. If it is cut in one direction, the wall is dashed.
 fn draw_cut(cut: Cut, ground: &mut Ground, canvas: &mut Canvas<'_>) {
-    let Some(path) = Path::between(ground, cut.from, cut.to, 0.0) else { return };
+    let Some(path) = Path::between(ground, (cut.from, cut.to), 0.0, false) else { return };
     dots::draw(&path, (0..path.dots.len(), 3), StyleRole::Lost, ground, canvas);
     // Links cross in the middle of the ring, where it would be unclear which of them is cut.
     let index = path.index_at(0.35);

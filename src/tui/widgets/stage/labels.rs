@@ -12,8 +12,10 @@ use crate::tui::widgets::canvas::Canvas;
 const STOPS: [f32; 7] = [0.5, 0.62, 0.38, 0.74, 0.26, 0.86, 0.14];
 /// The number of places along its way at which a moving label's sides are compared.
 const SAMPLES: usize = 6;
-/// What it costs to use the next shorter wording, in the units of a place's cost.
-const SHORTER_COST: usize = 16;
+/// What it costs to put a label beside its arrow, and to use the next shorter wording. The worst of
+/// the `STOPS` costs 6.
+const BESIDE_COST: usize = 8;
+const SHORTER_COST: usize = 20;
 /// The width of a stage from which a label keeps clear of the cards as well.
 const SPACIOUS_FROM: u16 = 54;
 
@@ -89,7 +91,7 @@ fn on_arrow(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<(usize, Rect
     for (rank, share) in STOPS.into_iter().enumerate() {
         let index = (trip.end as f32 * share).round() as usize;
         for side in [Side::Over, Side::Right, Side::Left, Side::Above, Side::Below] {
-            let least = rank + if side == Side::Over { 0 } else { 6 };
+            let least = rank + if side == Side::Over { 0 } else { BESIDE_COST };
             if best.is_some_and(|(cost, _)| cost <= least) {
                 continue;
             }
@@ -101,7 +103,15 @@ fn on_arrow(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<(usize, Rect
             let (hidden, foreign): (Vec<_>, Vec<_>) = covered.partition(|it| own.contains(it));
             // An arrow that is mostly label shows neither its sender nor its direction.
             let hides_arrow = hidden.contains(&own[0]) || 2 * hidden.len() > own.len();
-            let cost = least + 2 * foreign.len() + 14 * usize::from(hides_arrow);
+            let beside = Rect { x: at.x.saturating_sub(3), width: at.width + 6, ..at };
+            let [above, below] = [at.y.saturating_sub(1), at.y + 1].map(|y| Rect { y, ..at });
+            let around = [above, below, beside];
+            let is_crowded =
+                around.iter().flat_map(|it| it.positions()).any(|it| ground.get(it) == Use::Text);
+            let cost = least
+                + 4 * foreign.len()
+                + 14 * usize::from(hides_arrow)
+                + 5 * usize::from(is_crowded);
             if best.is_none_or(|(lowest, _)| cost < lowest) {
                 best = Some((cost, at));
             }
@@ -117,7 +127,7 @@ pub(super) fn draw(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>
         if best.is_some_and(|(cost, ..)| cost <= rank * SHORTER_COST) {
             break;
         }
-        let width = canvas.theme.tell(label).width().clamp(1, 1_000) as u16;
+        let width = width(label, canvas);
         let found = match trip.packet.is_whole {
             true => on_arrow(trip, width, ground),
             false => beside_mark(trip, width, ground).map(|at| (0, at)),
@@ -125,11 +135,29 @@ pub(super) fn draw(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>
         let found = found.map(|(cost, at)| (cost + rank * SHORTER_COST, label, at));
         best = best.into_iter().chain(found).min_by_key(|(cost, ..)| *cost);
     }
-    let Some((_, label, at)) = best else { return false };
+    best.inspect(|(_, label, at)| put(trip, label, *at, ground, canvas)).is_some()
+}
+
+/// Labels an arrow that is like one with a label, if there is a good place on the arrow itself.
+pub(super) fn repeat(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+    // Above a level arrow, a label is as clear as on it.
+    let is_level = trip.path.cell(0).y == trip.path.cell(trip.end).y;
+    let most = if is_level { BESIDE_COST + 2 } else { BESIDE_COST - 1 };
+    let found = trip.packet.labels.iter().find_map(|label| {
+        let (cost, at) = on_arrow(trip, width(label, canvas), ground)?;
+        (cost <= most).then_some((label, at))
+    });
+    found.inspect(|(label, at)| put(trip, label, *at, ground, canvas));
+}
+
+fn width(label: &str, canvas: &Canvas<'_>) -> u16 {
+    canvas.theme.tell(label).width().clamp(1, 1_000) as u16
+}
+
+fn put(trip: &Trip<'_>, label: &str, at: Rect, ground: &mut Ground, canvas: &mut Canvas<'_>) {
     for cell in with_margins(at).filter(|cell| ground.get(*cell) <= Use::Line) {
         canvas.glyph(cell.x, cell.y, ' ', trip.packet.ink.label);
     }
     canvas.put(at.x, at.y, label, trip.packet.ink.label);
     ground.fill(at, Use::Text);
-    true
 }

@@ -14,6 +14,8 @@ type Point = (f32, f32);
 const PULLS: [f32; 4] = [0.5, 1.0, 1.5, 2.0];
 /// The length in dots below which a path is hard to follow.
 const LENGTH_MIN: usize = 22;
+/// The same for a level or upright arrow.
+const ARROW_MIN: usize = 4;
 /// The distance in dots between two paths that run side by side.
 const LANE: f32 = 5.0;
 
@@ -49,13 +51,24 @@ pub(super) struct Path {
 
 impl Path {
     /// Finds the path between two cards. `lane` moves it sideways, by a number of lanes. Both
-    /// directions of a lane are the same dots.
-    pub fn between(ground: &Ground, from: usize, to: usize, lane: f32) -> Option<Path> {
+    /// directions of a lane are the same dots. An arrow may be short, since it need not be followed.
+    pub fn between(
+        ground: &Ground,
+        (from, to): (usize, usize),
+        lane: f32,
+        is_arrow: bool,
+    ) -> Option<Path> {
         let ends = [from.min(to), from.max(to)];
         let [one, other] = [*ground.frames.get(ends[0])?, *ground.frames.get(ends[1])?];
         // In a grid, a level line would run through the nodes between its ends.
-        let lane = if ground.middle.is_none() && one.y == other.y { -1.0 } else { lane };
+        let is_between =
+            |it: &Rect| it.y == one.y && one.x.min(other.x) < it.x && it.x < one.x.max(other.x);
+        let is_crowded =
+            ground.middle.is_none() && one.y == other.y && ground.frames.iter().any(is_between);
+        let lane = if is_crowded { -1.0 } else { lane };
         let least = LENGTH_MIN.min(usize::from(ground.area.width * 2 / 5));
+        let is_square = one.y == other.y || one.x == other.x;
+        let least = if is_arrow && is_square { ARROW_MIN } else { least };
         let mut best: Option<(usize, Vec<Dot>)> = None;
         for (rank, points) in candidates(one, other, ground.middle).into_iter().enumerate() {
             let mut dots = curve(in_lane(points, lane));
@@ -118,6 +131,16 @@ fn candidates(one: Rect, other: Rect, middle: Option<Rect>) -> Vec<[Point; 3]> {
     let halfway = (start.0.midpoint(end.0), start.1.midpoint(end.1));
     let mut all = vec![[start, halfway, end]];
     let Some(middle) = middle.map(centre) else { return all };
+    // Cards above each other are joined by an upright line, which can also run near their sides.
+    let (left, right) = (one.x.max(other.x) + 1, one.right().min(other.right()).saturating_sub(2));
+    if left + 2 <= right
+        && (one.bottom() <= other.y || other.bottom() <= one.y)
+        && right - left + 3 >= one.width.min(other.width) * 2 / 3
+    {
+        let inner = if f32::from(left + right) < middle.0 { right } else { left };
+        let upright = |x: u16| [start.1, halfway.1, end.1].map(|y| (f32::from(x) * 2.0 + 1.0, y));
+        all = vec![upright(left.midpoint(right)), upright(inner)];
+    }
     // A card at the side reaches its neighbour round the outer corner, like the rim of the ring.
     let rim = |side: Rect, row: Rect| {
         let ((x, y), (row_x, row_y)) = (centre(side), centre(row));

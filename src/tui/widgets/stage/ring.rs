@@ -16,6 +16,15 @@ const INSET: f32 = 0.6;
 
 /// Places cards of these sizes, of which the first `outsiders` share the left seat.
 pub(super) fn around(area: Rect, sizes: &[Size], outsiders: usize) -> Option<Vec<Rect>> {
+    // The last of two outsiders takes the right seat if that is free.
+    if outsiders == 2 && sizes.len() > 2 && sizes.len().is_multiple_of(2) {
+        let (mut moved, right) = (sizes.to_vec(), sizes.len() / 2);
+        moved[1..=right].rotate_left(1);
+        if let Some(mut seats) = around(area, &moved, 1) {
+            seats[1..=right].rotate_right(1);
+            return Some(seats);
+        }
+    }
     // Without outsiders, only four cards look better as a square than with one on the left.
     let on_left = if outsiders == 0 && sizes.len() != 4 { 1 } else { outsiders };
     let (left, members) = sizes.split_at(on_left.min(sizes.len()));
@@ -32,9 +41,9 @@ pub(super) fn around(area: Rect, sizes: &[Size], outsiders: usize) -> Option<Vec
     {
         return None;
     }
-    // A side seat that fits between the rows, with a blank row above and below, may overlap them.
+    // A side seat that fits between the rows, with a row to spare, may overlap them.
     let least = |seat: &[Size]| {
-        if seat.is_empty() || height(seat) + 2 <= band { 0 } else { widths(seat) + 1 }
+        if seat.is_empty() || height(seat) < band { 0 } else { widths(seat) + 1 }
     };
     let width = widths(top).max(widths(bottom));
     let sides = [left, right].map(|seat| (!seat.is_empty(), least(seat)));

@@ -1,10 +1,13 @@
 //! Messages between cards: a mark with a trail while one moves, and a whole arrow in a still picture.
 
+use std::cmp::Reverse;
+
 use ratatui::layout::Position;
 
 use super::ground::{Ground, Use};
 use super::path::Path;
 use super::{dots, labels};
+use crate::sim::collections::Sort;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -12,8 +15,8 @@ use crate::tui::widgets::theme::StyleRole;
 pub(crate) const LIE_MARK: char = '!';
 /// The length of a moving message's trail, in dots.
 const TRAIL: usize = 14;
-/// The length in dots below which a way has no room for a label of its own.
-const SHORT_TRIP: usize = 16;
+/// How far a message that dies at its sender gets, in dots. That shows where it was to go.
+const STUB: usize = 5;
 /// The distance between the dots of an idle link.
 const LINK_STEP: usize = 7;
 
@@ -82,10 +85,10 @@ pub(super) struct Trip<'a> {
 
 impl<'a> Trip<'a> {
     fn new(packet: &'a Packet, lane: f32, ground: &Ground) -> Option<Trip<'a>> {
-        let path = Path::between(ground, packet.from, packet.to, lane)?;
+        let path = Path::between(ground, (packet.from, packet.to), lane, packet.is_whole)?;
         let end = match packet.fate {
             Fate::Arrives | Fate::Dies(Loss::AtReceiver) => path.dots.len() - 1,
-            Fate::Dies(Loss::AtSender) => 0,
+            Fate::Dies(Loss::AtSender) => path.index_at(0.3).min(STUB),
             Fate::Dies(Loss::OnTheWay) => path.index_at(0.55),
             Fate::Dies(Loss::AtWall) => wall(packet, &path, ground).unwrap_or(path.index_at(0.55)),
         };
@@ -97,20 +100,21 @@ impl<'a> Trip<'a> {
         self.packet.progress >= 1.0
     }
 
-    /// Returns whether two alike messages have died close to their sender, so that one label does
-    /// for both.
-    fn died_with(&self, other: &Trip<'_>) -> bool {
-        let is_near = |it: &Trip<'_>| {
-            it.has_ended() && it.packet.fate != Fate::Arrives && it.end < SHORT_TRIP
-        };
+    /// Returns whether one label can do for two messages: they are alike, have a card in common,
+    /// and do not move.
+    fn is_like(&self, other: &Trip<'_>) -> bool {
         let (one, two) = (self.packet, other.packet);
-        (one.from, &one.labels) == (two.from, &two.labels) && is_near(self) && is_near(other)
+        let is_still = |it: &Trip<'_>| it.packet.is_whole || it.has_ended();
+        (one.from == two.from || one.to == two.to)
+            && (&one.labels, one.ink) == (&two.labels, two.ink)
+            && is_still(self)
+            && is_still(other)
     }
 
     fn draw_line(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
         let style = self.packet.ink.line;
         if self.packet.is_whole {
-            dots::draw(&self.path, (0..self.end + 1, 1), style, ground, canvas);
+            dots::draw_whole(&self.path, self.end, style, ground, canvas);
         } else {
             // The trail thins out towards its end.
             let (tail, body) =
@@ -195,7 +199,7 @@ pub(super) fn draw(
     canvas: &mut Canvas<'_>,
 ) -> Vec<usize> {
     for (from, to) in links {
-        if let Some(path) = Path::between(ground, *from, *to, 0.0) {
+        if let Some(path) = Path::between(ground, (*from, *to), 0.0, false) {
             let step = if canvas.theme.ascii { 2 * LINK_STEP } else { LINK_STEP };
             dots::draw(&path, (1..path.dots.len(), step), StyleRole::Border, ground, canvas);
         }
@@ -205,26 +209,54 @@ pub(super) fn draw(
     // A cell has one colour, which is that of the most important line through it.
     trips.iter().flatten().rev().for_each(|trip| trip.draw_line(ground, canvas));
     trips.iter().flatten().for_each(|trip| trip.draw_end(ground, canvas));
-    for trip in trips.iter().flatten().filter(|trip| !trip.has_ended()) {
+    for trip in trips.iter().flatten().filter(|trip| !trip.packet.is_whole && !trip.has_ended()) {
         trip.draw_mark(trip.head, ground, canvas);
     }
-    let (mut unlabelled, mut labelled) = (Vec::new(), Vec::<&Trip<'_>>::new());
-    let shares_label = |trip: &Trip<'_>, all: &[&Trip<'_>]| all.iter().any(|it| trip.died_with(it));
+    let unlabelled = draw_labels(&trips, ground, canvas);
     for (index, trip) in trips.iter().enumerate() {
-        match trip {
-            Some(trip) if shares_label(trip, &labelled) => {}
-            Some(trip) if labels::draw(trip, ground, canvas) => labelled.push(trip),
-            _ => unlabelled.push(index),
-        }
-    }
-    unlabelled.retain(|index| trips[*index].as_ref().is_none_or(|it| !shares_label(it, &labelled)));
-    // An arrow without a label needs its mark, even if it has arrived.
-    for trip in unlabelled.iter().filter_map(|index| trips[*index].as_ref()) {
-        if trip.has_ended() && trip.packet.is_whole {
+        let Some(trip) = trip.as_ref().filter(|it| it.packet.is_whole) else { continue };
+        if unlabelled.contains(&index) {
+            // Only its mark says what it is.
             let mut dots = (1..=trip.end * 2 / 3).rev();
             let free = dots.find(|index| ground.get(trip.path.cell(*index)) <= Use::Line);
             free.inspect(|index| trip.draw_mark(*index, ground, canvas));
+        } else if !trip.has_ended() && (STUB..trip.end.saturating_sub(STUB)).contains(&trip.head) {
+            put(trip.path.cell(trip.head), '•', trip.packet.ink.label, Use::Line, ground, canvas);
         }
     }
+    unlabelled
+}
+
+/// Labels each trip for which there is room, and returns the others. Of several alike arrows the
+/// longest is labelled, and the others only if that hides nothing.
+fn draw_labels(
+    trips: &[Option<Trip<'_>>],
+    ground: &mut Ground,
+    canvas: &mut Canvas<'_>,
+) -> Vec<usize> {
+    let all = || trips.iter().enumerate().filter_map(|(index, it)| Some((index, it.as_ref()?)));
+    let mut order: Vec<(usize, &Trip<'_>)> = all().collect();
+    order.order_by_cached_key(|(index, trip)| {
+        let first_alike = all().find(|(_, other)| trip.is_like(other)).map_or(*index, |it| it.0);
+        (first_alike, Reverse(trip.end))
+    });
+    let (mut labelled, mut repeats) = (Vec::<&Trip<'_>>::new(), Vec::new());
+    let mut unlabelled: Vec<usize> = (0..trips.len()).filter(|it| trips[*it].is_none()).collect();
+    for (index, trip) in order {
+        if labelled.iter().any(|other| trip.is_like(other)) {
+            repeats.push(trip);
+        } else if labels::draw(trip, ground, canvas) {
+            labelled.push(trip);
+        } else {
+            unlabelled.push(index);
+        }
+    }
+    repeats
+        .into_iter()
+        .filter(|it| it.packet.is_whole)
+        .for_each(|it| labels::repeat(it, ground, canvas));
+    unlabelled.retain(|index| {
+        trips[*index].as_ref().is_none_or(|trip| !labelled.iter().any(|other| trip.is_like(other)))
+    });
     unlabelled
 }

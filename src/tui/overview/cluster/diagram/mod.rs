@@ -22,6 +22,10 @@ const WIDTH_USUAL: u16 = 40;
 const RING_ROWS_MIN: u16 = 8;
 /// The width of the list of nodes beside a curve that stands alone.
 const LIST_WIDTH: u16 = 18;
+/// The rows that are kept beneath a diagram for what its arrows show, if they can be spared.
+const TEXT_ROWS: u16 = 3;
+/// The width at which a curve's axis has its whole name.
+const CURVE_WIDTH: u16 = 42;
 const CURVE_ROWS: (u16, u16) = (5, 12);
 
 pub(super) const fn style(tone: Tone) -> StyleRole {
@@ -56,14 +60,15 @@ pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Re
         Body::Table(table) => {
             (table::width_min(table), table::width_whole(table), table::width_max(table))
         }
-        _ => (WIDTH_MIN, WIDTH_MIN, area.width * 2 / 5),
+        _ => (WIDTH_MIN, WIDTH_MIN, (area.width * 2 / 5).max(CURVE_WIDTH)),
     };
     let beside = |width: u16| {
-        let gap = if area.width < 100 { 1 } else { (most - width + 1).min(4) };
+        let gap = (most - width + 1).min(if area.width < 100 { 3 } else { 4 });
         let ring = Rect { width: area.width - width - gap, ..area };
         (ring, Rect { x: area.right() - width, width, ..area })
     };
-    let share = area.width * 2 / 5;
+    // Its columns get wider gaps as long as the ring keeps its share, or on a small screen its least.
+    let share = if area.width < 100 { most.saturating_sub(4) } else { area.width * 2 / 5 };
     let width = wanted.max(WIDTH_USUAL).min(share).max(whole).max(WIDTH_MIN);
     let is_tall = area.height >= (min_height(nodes) + 1).max(RING_ROWS_MIN);
     let below = min_height(nodes) + 1;
@@ -78,9 +83,14 @@ pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Re
     }
 }
 
-/// Draws a diagram in the middle of `area`. If it `stands_alone`, it starts at the top, and shows
-/// the roles and the faults that cards would.
-pub(super) fn draw(diagram: &Diagram, stands_alone: bool, area: Rect, frame: &mut Frame<'_>) {
+/// Draws a diagram, and returns the room beneath it. If it `stands_alone`, it shows the roles and
+/// the faults that cards would.
+pub(super) fn draw(
+    diagram: &Diagram,
+    stands_alone: bool,
+    area: Rect,
+    frame: &mut Frame<'_>,
+) -> Rect {
     let lines = |text: &str| {
         let lines = wrapped(&frame.canvas.theme.tell(text), area.width.into());
         lines.into_iter().filter(|line| !line.is_empty()).collect::<Vec<_>>()
@@ -90,22 +100,22 @@ pub(super) fn draw(diagram: &Diagram, stands_alone: bool, area: Rect, frame: &mu
     let (least, most) = match &diagram.body {
         Body::Table(table) => table::heights(table, stands_alone, area.width),
         Body::Curve(_) => CURVE_ROWS,
-        Body::Marks(_) => (0, 0),
+        Body::Marks(..) => (0, 0),
     };
     // The caption has two rows even if it needs one, so that the body seldom moves.
     let text_rows = title.len() as u16 + (caption.len() as u16).max(2);
     let spare = area.height.saturating_sub(least + text_rows);
     let gap = spare.min(1);
-    let has_rule = !rule.is_empty() && spare >= gap + 2 + rule.len() as u16;
+    let has_rule = !rule.is_empty() && spare >= gap + 2 + TEXT_ROWS + rule.len() as u16;
     let rule_rows = if has_rule { rule.len() as u16 + 1 } else { 0 };
     let body = match &diagram.body {
-        Body::Table(_) if spare - gap - rule_rows < most - least + 4 => least,
+        Body::Table(_) if spare - gap - rule_rows < most - least + 2 + TEXT_ROWS => least,
         _ => (least + spare - gap - rule_rows).min(most),
     };
     let body = body.min(area.height.saturating_sub((title.len() + caption.len()) as u16));
     let mut rows = RowAllocator { remaining: area };
     if !stands_alone {
-        let used = body + gap + rule_rows + title.len() as u16 + 3;
+        let used = body + gap + rule_rows + title.len() as u16 + 3 + TEXT_ROWS;
         rows.top(area.height.saturating_sub(used.max(body + gap + rule_rows + text_rows)) / 2);
     }
     let put = |lines: &[String], style, rows: &mut RowAllocator, frame: &mut Frame<'_>| {
@@ -124,7 +134,7 @@ pub(super) fn draw(diagram: &Diagram, stands_alone: bool, area: Rect, frame: &mu
             }
             curve::draw(curve, at, &mut frame.canvas);
         }
-        Body::Marks(_) => {}
+        Body::Marks(..) => {}
     }
     rows.top(gap);
     put(&caption, StyleRole::Text, &mut rows, frame);
@@ -132,4 +142,6 @@ pub(super) fn draw(diagram: &Diagram, stands_alone: bool, area: Rect, frame: &mu
         rows.top(1 + 2_u16.saturating_sub(caption.len() as u16));
         put(&rule, StyleRole::Muted, &mut rows, frame);
     }
+    rows.top(u16::from(!caption.is_empty() || has_rule));
+    rows.remaining
 }

@@ -29,7 +29,8 @@ use crate::tui::widgets::theme::StyleRole;
 /// The room for each part of a node's row in a list.
 const ROW_PART: usize = 22;
 /// The width from which a card with a protocol's facts shows its epoch too. The table has it.
-const EPOCH_FROM: u16 = 18;
+const EPOCH_FROM: u16 = 26;
+const ZONE_FROM: u16 = 18;
 
 /// Returns the rank and the short label of a timer that detects failures. A node's card shows the
 /// running timer of the lowest rank or, if there is none, the timer that expires next.
@@ -281,6 +282,9 @@ impl<'a> Nodes<'a> {
         }
         if rows == 0 || self.has_facts() && size.width < EPOCH_FROM {
             heading.epoch.clear();
+        }
+        if size.width < ZONE_FROM {
+            heading.place.clear();
         }
         let mut notes = self.notes(node, room);
         notes.extend(variant.filter(|_| rows > 1));

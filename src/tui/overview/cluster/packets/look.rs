@@ -129,6 +129,11 @@ impl Look {
         })
     }
 
+    /// Returns whether it dies at its sender or at a wall.
+    pub fn dies_early(&self, frame: &Frame<'_>) -> bool {
+        matches!(self.fate(frame), Fate::Dies(Loss::AtSender | Loss::AtWall))
+    }
+
     pub fn packet(
         &self,
         frame: &Frame<'_>,
@@ -136,41 +141,51 @@ impl Look {
         (progress, is_whole): (f32, bool),
     ) -> Packet {
         let session = frame.summary.moment.session;
-        let [full, short] = session
-            .message_name(self.path.sent)
-            .unwrap_or_else(|| [self.path.word(session), self.path.detail.kind.name.to_owned()]);
-        let mut names = vec![full.clone(), short.clone()];
+        let unknown = || [self.path.word(session), self.path.detail.kind.name.to_owned()];
+        let plain = session.message_name(self.path.sent).unwrap_or_else(unknown);
         let is_forged = self.trouble == Trouble::Forged;
         // A lie stands out only beside the values of the honest messages.
         let value = (is_forged || has_liar(frame)).then(|| session.carried_name(self.path.sent));
-        let value = value.flatten().filter(|value| !full.ends_with(value.as_str()));
-        let mut labels = match (self.trouble, value) {
-            (Trouble::Forged, Some(value)) => {
-                names = vec![format!("{full} {value}"), format!("{short} {value}")];
-                [&names[..], &[value]].concat()
-            }
-            (Trouble::Late | Trouble::Queued, _) => {
+        let value = value.flatten();
+        let valued = plain.each_ref().map(|name| with_value(name, value.as_deref()));
+        let mut labels: Vec<String> = match self.trouble {
+            Trouble::Forged => valued.iter().cloned().chain(value).collect(),
+            Trouble::Late | Trouble::Queued => {
                 let word = if self.trouble == Trouble::Late { "late" } else { "queued" };
-                vec![format!("{full}, {word}"), format!("{short}, {word}"), word.to_owned()]
+                plain
+                    .iter()
+                    .map(|name| format!("{name}, {word}"))
+                    .chain([word.to_owned()])
+                    .collect()
             }
-            (_, Some(value)) => vec![format!("{full} {value}"), format!("{short} {value}"), short],
-            (_, None) => names.clone(),
+            Trouble::Lost | Trouble::None => valued.iter().chain(&plain[1..]).cloned().collect(),
         };
-        if is_forged && is_whole && progress >= 1.0 {
-            // An arrow that has arrived has no mark, and colour alone must not tell a lie.
+        if is_forged && is_whole {
+            // An arrow has no mark of its kind, and colour alone must not tell a lie.
             labels.iter_mut().for_each(|label| label.insert_str(0, &format!("{LIE_MARK} ")));
         }
-        if matches!(
-            (self.path.from, self.path.to),
-            (Address::Client(_), _) | (_, Address::Client(_))
-        ) && !is_forged
+        // A client can have many requests open, and its card shows another.
+        if is_whole && self.trouble == Trouble::Lost && matches!(self.path.from, Address::Client(_))
         {
-            names = vec![if self.path.from.is_node() { "response" } else { "request" }.to_owned()];
+            labels = vec![format!("{}'s request", self.path.from), "request".to_owned()];
         }
         labels.dedup();
+        let names = match (self.path.from, self.path.to) {
+            _ if is_forged => valued.into(),
+            (Address::Client(_), _) => vec!["request".to_owned()],
+            (_, Address::Client(_)) => vec!["response".to_owned()],
+            _ => plain.into(),
+        };
         let (mark, ink, fate) = (self.mark(frame), self.ink(), self.fate(frame));
         Packet { from, to, labels, names, mark, ink, fate, progress, is_whole }
     }
+}
+
+/// Appends the value that a message carries to its name, unless the name has it already.
+pub(super) fn with_value(name: &str, value: Option<&str>) -> String {
+    value
+        .filter(|it| !name.contains(it))
+        .map_or_else(|| name.to_owned(), |it| format!("{name} {it}"))
 }
 
 /// Returns whether a node may send altered messages.

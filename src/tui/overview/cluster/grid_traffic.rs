@@ -1,0 +1,114 @@
+//! The messages on a grid of nodes: a sample of those in motion, or a few arrows.
+
+use ratatui::layout::Rect;
+
+use super::Frame;
+use super::key_row::KeyRow;
+use super::packets::{Omitted, Room, Traffic};
+use crate::sim::Address;
+use crate::sim::collections::Sort;
+use crate::tui::widgets::stage::{self, Fate, Ink, Packet};
+use crate::tui::widgets::theme::StyleRole;
+
+/// The largest cluster whose messages are drawn.
+pub(super) const NODES_MAX: usize = 256;
+/// The most moving messages that have a label.
+const LABELS_MAX: usize = 4;
+/// More moving messages than one in this many cells would hide the nodes.
+const CELLS_PER_MESSAGE: usize = 90;
+/// The length of an arrow that has room for its label and meets few nodes, in columns.
+const ARROW_LENGTH: u16 = 16;
+/// The height below which a grid has room for only one arrow.
+const LOW_BELOW: u16 = 12;
+
+/// Draws the messages between the nodes at these places. `pair` are two whose exchange the
+/// protocol's caption describes.
+pub(super) fn draw(
+    places: Vec<Rect>,
+    pair: Option<[Address; 2]>,
+    area: Rect,
+    frame: &mut Frame<'_>,
+) -> KeyRow {
+    if places.len() > NODES_MAX {
+        return KeyRow::default();
+    }
+    let is_spaced = !places
+        .iter()
+        .any(|one| places.iter().any(|other| one.y == other.y + 1 && one.x == other.x));
+    if frame.is_still() && !is_spaced {
+        // An arrow would hide more than it shows.
+        return KeyRow { omitted: Omitted::All, ..KeyRow::default() };
+    }
+    let place_of = |who: Address| {
+        let is_shown = who.is_node() && places.get(who.index()).is_some_and(|at| !at.is_empty());
+        is_shown.then_some(who.index())
+    };
+    let Traffic { mut packets, mut omitted, .. } =
+        Traffic::read(frame, &place_of, None, Room::Grid(pair));
+    let all = packets.len();
+    if frame.is_still() {
+        keep_arrows(&mut packets, &places, pair);
+        packets.truncate(if area.height < LOW_BELOW { 1 } else { packets.len() });
+    } else {
+        keep_labels(&mut packets, frame);
+        packets.truncate(usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE);
+    }
+    if packets.len() < all {
+        omitted = Omitted::Sampled;
+    }
+    for packet in &mut packets {
+        // The nodes have the other shapes, and the accent colour.
+        packet.mark = match packet.mark {
+            '●' => '•',
+            '○' => '◦',
+            '■' | '□' | '▣' => '+',
+            other => other,
+        };
+        if packet.ink.line == StyleRole::Accent {
+            packet.ink = Ink { line: StyleRole::Text, label: StyleRole::Title };
+        }
+    }
+    let unlabelled = stage::draw_traffic(places, &packets, area, &mut frame.canvas);
+    KeyRow::explaining(&packets, &unlabelled, omitted)
+}
+
+/// Keeps the arrows between `pair`, or else the clearest one, and the clearest that is lost.
+fn keep_arrows(packets: &mut Vec<Packet>, places: &[Rect], pair: Option<[Address; 2]>) {
+    let clearest = |is_lost: bool| {
+        let length = |it: &&Packet| {
+            let (from, to) = (places[it.from], places[it.to]);
+            (from.x.abs_diff(to.x) + 2 * from.y.abs_diff(to.y)).abs_diff(ARROW_LENGTH)
+        };
+        packets
+            .iter()
+            .filter(|it| (it.fate != Fate::Arrives) == is_lost)
+            .min_by_key(length)
+            .cloned()
+    };
+    let links = pair.into_iter().flat_map(|[one, other]| [(one, other), (other, one)]);
+    let between = |(from, to): (Address, Address)| {
+        packets.iter().take(2).find(|it| (it.from, it.to) == (from.index(), to.index())).cloned()
+    };
+    let mut kept: Vec<Packet> = links.filter_map(between).collect();
+    kept.extend(clearest(false).filter(|_| pair.is_none()));
+    if kept.iter().all(|it| it.fate == Fate::Arrives) {
+        kept.extend(clearest(true));
+    }
+    *packets = kept;
+}
+
+/// Keeps the labels of a few messages, which come first: those that are lost, and those of the
+/// fault's target.
+fn keep_labels(packets: &mut [Packet], frame: &Frame<'_>) {
+    let (fault, session) = (frame.summary.fault.as_ref(), frame.summary.moment.session);
+    let hit = fault.and_then(|it| session.targets_of(it.fault.id)?.first().copied());
+    let subject = hit.or(frame.target).map(Address::index);
+    let is_notable =
+        |it: &Packet| it.fate != Fate::Arrives || [Some(it.from), Some(it.to)].contains(&subject);
+    packets.order_by_key(|it| !is_notable(it));
+    for (index, packet) in packets.iter_mut().enumerate() {
+        if index >= LABELS_MAX || !is_notable(packet) {
+            packet.labels.clear();
+        }
+    }
+}
