@@ -106,7 +106,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             (node == subject).then_some(Mark {
                 tone: Tone::Good,
                 glyph: '■',
-                means: "named in the title",
+                means: "being watched",
             })
         };
         Body::Marks(

@@ -97,7 +97,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let decided = state.chain.last().map(|it| moment.names.of(it.commit.block.item()));
         vec![
             Fact::or_none("decided", decided),
-            Fact::or_none("locked", locked(state)),
+            locked(state).map_or_else(
+                || Fact::new("", Cell::of(Tone::Muted, "no lock now")),
+                |it| Fact::new("locked", Cell::plain(it)),
+            ),
             moment.stored(state.store.read(CARD_KEY)),
         ]
     };

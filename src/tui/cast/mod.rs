@@ -1,6 +1,6 @@
 //! Draws a cast: the few clients, nodes, messages and charts that a sentence is about.
 
-mod boxes;
+mod cards;
 pub(crate) mod film;
 mod pointer;
 mod sequence;
@@ -189,7 +189,7 @@ impl Painter<'_, '_> {
         let room = Rect { height: below(y).height.saturating_sub(chain), ..below(y) };
         y += match view {
             _ if scene.actors.is_empty() => 0,
-            View::Boxes => boxes::draw(self, room),
+            View::Boxes => cards::draw(self, room),
             View::Sequence => sequence::draw(self, Some(rows_max), room),
             View::Table => table::draw(self, room),
             View::SequenceAndTable => {
@@ -227,7 +227,7 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
     let fits = |scene: &Scene| match picture.view {
         View::Boxes => {
             let height = area.height.saturating_sub(rows_besides_actors(scene));
-            boxes::fits(scene, Rect { width: column, height, ..area })
+            cards::fits(scene, Rect { width: column, height, ..area })
         }
         View::Table => table::least_width(scene) <= column,
         View::Sequence | View::SequenceAndTable => true,

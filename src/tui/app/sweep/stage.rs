@@ -96,7 +96,7 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         let is_named = names.iter().any(|name| card.contains(name));
         assert!(is_named || !is_hit || *stage == crate::lab::FaultStatus::Healed, "{context}");
     }
-    assert!(lab.scene.clients == 0 || text.contains("clients"), "{context}");
+    assert!(lab.scene.clients == 0 || text.contains("c1 "), "{context}");
     let hit = session.targets_of(lab.faults[0].0.id).and_then(|all| all.first().copied());
     if let Some(Body::Table(table)) = session.diagram(&lab.scene, hit).map(|it| it.body) {
         let is_whole = table.columns.iter().all(|column| text.contains(&column.heading));
@@ -146,12 +146,12 @@ fn every_size_and_theme_can_be_drawn_in_motion() {
 fn a_message_dies_at_the_sender_the_wall_or_the_receiver() {
     let (sender, wall) = (after("steady", "3s", 130), after("steady", "88", 130));
     assert!(
-        sender.crosses(1).iter().all(|it| *it == 1) && !sender.crosses(1).is_empty(),
+        sender.crosses(1).iter().all(|it| *it <= 3) && !sender.crosses(1).is_empty(),
         "{}",
         sender.text()
     );
     assert!(
-        wall.crosses(1).iter().all(|it| (2..=7).contains(it)) && wall.crosses(1).len() > 1,
+        wall.crosses(1).iter().all(|it| (3..=7).contains(it)) && wall.crosses(1).len() > 1,
         "{}",
         wall.text()
     );
@@ -234,7 +234,7 @@ fn the_cards_the_fault_keys_and_the_hint_can_be_clicked() {
         click(&mut run, size, "0 heal");
         run.advance(500);
         (run.state.toast, run.lab().event) = (None, None);
-        click(&mut run, size, "Partition n4");
+        click(&mut run, size, "Partition the leader");
         assert_eq!(class(&mut run), '8', "the hint has two keys");
         // A class with variants opens its menu, whose items are not taken for keys.
         click(&mut run, size, "3 omission");

@@ -18,8 +18,8 @@ const LABELS_MAX: usize = 4;
 const CELLS_PER_MESSAGE: usize = 90;
 /// The length of an arrow that has room for its label and meets few nodes, in columns.
 const ARROW_LENGTH: u16 = 16;
-/// The height below which a grid has room for only one arrow.
-const LOW_BELOW: u16 = 12;
+/// The height from which a grid has room for arrows between its rows.
+const ARROWS_FROM: u16 = 12;
 
 /// Draws the messages between the nodes at these places. `pair` are two whose exchange the
 /// protocol's caption describes.
@@ -29,15 +29,9 @@ pub(super) fn draw(
     area: Rect,
     frame: &mut Frame<'_>,
 ) -> KeyRow {
-    if places.len() > NODES_MAX {
+    // In a low grid, an arrow would hide more than it shows.
+    if places.len() > NODES_MAX || frame.is_still() && area.height < ARROWS_FROM {
         return KeyRow::default();
-    }
-    let is_spaced = !places
-        .iter()
-        .any(|one| places.iter().any(|other| one.y == other.y + 1 && one.x == other.x));
-    if frame.is_still() && !is_spaced {
-        // An arrow would hide more than it shows.
-        return KeyRow { omitted: Omitted::All, ..KeyRow::default() };
     }
     let place_of = |who: Address| {
         let is_shown = who.is_node() && places.get(who.index()).is_some_and(|at| !at.is_empty());
@@ -48,7 +42,6 @@ pub(super) fn draw(
     let all = packets.len();
     if frame.is_still() {
         keep_arrows(&mut packets, &places, pair);
-        packets.truncate(if area.height < LOW_BELOW { 1 } else { packets.len() });
     } else {
         keep_labels(&mut packets, frame);
         packets.truncate(usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE);

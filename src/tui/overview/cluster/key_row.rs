@@ -20,6 +20,8 @@ pub(super) struct KeyRow {
     pub notes: Vec<Vec<String>>,
     /// What the arrows show.
     pub sentence: Option<String>,
+    /// Whether the labels say as much, so that the sentence is not worth this row.
+    pub is_sentence_optional: bool,
     /// The mark of each kind of message that has no label, with its colour and its wordings.
     pub marks: Vec<(char, StyleRole, Vec<String>)>,
     pub omitted: Omitted,
@@ -30,7 +32,9 @@ pub(super) struct KeyRow {
 impl KeyRow {
     pub fn explaining(packets: &[Packet], unlabelled: &[usize], omitted: Omitted) -> KeyRow {
         let mut key = KeyRow { omitted, ..KeyRow::default() };
-        for packet in unlabelled.iter().map(|index| &packets[*index]) {
+        for packet in
+            unlabelled.iter().map(|index| &packets[*index]).filter(|it| !it.names.is_empty())
+        {
             let is_known = |(mark, _, names): &(char, _, Vec<String>)| {
                 *mark == packet.mark && names.last() == packet.names.last()
             };
@@ -61,7 +65,6 @@ impl KeyRow {
             Omitted::ForRoom(more) => {
                 [format!("  +{}", format_count(more, "more message")), format!("  +{more} more")]
             }
-            Omitted::All => ["  messages show while it runs", ""].map(String::from),
             Omitted::Sampled => ["  a sample of the messages", "  sampled"].map(String::from),
         };
         let [long, short] = omitted.map(|text| vec![(StyleRole::Muted, text)]);
@@ -115,8 +118,10 @@ impl KeyRow {
             if let Some(note) = fitting(room - wanted).or(fitting(room)) {
                 used = frame.canvas.put(at.x, at.y, note, StyleRole::Lost) - at.x;
             }
-        } else if let Some(sentence) =
-            self.sentence.as_ref().filter(|it| it.width() + least <= room)
+        } else if let Some(sentence) = self
+            .sentence
+            .as_ref()
+            .filter(|it| !self.is_sentence_optional && it.width() + least <= room)
         {
             used = frame.canvas.put(at.x, at.y, sentence, StyleRole::Text) - at.x;
         } else if self.has_clients {

@@ -133,7 +133,7 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
         return KeyRow { notes: fences::note(run).into_iter().collect(), ..KeyRow::default() };
     };
     let nodes = run.scene.nodes.len();
-    let cards = run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node));
+    let cards = run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node, plan.is_low()));
     let mut stage = Stage { cards: cards.collect(), ..Stage::default() };
     let mut add = |card: Card| {
         stage.outsiders.push(stage.cards.len());
@@ -148,6 +148,12 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     if dissent.is_some_and(|it| 2 * it.node.index() >= nodes && !nodes.is_multiple_of(2)) {
         stage.outsiders.reverse();
     }
+    let listed = clients.as_ref().map_or(&[][..], |clients| &clients.listed);
+    stage.ports = clients_at
+        .into_iter()
+        .flat_map(|card| (0..listed.len() as u16).map(move |line| (card, line)))
+        .collect();
+    let first_port = stage.cards.len();
     let card_of = |who: Address| match who {
         Address::Node(_) => Some(who.index()),
         Address::Client(_) => clients_at,
@@ -155,8 +161,14 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     };
     (stage.fences, stage.cuts) = fences::read(run, &card_of);
     let probed = dissent.map(|dissent| dissent.node);
-    let traffic = packets::Traffic::read(frame, &card_of, probed, plan.room(nodes));
+    let end_of = |who: Address| {
+        listed.iter().position(|it| *it == who).map(|line| first_port + line).or(card_of(who))
+    };
+    let traffic = packets::Traffic::read(frame, &end_of, probed, plan.room(nodes));
     stage.packets = traffic.packets;
+    if traffic.sentence.is_some() && plan.room(nodes) == packets::Room::OneExchange {
+        stage.packets.iter_mut().for_each(|packet| packet.names.clear());
+    }
     // In a low ring, a link is too short to be seen as a line.
     stage.links = if plan.is_low() { Vec::new() } else { traffic.links };
 
@@ -168,13 +180,15 @@ fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     }
     let mut key = KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.omitted);
     key.notes.extend(fences::note(run));
-    key.sentence = traffic.sentence.or(dissent.map(outsiders::Dissent::sentence));
-    if key.sentence.is_some() && frame.is_still() && plan.room(nodes) == packets::Room::OneExchange
-    {
-        key.marks.clear();
-    }
-    if let Some((clients, card)) = clients.zip(clients_at) {
-        for (client, at) in clients.listed.iter().zip(&drawing.cards[card].lines) {
+    let is_needed =
+        !drawing.unlabelled.is_empty() || traffic.shows_fault || traffic.sentence.is_none();
+    key.sentence = traffic
+        .sentence
+        .or(dissent.map(outsiders::Dissent::sentence))
+        .or_else(|| outsiders::declined(summary));
+    key.is_sentence_optional = !is_needed && plan.is_low();
+    if let Some(card) = clients_at {
+        for (client, at) in listed.iter().zip(&drawing.cards[card].lines) {
             frame.add_hit(*at, *client);
         }
     }

@@ -62,6 +62,12 @@ pub(super) fn line(summary: &RunSummary<'_>, client: Address, room: usize) -> Sp
     lines.find(|it| stage::width(it) <= room).unwrap_or_else(|| line(("", "")))
 }
 
+/// Says why a client's write is declined, if one is.
+pub(super) fn declined(summary: &RunSummary<'_>) -> Option<String> {
+    let has_declined = summary.assessment.current.requests.counts.declined > 0;
+    has_declined.then(|| "Further writes are declined, because a value is chosen.".to_owned())
+}
+
 pub(super) struct Clients {
     pub card: Card,
     /// The clients that have a line of their own, from the top.
@@ -81,9 +87,8 @@ impl Clients {
             (1..=summary.moment.scene.clients).map(Address::Client).collect();
         let (all, mut rows) =
             (listed.len(), usize::from(size.height - if is_bare { 0 } else { 2 }));
-        // Without a border, the count of the others and the fault need a line.
-        let has_last_line = is_bare && (all > rows || load.is_some());
-        rows -= usize::from(has_last_line);
+        // Without a border, the count of the others needs a line.
+        rows -= usize::from(is_bare && all > rows);
         listed.order_by_cached_key(|client| match trouble(summary, *client) {
             (StyleRole::Failure, _) => 0,
             (StyleRole::Text, _) => 1,
@@ -94,16 +99,10 @@ impl Clients {
         listed.order_by_key(|client| *client);
         let room = if is_bare { size.width.into() } else { Card::room(size.width) + 1 };
         card.lines = listed.iter().map(|it| line(summary, *it, room)).collect();
-        let more = (all > rows)
-            .then(|| (StyleRole::Muted, format!("+{}", format_count(all - rows, "client"))));
-        let last = match card.fault.first().filter(|_| is_bare) {
-            Some(fault) => vec![
-                (StyleRole::Active, fault.clone()),
-                (StyleRole::Muted, format!(" +{}", all - rows.min(all))),
-            ],
-            None => more.into_iter().collect(),
-        };
-        card.lines.extend((!last.is_empty()).then_some(last));
+        if all > rows {
+            let more = format!("+{}", format_count(all - rows, "client"));
+            card.lines.push(vec![(StyleRole::Muted, more)]);
+        }
         Clients { card, listed }
     }
 }

@@ -5,7 +5,7 @@ use ratatui::layout::{Constraint, Rect, Size};
 
 use super::Frame;
 use super::packets::Room;
-use crate::tui::widgets::stage::{Card, Stage};
+use crate::tui::widgets::stage::{Card, LOW_BELOW, NARROW_BELOW, Stage};
 
 /// A larger area centres a ring of this size, so that the eye need not travel far.
 const RING_MAX: (u16, u16) = (132, 34);
@@ -13,9 +13,8 @@ const RING_MAX: (u16, u16) = (132, 34);
 const HEIGHT_MIN: u16 = 8;
 /// The height from which a card has a third line.
 const TALL_FROM: u16 = 24;
-const NARROW_BELOW: u16 = 54;
+/// The width from which more than four nodes can have arrows in both directions.
 const WIDE_FROM: u16 = 90;
-const LOW_BELOW: u16 = 15;
 /// The least width of a node's card, and the usual one with a protocol's facts and with a log.
 const WIDTH: (u16, u16, u16) = (13, 20, 26);
 /// The width of the clients' card with each request, its node and its result, and with less.
@@ -23,7 +22,7 @@ const CLIENTS_WIDTHS: [u16; 2] = [23, 17];
 /// The width of the clients' lines in a low ring, where they have no border.
 const CLIENTS_BARE: u16 = 12;
 const CLIENT_LINES_MAX: u16 = 6;
-const MONITOR: Size = Size::new(12, 3);
+const MONITOR: Size = Size::new(14, 3);
 /// The free cells from which a still picture has more than one node's arrows, and what each needs.
 const SPACIOUS_FROM: usize = 2_000;
 const CELLS_PER_ARROW: usize = 180;
@@ -85,11 +84,16 @@ impl Plan {
         let lines =
             lines.min(frame.nodes.usual_lines()).min(if height < TALL_FROM { 2 } else { 3 });
         let widest = card_width(frame, area);
-        let monitors = [MONITOR, Size { height: 2, ..MONITOR }].map(|it| has_monitor.then_some(it));
         for lines in (0..=lines).rev() {
             // The nodes' cards give up a few columns before the clients lose their lines.
             for narrowest in [widest.saturating_sub(4).max(WIDTH.0), WIDTH.0] {
                 for clients in client_sizes(scene.clients, area) {
+                    // If it stands with the clients, a narrower monitor would be hidden behind them.
+                    let wide = clients
+                        .filter(|_| !count.is_multiple_of(2))
+                        .map_or(MONITOR.width, |it| it.width);
+                    let monitors =
+                        [MONITOR.height, 2].map(|it| has_monitor.then_some(Size::new(wide, it)));
                     let sizes = (narrowest..=widest).rev().map(|it| Size::new(it, lines + 2));
                     let plans = sizes.flat_map(|node| {
                         monitors.map(|monitor| Plan { area, node, clients, monitor })

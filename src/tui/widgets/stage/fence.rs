@@ -18,8 +18,6 @@ const THIN: &str = "────│╯╰┴│╮╭┬│┤├┼";
 /// The most columns and rows from a card to a wall, which leave a message some way to be seen.
 const WALL_MARGIN: (u16, u16) = (7, 3);
 const FRAME_MARGIN: (u16, u16) = (2, 1);
-/// The height below which a gate would take too much of its wall.
-const GATES_FROM: u16 = 15;
 const GATE_LABEL: &str = " not blocked ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -164,7 +162,8 @@ pub(super) fn draw(
     for (fence, cells) in stage.fences.iter().zip(outlines) {
         let is_needed = |(outsider, _): &&(usize, usize)| {
             let touches = cells.iter().any(|at| ground.frames[*outsider].contains(*at));
-            ground.area.height >= GATES_FROM && !touches
+            // In a low stage, a gate would take too much of its wall.
+            !ground.is_low() && !touches
         };
         let gates = fence.gates.iter().filter(is_needed);
         let gates: Vec<Path> =

@@ -23,6 +23,8 @@ pub(super) struct Ground {
     pub area: Rect,
     /// The frame of each card.
     pub frames: Vec<Rect>,
+    /// The card and the row of each port.
+    pub ports: Vec<(usize, Rect)>,
     /// The members of each wall, and the parts of the area that it encloses.
     pub yards: Vec<(Vec<usize>, Vec<Rect>)>,
     /// The cells at which single links are cut, with the cards at their ends.
@@ -35,8 +37,9 @@ pub(super) struct Ground {
 impl Ground {
     pub fn new(area: Rect, frames: Vec<Rect>) -> Ground {
         let uses = vec![Use::Free; area.area() as usize];
-        let (yards, cuts) = (Vec::new(), Vec::new());
-        let mut ground = Ground { area, frames: frames.clone(), yards, cuts, middle: None, uses };
+        let (ports, yards, cuts) = (Vec::new(), Vec::new(), Vec::new());
+        let mut ground =
+            Ground { area, frames: frames.clone(), ports, yards, cuts, middle: None, uses };
         frames.into_iter().for_each(|frame| ground.fill(frame, Use::Card));
         ground
     }
@@ -55,6 +58,30 @@ impl Ground {
             }
         }
         ground
+    }
+
+    /// Returns the card at one end of a line, and the area at which the line aims. A port has a line
+    /// of its own only to a card that is well to its right.
+    pub fn end(&self, own: usize, other: usize) -> Option<(usize, Rect)> {
+        let Some(port) = own.checked_sub(self.frames.len()) else {
+            return Some((own, self.frames[own]));
+        };
+        let (card, row) = *self.ports.get(port)?;
+        let is_clear = self.frames.get(other)?.x > row.right() + 4;
+        Some((
+            card,
+            if is_clear { Rect { x: row.right() - 1, width: 1, ..row } } else { self.frames[card] },
+        ))
+    }
+
+    /// Returns whether the stage is so low that lines run close together.
+    pub const fn is_low(&self) -> bool {
+        self.area.height < super::LOW_BELOW
+    }
+
+    /// Returns whether the stage is so narrow that labels may touch the cards.
+    pub const fn is_narrow(&self) -> bool {
+        self.area.width < super::NARROW_BELOW
     }
 
     fn index(&self, at: Position) -> Option<usize> {

@@ -16,8 +16,6 @@ const SAMPLES: usize = 6;
 /// the `STOPS` costs 6.
 const BESIDE_COST: usize = 8;
 const SHORTER_COST: usize = 20;
-/// The width of a stage from which a label keeps clear of the cards as well.
-const SPACIOUS_FROM: u16 = 54;
 
 /// Where a label is, seen from a point on its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,7 +57,7 @@ fn with_margins(at: Rect) -> impl Iterator<Item = Position> {
 fn is_free(at: Rect, over: Use, ground: &Ground) -> bool {
     let touches = |x: u16| match ground.get(Position::new(x, at.y)) {
         Use::Text => true,
-        Use::Fence | Use::Card => ground.area.width >= SPACIOUS_FROM,
+        Use::Fence | Use::Card => !ground.is_narrow(),
         _ => false,
     };
     (at.x..at.right()).all(|x| ground.get(Position::new(x, at.y)) <= over)
@@ -109,7 +107,7 @@ fn on_arrow(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<(usize, Rect
             let is_crowded =
                 around.iter().flat_map(|it| it.positions()).any(|it| ground.get(it) == Use::Text);
             let cost = least
-                + 4 * foreign.len()
+                + 6 * foreign.len()
                 + 14 * usize::from(hides_arrow)
                 + 5 * usize::from(is_crowded);
             if best.is_none_or(|(lowest, _)| cost < lowest) {
@@ -155,8 +153,11 @@ fn width(label: &str, canvas: &Canvas<'_>) -> u16 {
 }
 
 fn put(trip: &Trip<'_>, label: &str, at: Rect, ground: &mut Ground, canvas: &mut Canvas<'_>) {
-    for cell in with_margins(at).filter(|cell| ground.get(*cell) <= Use::Line) {
-        canvas.glyph(cell.x, cell.y, ' ', trip.packet.ink.label);
+    for cell in with_margins(at) {
+        if ground.get(cell) <= Use::Line {
+            canvas.glyph(cell.x, cell.y, ' ', trip.packet.ink.label);
+            ground.set(cell, Use::Fence);
+        }
     }
     canvas.put(at.x, at.y, label, trip.packet.ink.label);
     ground.fill(at, Use::Text);

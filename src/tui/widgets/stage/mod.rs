@@ -1,7 +1,7 @@
 //! The stage: cards on a ring, and the messages that travel between them.
 //!
 //! It is the only way in which a cluster is drawn. It takes plain data and knows no run, so the lab
-//! (`overview::cluster`) and a lesson's cast (`cast::boxes`) each fill in a `Stage`.
+//! (`overview::cluster`) and a lesson's cast (`cast::cards`) each fill in a `Stage`.
 //!
 //! `ring` places the cards, `card` draws one, and `fence` draws walls and frames around them.
 //! `path` finds the way between two cards, and `traffic` draws messages on it in Braille `dots`.
@@ -27,6 +27,10 @@ use unicode_width::UnicodeWidthStr;
 use super::canvas::Canvas;
 use super::theme::StyleRole;
 
+/// The height and the width below which a stage leaves out what it can do without.
+pub(crate) const LOW_BELOW: u16 = 15;
+pub(crate) const NARROW_BELOW: u16 = 54;
+
 /// A line of styled text.
 pub(crate) type Spans = Vec<(StyleRole, String)>;
 
@@ -40,6 +44,8 @@ pub(crate) struct Stage {
     pub cards: Vec<Card>,
     /// The clients and monitors, which share the left of the ring, from the top.
     pub outsiders: Vec<usize>,
+    /// Lines of cards at which messages can end, as (card, line). They are numbered after the cards.
+    pub ports: Vec<(usize, u16)>,
     /// The most important first, as they get the first choice of a place for their label.
     pub packets: Vec<Packet>,
     /// The pairs of cards between which a faint line is drawn.
@@ -110,6 +116,17 @@ impl Stage {
         let frames = ring::grown(seating, &self.cards);
         let mut ground = Ground::new(seating.area, frames.clone());
         ground.middle = Some(seating.middle);
+        ground.ports = self
+            .ports
+            .iter()
+            .map(|&(card, line)| {
+                let at = frames[card];
+                (
+                    card,
+                    Rect { y: at.y + u16::from(!self.cards[card].is_bare) + line, height: 1, ..at },
+                )
+            })
+            .collect();
         let outlines = fence::lay(self, &mut ground);
         fence::draw(self, &outlines, &mut ground, canvas);
         let cards = self.cards.iter().zip(frames).map(|(card, at)| card.draw(at, canvas)).collect();

@@ -47,6 +47,8 @@ fn anchor(card: Rect, other: Rect) -> Point {
 pub(super) struct Path {
     /// The dots between the two cards, of which there is at least one.
     pub dots: Vec<Dot>,
+    /// The frame of the card at its end.
+    to: Rect,
 }
 
 impl Path {
@@ -58,21 +60,26 @@ impl Path {
         lane: f32,
         is_arrow: bool,
     ) -> Option<Path> {
-        let ends = [from.min(to), from.max(to)];
-        let [one, other] = [*ground.frames.get(ends[0])?, *ground.frames.get(ends[1])?];
+        let (low, high) = (from.min(to), from.max(to));
+        let [(first, one), (second, other)] = [ground.end(low, high)?, ground.end(high, low)?];
+        let (ends, frames) = ([first, second], [first, second].map(|card| ground.frames[card]));
         // In a grid, a level line would run through the nodes between its ends.
         let is_between =
             |it: &Rect| it.y == one.y && one.x.min(other.x) < it.x && it.x < one.x.max(other.x);
         let is_crowded =
             ground.middle.is_none() && one.y == other.y && ground.frames.iter().any(is_between);
-        let lane = if is_crowded { -1.0 } else { lane };
+        let lane = if is_crowded { if lane > 0.0 { 1.0 } else { -1.0 } } else { lane };
         let least = LENGTH_MIN.min(usize::from(ground.area.width * 2 / 5));
         let is_square = one.y == other.y || one.x == other.x;
-        let least = if is_arrow && is_square { ARROW_MIN } else { least };
+        let least = match is_arrow {
+            true if is_square => ARROW_MIN,
+            true if ground.is_low() => least / 2,
+            _ => least,
+        };
         let mut best: Option<(usize, Vec<Dot>)> = None;
         for (rank, points) in candidates(one, other, ground.middle).into_iter().enumerate() {
             let mut dots = curve(in_lane(points, lane));
-            dots.retain(|dot| !one.contains(cell(*dot)) && !other.contains(cell(*dot)));
+            dots.retain(|dot| !frames[0].contains(cell(*dot)) && !frames[1].contains(cell(*dot)));
             if ground.middle.is_none() {
                 best = Some((0, dots));
                 break;
@@ -91,7 +98,7 @@ impl Path {
         if from > to {
             dots.reverse();
         }
-        Some(Path { dots })
+        Some(Path { dots, to: frames[usize::from(from < to)] })
     }
 
     /// Returns the index of the dot at a share of the way, from 0 to 1.
@@ -110,9 +117,9 @@ impl Path {
         (after.0 - before.0, after.1 - before.1)
     }
 
-    /// Returns the arrowhead for the path's end, which points into the card `to`.
-    pub fn arrowhead(&self, to: Rect) -> char {
-        let at = self.cell(usize::MAX);
+    /// Returns the arrowhead for the path's end, which points into the card there.
+    pub fn arrowhead(&self) -> char {
+        let (at, to) = (self.cell(usize::MAX), self.to);
         let (dx, dy) = self.heading(self.dots.len() - 1);
         let is_beside = (to.y..to.bottom()).contains(&at.y);
         let is_at_corner = !is_beside && !(to.x..to.right()).contains(&at.x);

@@ -16,12 +16,20 @@ const INSET: f32 = 0.6;
 
 /// Places cards of these sizes, of which the first `outsiders` share the left seat.
 pub(super) fn around(area: Rect, sizes: &[Size], outsiders: usize) -> Option<Vec<Rect>> {
-    // The last of two outsiders takes the right seat if that is free.
+    // The last of two outsiders takes the right seat if that is free, and so moves no other card.
     if outsiders == 2 && sizes.len() > 2 && sizes.len().is_multiple_of(2) {
-        let (mut moved, right) = (sizes.to_vec(), sizes.len() / 2);
-        moved[1..=right].rotate_left(1);
-        if let Some(mut seats) = around(area, &moved, 1) {
-            seats[1..=right].rotate_right(1);
+        let Size { width, height } = sizes[1];
+        let (x, y) = (
+            area.right().saturating_sub(width),
+            area.y + area.height.saturating_sub(height).div_ceil(2),
+        );
+        let seat = Rect::new(x, y, width, height);
+        let seats = around(area, &[&sizes[..1], &sizes[2..]].concat(), 1);
+        let is_free = |seats: &Vec<Rect>| {
+            seat.intersection(area) == seat && !seats.iter().any(|it| it.intersects(seat))
+        };
+        if let Some(mut seats) = seats.filter(is_free) {
+            seats.insert(1, seat);
             return Some(seats);
         }
     }

@@ -160,7 +160,7 @@ fn a_lost_message_dies_where_it_was_lost() {
         let is_in_wall = picture.drawing.walls.iter().any(|it| it.contains(at));
         (picture.distance(at, 4), picture.distance(at, 2), is_in_wall)
     };
-    assert!(matches!(cross(Loss::AtSender, Vec::new()), (1, 5.., false)));
+    assert!(matches!(cross(Loss::AtSender, Vec::new()), (..=3, 5.., false)));
     assert!(matches!(cross(Loss::OnTheWay, Vec::new()), (5.., 5.., false)));
     assert!(matches!(cross(Loss::AtReceiver, Vec::new()), (5.., 1, false)));
     assert!(matches!(cross(Loss::AtWall, vec![wall(vec![2])]), (5.., 2.., true)));

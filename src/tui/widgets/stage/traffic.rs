@@ -28,7 +28,7 @@ pub(crate) struct Packet {
     /// Its wordings, longest first. Without any, only its mark is drawn.
     pub labels: Vec<String>,
     pub mark: char,
-    /// What a legend calls its mark, longest first.
+    /// What a legend calls its mark, longest first. There are none if a caption describes it.
     pub names: Vec<String>,
     pub ink: Ink,
     pub fate: Fate,
@@ -105,8 +105,8 @@ impl<'a> Trip<'a> {
     fn is_like(&self, other: &Trip<'_>) -> bool {
         let (one, two) = (self.packet, other.packet);
         let is_still = |it: &Trip<'_>| it.packet.is_whole || it.has_ended();
-        (one.from == two.from || one.to == two.to)
-            && (&one.labels, one.ink) == (&two.labels, two.ink)
+        (one.from == two.from || one.to == two.to && one.ink == two.ink)
+            && one.labels == two.labels
             && is_still(self)
             && is_still(other)
     }
@@ -132,7 +132,7 @@ impl<'a> Trip<'a> {
                 put(at, '╳', StyleRole::Active, Use::Text, ground, canvas);
             }
             Fate::Arrives if packet.is_whole => {
-                let head = self.path.arrowhead(ground.frames[packet.to]);
+                let head = self.path.arrowhead();
                 put(at, head, packet.ink.label, Use::Wall, ground, canvas);
             }
             _ => {}
@@ -215,7 +215,7 @@ pub(super) fn draw(
     let unlabelled = draw_labels(&trips, ground, canvas);
     for (index, trip) in trips.iter().enumerate() {
         let Some(trip) = trip.as_ref().filter(|it| it.packet.is_whole) else { continue };
-        if unlabelled.contains(&index) {
+        if unlabelled.contains(&index) && !trip.packet.names.is_empty() {
             // Only its mark says what it is.
             let mut dots = (1..=trip.end * 2 / 3).rev();
             let free = dots.find(|index| ground.get(trip.path.cell(*index)) <= Use::Line);
@@ -235,10 +235,11 @@ fn draw_labels(
     canvas: &mut Canvas<'_>,
 ) -> Vec<usize> {
     let all = || trips.iter().enumerate().filter_map(|(index, it)| Some((index, it.as_ref()?)));
+    let is_spacious = !ground.is_narrow() && !ground.is_low();
     let mut order: Vec<(usize, &Trip<'_>)> = all().collect();
     order.order_by_cached_key(|(index, trip)| {
         let first_alike = all().find(|(_, other)| trip.is_like(other)).map_or(*index, |it| it.0);
-        (first_alike, Reverse(trip.end))
+        (first_alike, trip.packet.fate != Fate::Arrives, Reverse(trip.end))
     });
     let (mut labelled, mut repeats) = (Vec::<&Trip<'_>>::new(), Vec::new());
     let mut unlabelled: Vec<usize> = (0..trips.len()).filter(|it| trips[*it].is_none()).collect();
@@ -253,7 +254,7 @@ fn draw_labels(
     }
     repeats
         .into_iter()
-        .filter(|it| it.packet.is_whole)
+        .filter(|it| it.packet.is_whole && is_spacious)
         .for_each(|it| labels::repeat(it, ground, canvas));
     unlabelled.retain(|index| {
         trips[*index].as_ref().is_none_or(|trip| !labelled.iter().any(|other| trip.is_like(other)))

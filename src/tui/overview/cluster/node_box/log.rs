@@ -5,7 +5,7 @@ use unicode_width::UnicodeWidthStr;
 use super::{Nodes, append_right, first_fitting};
 use crate::sim::collections::Sort;
 use crate::sim::{NodeSnapshot, ProcessState};
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::stage::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A node's log is highlighted as lagging if it is at least this many entries behind.
@@ -52,11 +52,10 @@ impl Nodes<'_> {
         // One term needs no bracket, and would be taken for the node's own.
         entries.windows(2).any(|pair| pair[0].epoch != pair[1].epoch).then_some(())?;
         let is_up = node.life == ProcessState::Up;
-        let mut terms = vec![(StyleRole::Muted, "    ".to_owned())];
-        let mut log = vec![(StyleRole::Muted, "log ".to_owned())];
+        let mut terms = vec![(StyleRole::Muted, format!("{} ", run.words().epoch))];
+        let mut log = vec![(StyleRole::Muted, format!("{:1$}", "log", width(&terms)))];
         for group in entries.chunk_by(|one, next| one.epoch == next.epoch) {
-            let named = format!(" {} ", run.words().epoch(group[0].epoch));
-            let term = if named.len() < group.len() { named } else { group[0].epoch.to_string() };
+            let term = group[0].epoch.to_string();
             let cells = group.len().max(term.len() + 1);
             log.extend(group.iter().map(|entry| match (entry.decided, is_up) {
                 (true, true) => (StyleRole::Leader, "■".to_owned()),

@@ -14,7 +14,7 @@ use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::assessment::FaultEffect;
 use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::session::diagram::{Diagram, Fact};
+use crate::lab::session::diagram::{Cell, Diagram, Fact};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::sim::event_and_timer_text::timer_title;
@@ -30,7 +30,6 @@ use crate::tui::widgets::theme::StyleRole;
 const ROW_PART: usize = 22;
 /// The width from which a card with a protocol's facts shows its epoch too. The table has it.
 const EPOCH_FROM: u16 = 26;
-const ZONE_FROM: u16 = 18;
 
 /// Returns the rank and the short label of a timer that detects failures. A node's card shows the
 /// running timer of the lowest rank or, if there is none, the timer that expires next.
@@ -243,16 +242,19 @@ impl<'a> Nodes<'a> {
                 with_terms.map_or_else(|| Vec::from_iter(self.log_line(node, room)), Vec::from);
             return log.into_iter().chain(is_up.then(running).flatten()).collect();
         };
-        let line = |Fact { label, value }: Fact| {
-            let label = (!label.is_empty()).then(|| (StyleRole::Muted, label + " "));
-            let mut line: Spans = label.into_iter().chain(table::line(&value)).collect();
+        let line = |label: &str, value: &Cell| {
+            let label = (!label.is_empty()).then(|| (StyleRole::Muted, format!("{label} ")));
+            let mut line: Spans = label.into_iter().chain(table::line(value)).collect();
             if node.life == ProcessState::Down {
                 line.iter_mut().for_each(|(style, _)| *style = StyleRole::Border);
             }
             // A fact may take the blanks inside the card's walls.
             (width(&line) <= room + 2).then_some(line)
         };
-        let facts = diagram.facts(node.address).into_iter().filter_map(line);
+        let fitting = |Fact { label, value }: Fact| {
+            line(&label, &value).or_else(|| line(label.split_once(' ')?.0, &value))
+        };
+        let facts = diagram.facts(node.address).into_iter().filter_map(fitting);
         self.votes(node, room).into_iter().chain(facts).take(lines).collect()
     }
 
@@ -268,10 +270,11 @@ impl<'a> Nodes<'a> {
         (vec![name, both, class.to_owned(), mark.to_owned()], line.filter(|_| !is_named))
     }
 
-    pub fn card(&self, node: &NodeSnapshot, size: Size) -> Card {
+    pub fn card(&self, node: &NodeSnapshot, size: Size, is_low: bool) -> Card {
         let (room, rows) = (Card::room(size.width), usize::from(size.height - 2));
-        // Extra load comes from the clients, whose card names it.
+        // Extra load comes from the clients, whose card names it. In a low ring it has no border.
         let is_load = self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::ExtraLoad);
+        let is_load = is_load && !(is_low && self.is_leader(node));
         let (fault, variant) =
             if is_load { (Vec::new(), None) } else { self.fault_names(node, room) };
         let mut heading = self.heading(node, size);
@@ -283,7 +286,7 @@ impl<'a> Nodes<'a> {
         if rows == 0 || self.has_facts() && size.width < EPOCH_FROM {
             heading.epoch.clear();
         }
-        if size.width < ZONE_FROM {
+        if is_low {
             heading.place.clear();
         }
         let mut notes = self.notes(node, room);

@@ -26,6 +26,10 @@ pub(super) struct Exchange {
 }
 
 impl Exchange {
+    pub fn is_hit(&self) -> bool {
+        self.messages.iter().any(|it| it.trouble != Trouble::None)
+    }
+
     fn is_all_hit(&self) -> bool {
         self.messages.iter().all(|it| it.trouble != Trouble::None)
     }
@@ -36,19 +40,28 @@ impl Exchange {
     }
 
     /// Returns the order of exchanges: first that of the event that the user has stepped to, then
-    /// those that show a fault, then the largest, then the leader's.
+    /// those that show a fault, then the largest, then the selected node's or the leader's.
     fn rank(&self, frame: &Frame<'_>) -> impl Ord + use<> {
         let paths = || self.messages.iter().map(|it| it.path);
         let event = frame.options.event;
         let is_selected =
             paths().any(|it| event.is_some_and(|_| [Some(it.sent), it.ended()].contains(&event)));
-        let is_hit = self.messages.iter().any(|it| it.trouble != Trouble::None);
         let is_forged = self.messages.iter().any(|it| it.trouble == Trouble::Forged);
         let hub = frame.summary.moment.scene.nodes.get(self.hub.index());
         let leads = hub.is_some_and(|node| node.glance.role.leads());
-        let newest = paths().map(|it| it.sent_at).max();
+        // Among equals that send all the time, the picture stays with one.
+        let is_steady = frame.summary.assessment.cluster.only_detects;
+        let order = (is_steady.then_some(Reverse(self.hub)), paths().map(|it| it.sent_at).max());
         let shape = (self.messages.len(), self.is_outgoing, self.is_all_hit());
-        Reverse((is_selected, is_forged, is_hit, shape, leads, newest))
+        Reverse((
+            is_selected,
+            is_forged,
+            self.is_hit(),
+            shape,
+            frame.target == Some(self.hub),
+            leads,
+            order,
+        ))
     }
 }
 
@@ -82,11 +95,13 @@ pub(super) fn recent(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Look> {
 /// receiver's.
 fn all(frame: &Frame<'_>, messages: &[Look]) -> Vec<Exchange> {
     let mut groups: BTreeMap<_, BTreeMap<Address, Look>> = BTreeMap::new();
+    let forged = messages.iter().filter(|it| it.trouble == Trouble::Forged);
+    let liars: BTreeSet<Address> = forged.map(|it| it.path.from).collect();
     for look in messages {
         let MessagePath { from, to, detail, sent_at, .. } = look.path;
         let kind = detail.kind.name;
         // A node tells each of its stories at a different moment.
-        let sent_at = if look.trouble == Trouble::Forged { Instant::ZERO } else { sent_at };
+        let sent_at = if liars.contains(&from) { Instant::ZERO } else { sent_at };
         groups.entry((from, true, kind, sent_at)).or_default().insert(to, *look);
         let incoming = groups.entry((to, false, kind, Instant::ZERO)).or_default();
         // Of one sender's messages the newest is shown, unless only an older one shows the fault.
@@ -107,7 +122,13 @@ fn all(frame: &Frame<'_>, messages: &[Look]) -> Vec<Exchange> {
 /// Chooses the best exchange, and as many others as there is room for.
 pub(super) fn choose(frame: &Frame<'_>, messages: &[Look], room: Room) -> Vec<Exchange> {
     let (mut chosen, mut links) = (Vec::<Exchange>::new(), BTreeSet::new());
-    for exchange in all(frame, messages) {
+    for mut exchange in all(frame, messages) {
+        // Messages that die on both sides of a wall would look like one that passes it.
+        if chosen.first().is_some_and(|first| first.is_stopped(frame))
+            && !matches!(room, Room::Arrows(_))
+        {
+            exchange.messages.retain(|it| !it.dies_early(frame));
+        }
         let own = || exchange.messages.iter().map(|it| (it.path.from, it.path.to));
         let is_wanted = match (room, &chosen[..]) {
             (_, []) => true,

@@ -164,10 +164,19 @@ impl Look {
             // An arrow has no mark of its kind, and colour alone must not tell a lie.
             labels.iter_mut().for_each(|label| label.insert_str(0, &format!("{LIE_MARK} ")));
         }
-        // A client can have many requests open, and its card shows another.
-        if is_whole && self.trouble == Trouble::Lost && matches!(self.path.from, Address::Client(_))
-        {
-            labels = vec![format!("{}'s request", self.path.from), "request".to_owned()];
+        // All clients share one card, and one can have other requests open than the card shows.
+        match (self.path.from, self.path.to, self.trouble) {
+            (client @ Address::Client(_), _, Trouble::Lost) if is_whole => {
+                labels = vec![format!("{client}'s request"), "request".to_owned()];
+            }
+            (client @ Address::Client(_), _, Trouble::None)
+            | (_, client @ Address::Client(_), Trouble::None)
+                if is_whole =>
+            {
+                let named = plain.iter().map(|name| format!("{client}: {name}"));
+                labels.splice(0..0, named);
+            }
+            _ => {}
         }
         labels.dedup();
         let names = match (self.path.from, self.path.to) {

@@ -15,7 +15,7 @@ use super::playback::{CROSSING_US, RealClock};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
 use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
-use crate::sim::{Address, Instant, Span};
+use crate::sim::{Address, Instant, Outcome, ProcessState, Span};
 use crate::tui::widgets::stage::Packet;
 
 /// For how long a client's lost request stays in the picture, and a link counts as in use.
@@ -47,6 +47,12 @@ pub(super) enum Room {
     Grid(Option<[Address; 2]>),
 }
 
+impl Room {
+    const fn is_small(self) -> bool {
+        matches!(self, Room::OneExchange | Room::Flat)
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
     /// The most important first.
@@ -55,6 +61,8 @@ pub(super) struct Traffic {
     pub omitted: Omitted,
     /// What the main arrows of a still picture show.
     pub sentence: Option<String>,
+    /// Whether a fault has hit one of them.
+    pub shows_fault: bool,
 }
 
 /// The messages that are left out of the picture.
@@ -66,8 +74,6 @@ pub(super) enum Omitted {
     ForRoom(usize),
     /// There are so many that only a sample is drawn.
     Sampled,
-    /// A paused grid has no room for arrows.
-    All,
 }
 
 /// A message that is chosen for the picture.
@@ -116,13 +122,16 @@ impl Traffic {
             let mut paths = travelling(run.session, run.scene, since);
             paths.retain(|it| {
                 let cards = card_of(it.from).zip(card_of(it.to));
-                !is_probe(it) && cards.is_some_and(|(from, to)| from != to)
+                !is_probe(it)
+                    && cards.is_some()
+                    && (it.from.is_node() || it.to.is_node())
+                    && it.from != it.to
             });
             paths
         };
         let mut traffic = Traffic::default();
         let mut shown = probed.map(|node| last_probe(frame, node)).unwrap_or_default();
-        if room == Room::OneExchange && shown.len() > 1 {
+        if room.is_small() && shown.len() > 1 {
             // The response says that the probe arrived.
             shown.remove(0);
         }
@@ -143,7 +152,7 @@ impl Traffic {
             let paths = read(ago(now, RECENT).min(motion.since()));
             let is_sampled = options.glow >= SAMPLED_FROM;
             traffic.omitted = if is_sampled { Omitted::Sampled } else { Omitted::None };
-            traffic.links = links(&paths, card_of);
+            traffic.links = links(frame, &paths, card_of);
             shown.extend(moving(frame, &motion, &paths, is_sampled));
         }
         let mut delayed = BTreeSet::new();
@@ -184,6 +193,7 @@ impl Traffic {
         let is_full = !matches!(room, Room::Arrows(_)) && !shown.is_empty();
         let exchanges = if is_full { Vec::new() } else { exchange::choose(frame, &recent, room) };
         self.sentence = exchanges.first().and_then(|first| sentence::of(frame, first, &recent));
+        self.shows_fault = exchanges.first().is_some_and(exchange::Exchange::is_hit);
         let before = shown.len();
         shown.extend(exchanges.iter().flat_map(|it| &it.messages).map(whole));
         let links: BTreeSet<_> = recent.iter().map(|it| (it.path.from, it.path.to)).collect();
@@ -200,18 +210,31 @@ impl Traffic {
                 Trouble::Lost | Trouble::None => false,
             })
         };
-        let is_quiet = exchanges.is_empty() || matches!(room, Room::Arrows(_));
-        let request =
-            lost.or_else(hit).or_else(|| clients().next().filter(|_| is_quiet && !is_full));
-        let has_room = !matches!(room, Room::OneExchange | Room::Flat) || exchanges.is_empty();
-        shown.extend(request.filter(|_| has_room).map(|it| whole(&Look::of(frame, *it))));
+        let event = frame.options.event;
+        let selected =
+            clients().find(|it| event.is_some() && [Some(it.sent), it.ended()].contains(&event));
+        let is_quiet = exchanges.is_empty() && !is_full || matches!(room, Room::Arrows(_));
+        let has_room = !room.is_small() || exchanges.is_empty();
+        // A response is what its client's line shows, but a refusal would look like an error.
+        let usual = || {
+            clients()
+                .find(|it| is_quiet && it.detail.answers().is_some_and(|it| it != Outcome::Refused))
+        };
+        let request = selected.or(lost.or_else(hit).or_else(usual).filter(|_| has_room));
+        shown.extend(request.map(|it| whole(&Look::of(frame, *it))));
     }
 }
 
-/// Lists the pairs of nodes that have exchanged messages.
-fn links(paths: &[MessagePath], card_of: CardOf<'_>) -> Vec<(usize, usize)> {
+/// Lists the pairs of nodes that have exchanged messages, and still can.
+fn links(frame: &Frame<'_>, paths: &[MessagePath], card_of: CardOf<'_>) -> Vec<(usize, usize)> {
     let arrived = paths.iter().filter(|it| matches!(it.end, End::Arrived { .. }));
-    let cards = arrived.filter(|it| is_between_nodes(it));
+    let (scene, nodes) = (frame.summary.moment.scene, &frame.summary.moment.scene.nodes);
+    let works = |it: &&MessagePath| {
+        let is_cut =
+            scene.links.iter().any(|link| link.cut && (link.from, link.to) == (it.from, it.to));
+        !is_cut && [it.from, it.to].iter().all(|end| nodes[end.index()].life != ProcessState::Down)
+    };
+    let cards = arrived.filter(|it| is_between_nodes(it)).filter(works);
     let cards = cards.filter_map(|it| card_of(it.from.min(it.to)).zip(card_of(it.from.max(it.to))));
     let links: BTreeSet<(usize, usize)> = cards.collect();
     if links.len() <= LINKS_MAX { links.into_iter().collect() } else { Vec::new() }
