@@ -252,7 +252,7 @@ fn draw(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
     let squares = Squares::of(summary);
     let ((wide, high), frames) = lay_out(&groups, area);
     let is_walled = wide > 1 && scene.nodes.len() * scene.links.len() <= WALL_STEPS_MAX;
-    let partition = is_walled.then(|| Partition::of(summary.moment)).unwrap_or_default();
+    let partition = if is_walled { Partition::of(summary.moment) } else { Partition::default() };
     let largest = groups.iter().map(|group| group.nodes.len()).max().unwrap_or(0);
     let failed = fences::failed_domains(summary.moment);
     for (group, zone) in groups.iter().zip(frames) {

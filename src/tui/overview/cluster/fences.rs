@@ -136,9 +136,12 @@ pub(super) fn note(run: &RunView<'_>) -> Option<Vec<String>> {
 }
 
 fn cut_links(cuts: &BTreeSet<(Address, Address)>) -> Option<Vec<String>> {
-    let link = |&(from, to): &(Address, Address)| match cuts.contains(&(to, from)) {
-        true => (from < to).then(|| format!("{from}–{to}")),
-        false => Some(format!("{from}→{to}")),
+    let link = |&(from, to): &(Address, Address)| {
+        if cuts.contains(&(to, from)) {
+            (from < to).then(|| format!("{from}–{to}"))
+        } else {
+            Some(format!("{from}→{to}"))
+        }
     };
     let links: Vec<String> = cuts.iter().filter_map(link).collect();
     let count = crate::oracles::finding::format_count(links.len(), "link");

@@ -1,7 +1,7 @@
 //! Reads a run into a `stage`, and arranges the protocol's own diagram beside it.
 //!
-//! `node_box` and `outsiders` fill in the cards, `packets` the messages, and `fences` the walls and
-//! failure domains. `seating` chooses their sizes. A larger cluster is a `dense_grid`.
+//! `staging` puts it together: `seating` chooses the sizes, `node_box` and `outsiders` fill in the
+//! cards, `packets` the messages, and `fences` the walls. A larger cluster is a `dense_grid`.
 
 pub mod dense_grid;
 pub(crate) mod diagram;
@@ -14,6 +14,7 @@ mod packets;
 mod partition;
 pub(crate) mod playback;
 mod seating;
+mod staging;
 #[cfg(test)]
 mod tests;
 
@@ -22,7 +23,6 @@ use key_row::KeyRow;
 pub(super) use partition::Partition;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use seating::Plan;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
@@ -32,7 +32,7 @@ use crate::lab::session::diagram::{Body, Diagram};
 use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::stage::{Card, Stage};
+use crate::tui::widgets::stage::Stage;
 
 /// The largest cluster whose nodes are cards.
 const CARDS_MAX: usize = 9;
@@ -109,7 +109,7 @@ pub(super) fn draw(
     let mut key = KeyRow::default();
     match own.map(|own| (own, diagram::arrange(own, nodes, rows.remaining))) {
         Some((own, Some((ring, panel)))) => {
-            key = draw_stage(ring, frame);
+            key = staging::draw(ring, frame);
             let rest = diagram::draw(own, false, panel, frame);
             key.draw_text(rest, frame);
         }
@@ -119,80 +119,9 @@ pub(super) fn draw(
             diagram::draw(own, true, if has_key { rows.remaining } else { area }, frame);
             key.notes.extend(fences::note(run).filter(|_| has_key));
         }
-        _ => key = draw_stage(rows.remaining, frame),
+        _ => key = staging::draw(rows.remaining, frame),
     }
     key.draw(key_at, frame);
-}
-
-/// Draws the cards and the messages. Returns what the key row has to add.
-fn draw_stage(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
-    let (summary, run) = (frame.summary, frame.summary.moment);
-    let dissent = outsiders::dissent(summary).filter(|_| !frame.options.asks);
-    let Some(plan) = Plan::find(frame, dissent.is_some(), area) else {
-        draw_list(area, frame);
-        return KeyRow { notes: fences::note(run).into_iter().collect(), ..KeyRow::default() };
-    };
-    let nodes = run.scene.nodes.len();
-    let cards = run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node, plan.is_low()));
-    let mut stage = Stage { cards: cards.collect(), ..Stage::default() };
-    let mut add = |card: Card| {
-        stage.outsiders.push(stage.cards.len());
-        stage.cards.push(card);
-        stage.cards.len() - 1
-    };
-    let clients =
-        plan.clients.map(|size| outsiders::Clients::read(summary, size, plan.has_bare_clients()));
-    let clients_at = clients.as_ref().map(|clients| add(clients.card.clone()));
-    let monitor_at = dissent.zip(plan.monitor).map(|(dissent, size)| add(dissent.card(size)));
-    // The monitor stands at the far side from the node that it probes, to leave its probe room.
-    if dissent.is_some_and(|it| 2 * it.node.index() >= nodes && !nodes.is_multiple_of(2)) {
-        stage.outsiders.reverse();
-    }
-    let listed = clients.as_ref().map_or(&[][..], |clients| &clients.listed);
-    stage.ports = clients_at
-        .into_iter()
-        .flat_map(|card| (0..listed.len() as u16).map(move |line| (card, line)))
-        .collect();
-    let first_port = stage.cards.len();
-    let card_of = |who: Address| match who {
-        Address::Node(_) => Some(who.index()),
-        Address::Client(_) => clients_at,
-        Address::Monitor(_) => monitor_at,
-    };
-    (stage.fences, stage.cuts) = fences::read(run, &card_of);
-    let probed = dissent.map(|dissent| dissent.node);
-    let end_of = |who: Address| {
-        listed.iter().position(|it| *it == who).map(|line| first_port + line).or(card_of(who))
-    };
-    let traffic = packets::Traffic::read(frame, &end_of, probed, plan.room(nodes));
-    stage.packets = traffic.packets;
-    if traffic.sentence.is_some() && plan.room(nodes) == packets::Room::OneExchange {
-        stage.packets.iter_mut().for_each(|packet| packet.names.clear());
-    }
-    // In a low ring, a link is too short to be seen as a line.
-    stage.links = if plan.is_low() { Vec::new() } else { traffic.links };
-
-    let Some(seating) = stage.ring(plan.area) else { return KeyRow::default() };
-    let drawing = stage.draw(&seating, &mut frame.canvas);
-    let members = run.scene.nodes.iter().map(|node| node.address).chain([Address::Monitor(1)]);
-    for (who, card) in members.filter_map(|who| Some((who, card_of(who)?))) {
-        frame.add_hit(drawing.cards[card].frame, who);
-    }
-    let mut key = KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.omitted);
-    key.notes.extend(fences::note(run));
-    let is_needed =
-        !drawing.unlabelled.is_empty() || traffic.shows_fault || traffic.sentence.is_none();
-    key.sentence = traffic
-        .sentence
-        .or(dissent.map(outsiders::Dissent::sentence))
-        .or_else(|| outsiders::declined(summary));
-    key.is_sentence_optional = !is_needed && plan.is_low();
-    if let Some(card) = clients_at {
-        for (client, at) in listed.iter().zip(&drawing.cards[card].lines) {
-            frame.add_hit(*at, *client);
-        }
-    }
-    key
 }
 
 /// Draws one row for each node.

@@ -126,9 +126,10 @@ pub(super) fn draw(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>
             break;
         }
         let width = width(label, canvas);
-        let found = match trip.packet.is_whole {
-            true => on_arrow(trip, width, ground),
-            false => beside_mark(trip, width, ground).map(|at| (0, at)),
+        let found = if trip.packet.is_whole {
+            on_arrow(trip, width, ground)
+        } else {
+            beside_mark(trip, width, ground).map(|at| (0, at))
         };
         let found = found.map(|(cost, at)| (cost + rank * SHORTER_COST, label, at));
         best = best.into_iter().chain(found).min_by_key(|(cost, ..)| *cost);

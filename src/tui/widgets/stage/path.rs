@@ -172,7 +172,7 @@ fn in_lane(points: [Point; 3], lane: f32) -> [Point; 3] {
         // A level line runs through the middle of a row, like its label and its arrowhead.
         return points.map(|(x, y)| (x, (y / 4.0 + lane + 0.01).floor() * 4.0 + 2.0));
     }
-    let shift = LANE * lane / dx.hypot(dy) * if dx < 0.0 { -1.0 } else { 1.0 };
+    let shift = LANE * lane / (dx * dx + dy * dy).sqrt() * if dx < 0.0 { -1.0 } else { 1.0 };
     points.map(|(x, y)| (x - dy * shift, y + dx * shift))
 }
 

@@ -1,4 +1,4 @@
-//! Chooses the arrows of a still picture.
+//! The exchanges between nodes that a still picture can show.
 //!
 //! The arrows of several senders cross each other, and those of several moments contradict each
 //! other. So they are chosen as whole exchanges, whose arrows all begin or all end at one node.

@@ -186,7 +186,7 @@ impl Look {
             _ => plain.into(),
         };
         let (mark, ink, fate) = (self.mark(frame), self.ink(), self.fate(frame));
-        Packet { from, to, labels, names, mark, ink, fate, progress, is_whole }
+        Packet { from, to, labels, mark, names, ink, fate, progress, is_whole }
     }
 }
 

@@ -3,19 +3,19 @@
 mod exchange;
 mod look;
 pub(super) mod motion;
+mod moving;
 mod sentence;
+mod still;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use look::{Look, Trouble};
 use motion::Motion;
 
 use super::Frame;
-use super::playback::{CROSSING_US, RealClock};
+use super::playback::RealClock;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
-use crate::sim::collections::Sort;
-use crate::sim::rng::mix;
-use crate::sim::{Address, Instant, Outcome, ProcessState, Span};
+use crate::sim::{Address, Instant, Span};
 use crate::tui::widgets::stage::Packet;
 
 /// For how long a client's lost request stays in the picture, and a link counts as in use.
@@ -24,11 +24,7 @@ const RECENT: Span = Span::millis(250);
 const LOOKBACK: Span = Span::millis(1_200);
 /// From this speed on, as the simulated time of one crossing, a link shows one message at a time.
 const SAMPLED_FROM: Span = Span::millis(40);
-/// At such a speed, about this many of the latest messages are considered. A quarter is in motion.
-const SAMPLE_SIZE: usize = 96;
 const PACKETS_MAX: usize = 64;
-/// More idle links than this look like noise.
-const LINKS_MAX: usize = 10;
 
 type CardOf<'a> = &'a dyn Fn(Address) -> Option<usize>;
 
@@ -121,11 +117,8 @@ impl Traffic {
         let read = |since: Instant| {
             let mut paths = travelling(run.session, run.scene, since);
             paths.retain(|it| {
-                let cards = card_of(it.from).zip(card_of(it.to));
-                !is_probe(it)
-                    && cards.is_some()
-                    && (it.from.is_node() || it.to.is_node())
-                    && it.from != it.to
+                let has_cards = card_of(it.from).and(card_of(it.to)).is_some();
+                has_cards && !is_probe(it) && it.from != it.to
             });
             paths
         };
@@ -152,8 +145,8 @@ impl Traffic {
             let paths = read(ago(now, RECENT).min(motion.since()));
             let is_sampled = options.glow >= SAMPLED_FROM;
             traffic.omitted = if is_sampled { Omitted::Sampled } else { Omitted::None };
-            traffic.links = links(frame, &paths, card_of);
-            shown.extend(moving(frame, &motion, &paths, is_sampled));
+            traffic.links = moving::links(frame, &paths, card_of);
+            shown.extend(moving::choose(frame, &motion, &paths, is_sampled));
         }
         let mut delayed = BTreeSet::new();
         let packet = |it: &Shown| {
@@ -169,117 +162,6 @@ impl Traffic {
         traffic.packets = shown.iter().filter_map(packet).collect();
         traffic
     }
-
-    /// Adds the arrows of a still picture to the monitor's probe, if `shown` has one.
-    fn add_arrows(
-        &mut self,
-        frame: &Frame<'_>,
-        paths: &[MessagePath],
-        room: Room,
-        shown: &mut Vec<Shown>,
-    ) {
-        let (recent, now) = (exchange::recent(frame, paths), frame.summary.moment.scene.now);
-        let whole = |look: &Look| Shown::whole(frame, *look);
-        if let Room::Grid(pair) = room {
-            let links = pair.into_iter().flat_map(|[one, other]| [(one, other), (other, one)]);
-            let last = links.filter_map(|link| paths.iter().rfind(|it| (it.from, it.to) == link));
-            let mut last: Vec<Look> = last.map(|it| Look::of(frame, *it)).collect();
-            // What the second node sent earlier is no response.
-            last.truncate(if last.is_sorted_by_key(|it| it.path.sent) { 2 } else { 1 });
-            return shown
-                .extend(last.iter().chain(recent.iter().rev()).take(PACKETS_MAX).map(whole));
-        }
-        // A gray failure is about the monitor and the clients, so in a small picture they come first.
-        let is_full = !matches!(room, Room::Arrows(_)) && !shown.is_empty();
-        let exchanges = if is_full { Vec::new() } else { exchange::choose(frame, &recent, room) };
-        self.sentence = exchanges.first().and_then(|first| sentence::of(frame, first, &recent));
-        self.shows_fault = exchanges.first().is_some_and(exchange::Exchange::is_hit);
-        let before = shown.len();
-        shown.extend(exchanges.iter().flat_map(|it| &it.messages).map(whole));
-        let links: BTreeSet<_> = recent.iter().map(|it| (it.path.from, it.path.to)).collect();
-        let more = links.len().saturating_sub(shown.len() - before);
-        self.omitted = if more > 0 { Omitted::ForRoom(more) } else { Omitted::None };
-
-        let is_lately = |it: &&MessagePath| it.ended_at().is_none_or(|at| at >= ago(now, RECENT));
-        let lost = lost_requests(paths).find(is_lately);
-        let clients = || paths.iter().rev().filter(|it| !is_between_nodes(it)).filter(is_lately);
-        let hit = || {
-            clients().find(|it| match Look::of(frame, **it).trouble {
-                Trouble::Forged => true,
-                Trouble::Late | Trouble::Queued => it.ended().is_none(),
-                Trouble::Lost | Trouble::None => false,
-            })
-        };
-        let event = frame.options.event;
-        let selected =
-            clients().find(|it| event.is_some() && [Some(it.sent), it.ended()].contains(&event));
-        let is_quiet = exchanges.is_empty() && !is_full || matches!(room, Room::Arrows(_));
-        let has_room = !room.is_small() || exchanges.is_empty();
-        // A response is what its client's line shows, but a refusal would look like an error.
-        let usual = || {
-            clients()
-                .find(|it| is_quiet && it.detail.answers().is_some_and(|it| it != Outcome::Refused))
-        };
-        let request = selected.or(lost.or_else(hit).or_else(usual).filter(|_| has_room));
-        shown.extend(request.map(|it| whole(&Look::of(frame, *it))));
-    }
-}
-
-/// Lists the pairs of nodes that have exchanged messages, and still can.
-fn links(frame: &Frame<'_>, paths: &[MessagePath], card_of: CardOf<'_>) -> Vec<(usize, usize)> {
-    let arrived = paths.iter().filter(|it| matches!(it.end, End::Arrived { .. }));
-    let (scene, nodes) = (frame.summary.moment.scene, &frame.summary.moment.scene.nodes);
-    let works = |it: &&MessagePath| {
-        let is_cut =
-            scene.links.iter().any(|link| link.cut && (link.from, link.to) == (it.from, it.to));
-        !is_cut && [it.from, it.to].iter().all(|end| nodes[end.index()].life != ProcessState::Down)
-    };
-    let cards = arrived.filter(|it| is_between_nodes(it)).filter(works);
-    let cards = cards.filter_map(|it| card_of(it.from.min(it.to)).zip(card_of(it.from.max(it.to))));
-    let links: BTreeSet<(usize, usize)> = cards.collect();
-    if links.len() <= LINKS_MAX { links.into_iter().collect() } else { Vec::new() }
-}
-
-/// Chooses every message that is on its way, and the lost requests for which clients still wait.
-fn moving(
-    frame: &Frame<'_>,
-    motion: &Motion<'_>,
-    paths: &[MessagePath],
-    is_sampled: bool,
-) -> Vec<Shown> {
-    let (mut shown, mut sampled) = (Vec::<Shown>::new(), BTreeSet::new());
-    let mut queued: BTreeMap<(Address, Address), usize> = BTreeMap::new();
-    let since = motion.since();
-    // A power of two keeps most of the same messages when the traffic grows or shrinks.
-    let stride =
-        if is_sampled { (paths.len() / SAMPLE_SIZE).next_power_of_two() as u64 } else { 1 };
-    for path in paths.iter().filter(|path| path.ended_at().is_none_or(|at| at >= since)) {
-        if !mix(path.sent.0.into()).is_multiple_of(stride) {
-            continue;
-        }
-        let is_lost = matches!(path.end, End::Lost { .. });
-        let period = motion.real_us(path.sent_at).div_euclid(CROSSING_US as i64);
-        if is_sampled && !sampled.insert((path.from, path.to, is_lost, period)) {
-            continue;
-        }
-        let look = Look::of(frame, *path);
-        let Some(mut progress) = motion.progress(path) else { continue };
-        if look.trouble == Trouble::Queued {
-            let place = queued.entry((path.from, path.to)).or_default();
-            let Some(limit) = motion::place_in_queue(*place) else { continue };
-            (progress, *place) = (progress.min(limit), *place + 1);
-        }
-        shown.push(Shown { look, progress, is_whole: false });
-    }
-    for path in lost_requests(paths) {
-        let is_drawn = |it: &Shown| it.look.path.to == path.to && !it.look.path.from.is_node();
-        if !shown.iter().any(is_drawn) {
-            shown.push(Shown::whole(frame, Look::of(frame, *path)));
-        }
-    }
-    shown.order_by_key(|it| it.look.rank());
-    shown.truncate(PACKETS_MAX);
-    shown
 }
 
 /// Lists each client's latest request if it was lost, newest first.

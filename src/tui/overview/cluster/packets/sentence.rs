@@ -30,25 +30,27 @@ pub(super) fn of(frame: &Frame<'_>, exchange: &Exchange, recent: &[Look]) -> Opt
     let part = |(name, nodes): &(String, Vec<Address>)| {
         format!("\"{name}\" {preposition} {}", names(nodes, NAMES_MAX))
     };
-    let mut text = match &parts[..] {
+    let first = match &parts[..] {
         [(name, nodes)] if !exchange.is_outgoing => {
             let verb = if nodes.len() == 1 { "sends" } else { "send" };
             format!("{} {verb} \"{name}\" to {hub}.", names(nodes, NAMES_MAX))
         }
         _ => format!("{hub} {verb} {}.", parts.iter().map(part).collect::<Vec<_>>().join(", and ")),
     };
+    let mut sentences = vec![first];
     let troubles = [(Trouble::Lost, "lost"), (Trouble::Late, "late"), (Trouble::Queued, "queued")];
     for (trouble, word) in troubles {
         let hit = exchange.messages.iter().filter(|it| it.trouble == trouble);
         let hit: Vec<Address> = hit.map(other).collect();
         let way = if exchange.is_outgoing { "to" } else { "from" };
-        text += &match (hit.len(), exchange.messages.len()) {
+        let sentence = match (hit.len(), exchange.messages.len()) {
             (0, _) => continue,
-            (1, 1) => format!(" It is {word}."),
-            (1, _) => format!(" The one {way} {} is {word}.", hit[0]),
-            (count, all) if count == all => format!(" They are {word}."),
-            _ => format!(" Those {way} {} are {word}.", names(&hit, NAMES_MAX)),
+            (1, 1) => format!("It is {word}."),
+            (1, _) => format!("The one {way} {} is {word}.", hit[0]),
+            (count, all) if count == all => format!("They are {word}."),
+            _ => format!("Those {way} {} are {word}.", names(&hit, NAMES_MAX)),
         };
+        sentences.push(sentence);
     }
     // Otherwise the hub of an exchange among equals would look like their leader.
     let kind = exchange.messages[0].path.detail.kind;
@@ -56,7 +58,7 @@ pub(super) fn of(frame: &Frame<'_>, exchange: &Exchange, recent: &[Look]) -> Opt
     let is_alike =
         |it: &Look| it.path.detail.kind == kind && it.path.from != hub && it.path.to != hub;
     if is_plain && parts.len() == 1 && exchange.messages.len() > 1 && recent.iter().any(is_alike) {
-        text += " Other nodes exchange them too.";
+        sentences.push("Other nodes exchange them too.".to_owned());
     }
-    Some(text)
+    Some(sentences.join(" "))
 }
