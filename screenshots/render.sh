@@ -6,5 +6,5 @@ folder=${1:-$here}
 # This profile reuses what `cargo slow` has built.
 run() { cargo run --quiet --locked --manifest-path "$here/../Cargo.toml" --profile slow "$@"; }
 run --example screenshots -- "$folder"
-run -- render leader-crash --from 4900ms --to 5500ms --svg "$folder/demo.svg"
+run -- render leader-crash --from 4960ms --to 5260ms --svg "$folder/demo.svg"
 run -- render facebook-2021 --size 100x29 --svg "$folder/facebook.svg"

@@ -20,6 +20,8 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{app, incident, slide};
 
 const FRAME_US: u64 = 100_000;
+/// A run so short that its messages can be followed gets more frames, so that they move smoothly.
+const SMOOTH_FRAME_US: u64 = 50_000;
 /// A run that is too long for any speed of the lab is shown in this many frames.
 const FRAMES_OF_LONG_RUN: u64 = 150;
 /// The simulated time of a frame at the lab's highest speed short of full speed.
@@ -90,13 +92,12 @@ impl Camera {
         buf
     }
 
-    /// Records the open run between two times, at the speed at which the lab plays it.
+    /// Records the open run between two times. The shorter that span is, the slower it plays.
     pub fn record_run(self, state: &mut State, (from, to): (Instant, Instant), sink: Sink<'_>) {
         let Some(lab) = state.lab.as_deref_mut() else { return };
         let is_story = incident::is_shown(lab);
-        if !is_story {
-            lab.pace.take_at_most(to.since(from));
-        }
+        let is_slow = !is_story && lab.pace.fill(to.since(from));
+        let frame_us = if is_slow { SMOOTH_FRAME_US } else { FRAME_US };
         (lab.running, lab.attribution_events) = (from < to, EXPORT_EVENTS_MAX);
         let has_ended = |state: &State| {
             let Some(lab) = state.lab.as_deref() else { return true };
@@ -110,12 +111,12 @@ impl Camera {
         let stride = Span(to.since(from).0.div_ceil(FRAMES_OF_LONG_RUN)).max(STRIDE_MIN);
         let mut frame = self.frame(state);
         while !has_ended(state) {
-            sink(&frame, FRAME_US);
+            sink(&frame, frame_us);
             // Full speed goes on until the frame is due, and here it never is.
             if let Some(lab) = &mut state.lab {
                 lab.horizon = Some(to.min(lab.session().clock() + stride));
             }
-            app::tick(state, FRAME_US, &mut || false);
+            app::tick(state, frame_us, &mut || false);
             if !is_story || !has_ended(state) {
                 frame = self.frame(state);
             }

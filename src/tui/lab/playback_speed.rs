@@ -114,6 +114,19 @@ impl PlaybackSpeed {
         }
     }
 
+    /// Like `take_at_most`, but also slows a short `span` down, as far as the speed at rest, so that
+    /// its messages can be followed. Returns whether it did.
+    pub(crate) fn fill(&mut self, span: Span) -> bool {
+        self.take_at_most(span);
+        let fits = |speed: &usize| span.0.saturating_mul(SPEEDS[*speed].1) <= AUDIENCE_WAIT_US;
+        let slower = (REST_SPEED..DEFAULT_SPEED).find(fits);
+        let slower = slower.filter(|_| self.auto_base == Some(DEFAULT_SPEED));
+        if let Some(speed) = slower {
+            (self.chosen, self.auto_base) = (speed, Some(speed));
+        }
+        slower.is_some()
+    }
+
     /// Applies the recommended speed, unless the user set the speed.
     pub fn follow(&mut self, tempo: RecommendedSpeed) {
         let Some(usual) = self.auto_base else { return };
@@ -323,6 +336,17 @@ mod tests {
         assert_eq!(pace.minutes(), "1 minute per second");
         pace.faster();
         assert_eq!(pace.minutes(), "2 minutes per second");
+    }
+
+    #[test]
+    fn only_a_short_recording_is_slowed_and_it_still_fits_the_audience() {
+        for (millis, over) in [(1, 50), (300, 50), (301, 20), (750, 20), (751, 10)] {
+            let mut pace = PlaybackSpeed::default();
+            assert_eq!(pace.fill(Span::millis(millis)), over > 10);
+            pace.follow(RecommendedSpeed::Steady);
+            assert_eq!(pace.due(TICK_MAX_US), Span(TICK_MAX_US / over), "{millis} ms");
+        }
+        assert!(!PlaybackSpeed::fitting("swim").fill(Span::millis(100)));
     }
 
     #[test]

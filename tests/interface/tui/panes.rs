@@ -68,7 +68,8 @@ fn grid(scene: &WorldSnapshot, size: (u16, u16)) -> String {
 fn grid_shows_the_leader_and_followers() {
     let drawn = grid(&cluster(3), (80, 12));
     assert!(drawn.contains("n1 leader") && drawn.contains("n2 follower"), "{drawn}");
-    assert!(drawn.contains("3 nodes") && drawn.contains("term 3"), "{drawn}");
+    assert!(drawn.contains("3 nodes") && drawn.contains("term 3 log 7"), "{drawn}");
+    let drawn = grid(&cluster(3), (80, 18));
     assert!(drawn.lines().any(|row| row.contains("log ■") && row.contains(" 7 ")), "{drawn}");
 }
 

@@ -28,7 +28,7 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
         plan.clients.map(|size| outsiders::Clients::read(summary, size, plan.has_bare_clients()));
     let clients_at = clients.as_ref().map(|clients| add(clients.card.clone()));
     let monitor_at = dissent.zip(plan.monitor).map(|(dissent, size)| add(dissent.card(size)));
-    // The monitor stands at the far side from the node that it probes, to leave its probe room.
+    // The monitor is on the far side from the node that it probes, to leave its probe room.
     if dissent.is_some_and(|it| 2 * it.node.index() >= nodes && !nodes.is_multiple_of(2)) {
         stage.outsiders.reverse();
     }

@@ -61,7 +61,7 @@ impl Ground {
     }
 
     /// Returns the card at one end of a line, and the area at which the line aims. A port has a line
-    /// of its own only to a card that is well to its right.
+    /// of its own only to a card that is far enough to its right.
     pub fn end(&self, own: usize, other: usize) -> Option<(usize, Rect)> {
         let Some(port) = own.checked_sub(self.frames.len()) else {
             return Some((own, self.frames[own]));
