@@ -4,8 +4,18 @@ use super::message_label;
 use super::values::ValueNames;
 use crate::lab::Session;
 use crate::protocols::message_facts::{MessageFacts, Payload};
+use crate::sim::client::DELETED;
 use crate::sim::names::Name;
 use crate::sim::{CausalParent, EventId, EventKind, MessageSummary, Op, Outcome};
+
+/// Returns the value that a client's request writes, or that a response has read.
+fn client_value(message: &MessageSummary) -> Option<u64> {
+    match (message.asks(), message.answers()) {
+        (Some(Op::Write { value: DELETED, .. }), _) => None,
+        (Some(Op::Write { value, .. }), _) | (_, Some(Outcome::Read(Some(value)))) => Some(value),
+        _ => None,
+    }
+}
 
 impl Session {
     /// Returns the message that was sent in a record, and the one whose arrival caused it.
@@ -27,7 +37,14 @@ impl Session {
     /// Returns the full and the short label of a message. `sent` is the record of its sending.
     pub(crate) fn message_name(&self, sent: EventId) -> Option<[String; 2]> {
         let (message, cause) = self.message_and_cause(sent)?;
-        Some(message_label::both_names(message, cause, &ValueNames::of_run(self)))
+        let values = ValueNames::of_run(self);
+        // A lesson does not explain names such as `5b`.
+        let is_coded = client_value(message).is_some_and(|it| values.letter(it).is_none());
+        if is_coded && self.is_in_lesson() && self.scenario().services().is_none() {
+            let short = if message.asks().is_some() { "write" } else { "response" };
+            return Some([message_label::name_without_value(message, cause), short.to_owned()]);
+        }
+        Some(message_label::both_names(message, cause, &values))
     }
 
     /// Names the value, order or block that a message carries. Of a message that a fault has

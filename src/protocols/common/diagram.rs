@@ -4,7 +4,7 @@
 
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::kernel::node_states::NodeStates;
-use crate::sim::names::RunNames;
+use crate::sim::names::{self, RunNames};
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Protocol, Record, Sim};
 
 /// Maximum number of nodes that get a row in a table.
@@ -40,11 +40,13 @@ pub(crate) struct Diagram {
 pub(crate) struct Fact {
     pub label: String,
     pub value: Cell,
+    /// Whether it is an aside that shows a name such as `5b`, which a lesson does not explain.
+    pub is_coded: bool,
 }
 
 impl Fact {
     pub fn new(label: impl Into<String>, value: Cell) -> Fact {
-        Fact { label: label.into(), value }
+        Fact { label: label.into(), value, is_coded: false }
     }
 
     /// Creates a fact that says `none` if there is no value.
@@ -282,7 +284,9 @@ impl<'a> Moment<'a> {
 
     /// Shows a node's value of `CARD_KEY`.
     pub fn stored(&self, value: Option<u64>) -> Fact {
-        Fact::or_none(format!("k{CARD_KEY} ="), value.map(|it| self.names.value(it)))
+        let fact = Fact::or_none(format!("k{CARD_KEY} ="), value.map(|it| self.names.value(it)));
+        let is_coded = value.is_some_and(|it| names::letter(self.names.lettered, it).is_none());
+        Fact { is_coded, ..fact }
     }
 
     /// Shows a replica's value of a key, and whether any replica has a newer one.

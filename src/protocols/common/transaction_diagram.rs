@@ -142,8 +142,10 @@ impl Transactions<'_> {
             let cells = [state, locks].map(|cell| cell.unwrap_or_else(Cell::none));
             cells.into_iter().chain([commits, ended - commits].map(Cell::plain)).collect()
         };
+        // The coordinator's row has a square for each participant's vote.
+        let votes = moment.nodes.len() - 1 + " yes votes".len();
         let columns = vec![
-            Column::new("state", 13).showing(&[
+            Column::new("state", votes.clamp(13, 16)).showing(&[
                 "not voted",
                 IN_DOUBT,
                 "pre-committed",

@@ -97,9 +97,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let decided = state.chain.last().map(|it| moment.names.of(it.commit.block.item()));
         vec![
             Fact::or_none("decided", decided),
-            locked(state).map_or_else(
-                || Fact::new("", Cell::of(Tone::Muted, "no lock now")),
-                |it| Fact::new("locked", Cell::plain(it)),
+            Fact::new(
+                "locked",
+                locked(state).map_or_else(|| Cell::of(Tone::Muted, "not now"), Cell::plain),
             ),
             moment.stored(state.store.read(CARD_KEY)),
         ]

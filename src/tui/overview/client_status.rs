@@ -199,7 +199,7 @@ pub(crate) fn draw_row(
     }
     let more = statuses.len().saturating_sub(room);
     for (place, statuses) in (0..).zip(statuses.into_iter().take(room)) {
-        let at = Rect { x: area.x + place * column, width: column - 1, ..area };
+        let at = Rect { x: area.x + place * column, width: column.saturating_sub(1), ..area };
         let name = options.theme.tell(statuses.client.to_string()).into_owned();
         let name = match statuses.client {
             Address::Monitor(_) => "monitor: ".to_owned(),

@@ -88,8 +88,7 @@ fn a_split_decision_is_the_transaction_on_screen() {
         advance(&mut state);
     }
     let screen = text(&mut state, 80, 24);
-    assert!(row(&screen, "n2")[0].contains(&"committed"), "{screen}");
-    assert!(row(&screen, "n4")[0].contains(&"aborted"), "{screen}");
+    assert!(screen.contains(" n2  committed ") && screen.contains(" n4! aborted "), "{screen}");
 }
 
 #[test]
@@ -103,7 +102,12 @@ fn no_page_has_a_coded_value_or_a_sole_leader_that_is_behind() {
         while !is_over(&state) {
             for (width, height) in SIZES {
                 let screen = text(&mut state, width, height);
-                assert!(!screen.split(|it: char| !it.is_alphanumeric()).any(is_coded), "{screen}");
+                // These tables compare values, and a long run has more of them than there are
+                // letters. A letter that was used again would mean two things.
+                let titles = [" replicas, R = ", "The three phases of request "];
+                let compares_values = titles.iter().any(|title| screen.contains(title));
+                let has_code = screen.split(|it: char| !it.is_alphanumeric()).any(is_coded);
+                assert!(compares_values || !has_code, "{screen}");
                 // Only a leader's box has a thick border.
                 let lags = |cell: &str| cell.starts_with("log") && cell.contains("behind");
                 let is_sole = screen.matches('┏').count() == 1;

@@ -116,7 +116,7 @@ fn screens(lesson: &str, (width, height): (u16, u16)) -> Vec<String> {
 fn the_picture_shows_the_subject_of_the_lesson_at_every_size() {
     for (lesson, subject) in [
         ("fault-error-failure", &["FAULT F", "ERROR ━", "FAILURE for clients ━"][..]),
-        ("split", &["minority", "majority", "─╳─"]),
+        ("split", &["minority", "━╳"]),
         ("all-green", &["MONITOR: no alarm", "MONITOR: █ alarm", "▲ slow"]),
         ("still-down", &["queue", "████████"]),
     ] {

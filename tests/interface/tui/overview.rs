@@ -134,8 +134,7 @@ fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
                 let frame = Frame::of(&mut state, size);
                 let named = frame.lanes()[0].to_lowercase();
                 frame.check(named.contains(&class.to_lowercase()), "FAULT names the class");
-                // A lost zone keeps its name on the border, so that class is inside the box.
-                let is_border = |row: &&str| row.contains(['┌', '┏']) || digit == '7';
+                let is_border = |row: &&str| row.contains(['└', '┗', '╰']);
                 let picture = frame.picture();
                 let mut borders = picture.lines().filter(is_border);
                 frame.check(borders.any(|row| row.contains(class)), "a node names the class");

@@ -33,7 +33,11 @@ impl Session {
     ) -> Option<Diagram> {
         // A library user may pass a scene of their own, which the nodes' state does not match.
         (scene.nodes.len() == usize::from(self.scenario.nodes)).then_some(())?;
-        self.with_moment(scene, subject, self.facts().diagram)
+        let mut diagram = self.with_moment(scene, subject, self.facts().diagram)?;
+        if self.is_in_lesson() {
+            diagram.cards.iter_mut().for_each(|facts| facts.retain(|fact| !fact.is_coded));
+        }
+        Some(diagram)
     }
 
     pub(crate) fn storage(&self, scene: &WorldSnapshot, node: Address) -> Option<Storage> {

@@ -13,6 +13,9 @@ use crate::sim::{Address, ProcessState};
 use crate::tui::app::draw::draw;
 use crate::tui::app::{input, tick};
 use crate::tui::input::{Event, Mouse};
+use crate::tui::overview::side_by_side;
+use crate::tui::screen_context::with_run_view;
+use crate::tui::views::VIEWS;
 use crate::tui::views::view_inputs::{Drawn, Selection};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -139,6 +142,29 @@ fn every_size_and_theme_can_be_drawn_in_motion() {
             let is_on_screen = |at: Rect| at.intersection(screen.buf.area) == at || at.is_empty();
             assert!(screen.drawn.hits.iter().all(|hit| is_on_screen(hit.area)), "{text}");
         }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_protocol_stays_inside_a_small_pane() {
+    let (mut tally, variants) = (Tally::default(), default_variants());
+    for (index, name) in SCENARIOS.into_iter().enumerate() {
+        let mut run = Run::open(name, 1, &mut tally);
+        run.inject(variants[(index + 4) % variants.len()], 0);
+        run.advance(613);
+        let lab = run.state.lab.as_deref().expect("an open run");
+        with_run_view(&run.state.context(), lab, |moment, options| {
+            let widths = (0..8).chain((8 + index as u16 % 3..=70).step_by(3));
+            for (width, height) in widths.flat_map(|it| (0..=18).map(move |rows| (it, rows))) {
+                let (area, mut hits) = (Rect::new(0, 0, width, height), Vec::new());
+                let buf = &mut Buffer::empty(area);
+                side_by_side::alone(&moment, options, lab.picture, area, buf, &mut hits);
+                VIEWS[0].render(&moment, options, area, buf, &mut hits);
+                let is_inside = |at: Rect| at.intersection(area) == at || at.is_empty();
+                assert!(hits.iter().all(|hit| is_inside(hit.area)), "{name} in {area}");
+            }
+        });
     }
 }
 

@@ -59,9 +59,16 @@ pub(super) fn read(
             gates: gates.take(if kind == FenceKind::Frame { 0 } else { GATES_MAX }).collect(),
         }
     };
-    // A single node's card names the partition itself.
     let wall = |side: &Vec<Address>| {
-        fence(FenceKind::Wall, side, if side.len() > 1 { &["partition"] } else { &[] })
+        let all = run.scene.nodes.len();
+        let minority = format!("minority: {} of {all}", side.len());
+        let labels: &[&str] = match side.len() {
+            // A single node's card names the partition itself.
+            1 => &[],
+            size if 2 * size < all => &[&minority, "minority"],
+            _ => &["partition"],
+        };
+        fence(FenceKind::Wall, side, labels)
     };
     let mut fences: Vec<Fence> = partition.walled.iter().map(wall).collect();
     fences.extend(partition.one_way.iter().map(|(group, passes)| {

@@ -45,7 +45,7 @@ fn card_width(frame: &Frame<'_>, area: Rect) -> u16 {
     let (has_facts, titles) = (frame.nodes.has_facts(), frame.nodes.title_width());
     let wanted = match (area.width < NARROW_BELOW, has_facts) {
         (true, true) => (area.width / 4 + 6).max(titles + 2),
-        (true, false) => area.width / 2 - 2,
+        (true, false) => (area.width / 2).saturating_sub(2),
         (false, true) => WIDTH.1.max(area.width * 2 / 9),
         (false, false) => WIDTH.2.min(area.width / 4 + 3).max(WIDTH.1).max(area.width * 2 / 9),
     };

@@ -58,7 +58,7 @@ pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<(Re
     let most = area.width.saturating_sub(ring_width_min(nodes.min(CARDS_MAX)) + 1);
     let (least, whole, wanted) = match &diagram.body {
         Body::Table(table) => {
-            (table::width_min(table), table::width_whole(table), table::width_max(table))
+            (table::width_min(table), table::width_whole(table), table::width_usual(table))
         }
         _ => (WIDTH_MIN, WIDTH_MIN, (area.width * 2 / 5).max(CURVE_WIDTH)),
     };

@@ -78,9 +78,11 @@ pub(super) fn width_whole(table: &Table) -> u16 {
     (name_width(table) + widths(table).iter().sum::<usize>() - GAP) as u16
 }
 
-/// Returns the width at which every column is shown with a wide gap.
-pub(super) fn width_max(table: &Table) -> u16 {
-    (name_width(table) + widths(table).iter().sum::<usize>() + 2 * table.columns.len()) as u16
+/// Returns the width at which every column has its usual width and a wide gap. A wider cell narrows
+/// the gaps, so that the ring beside the table stays in place.
+pub(super) fn width_usual(table: &Table) -> u16 {
+    let columns = table.columns.iter().map(|it| it.width.max(it.heading.width()) + GAP + 2);
+    (name_width(table) + columns.sum::<usize>()) as u16
 }
 
 /// Returns the number of rows that the table takes without and with blank rows between the nodes.

@@ -251,7 +251,7 @@ impl<'a> Nodes<'a> {
             // A fact may take the blanks inside the card's walls.
             (width(&line) <= room + 2).then_some(line)
         };
-        let fitting = |Fact { label, value }: Fact| {
+        let fitting = |Fact { label, value, .. }: Fact| {
             line(&label, &value).or_else(|| line(label.split_once(' ')?.0, &value))
         };
         let facts = diagram.facts(node.address).into_iter().filter_map(fitting);
