@@ -97,10 +97,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let decided = state.chain.last().map(|it| moment.names.of(it.commit.block.item()));
         vec![
             Fact::or_none("decided", decided),
-            Fact::new(
-                "locked",
-                locked(state).map_or_else(|| Cell::of(Tone::Muted, "not now"), Cell::plain),
-            ),
+            Fact::or_none("lock", locked(state)),
             moment.stored(state.store.read(CARD_KEY)),
         ]
     };

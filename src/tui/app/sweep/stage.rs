@@ -99,7 +99,8 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         let is_named = names.iter().any(|name| card.contains(name));
         assert!(is_named || !is_hit || *stage == crate::lab::FaultStatus::Healed, "{context}");
     }
-    assert!(lab.scene.clients == 0 || text.contains("c1 "), "{context}");
+    let is_counted = (1..lab.scene.clients).any(|more| text.contains(&format!("+{more} client")));
+    assert!(lab.scene.clients == 0 || text.contains("c1 ") || is_counted, "{context}");
     let hit = session.targets_of(lab.faults[0].0.id).and_then(|all| all.first().copied());
     if let Some(Body::Table(table)) = session.diagram(&lab.scene, hit).map(|it| it.body) {
         let is_whole = table.columns.iter().all(|column| text.contains(&column.heading));

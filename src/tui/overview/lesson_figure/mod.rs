@@ -190,7 +190,11 @@ impl Figure<'_> {
         canvas.put(area.x, area.y, &"─".repeat(area.width.into()), StyleRole::Border);
         let name = cluster_title(&first.run);
         if self.panels.iter().all(|panel| cluster_title(&panel.run) == name) {
-            let has_logs = first.run.session.facts().replicates_log && first.readings.is_empty();
+            let session = first.run.session;
+            // With a table, the cards show facts instead of logs, and a square is a vote.
+            let has_logs = session.facts().replicates_log
+                && first.readings.is_empty()
+                && session.diagram(first.run.scene, None).is_none();
             let has_boxes = matches!(self.picture, Picture::Cluster | Picture::Chain)
                 && self.observers.is_none();
             let legend = (has_logs && has_boxes)

@@ -121,7 +121,7 @@ impl Ledger {
             let locked = state.locked().map(|it| it.1);
             let decided = state.chain.last().map(|it| it.commit.block.id());
             blocks =
-                vec![cell(3).zip(locked), fact("locked").zip(locked), fact("decided").zip(decided)];
+                vec![cell(3).zip(locked), fact("lock").zip(locked), fact("decided").zip(decided)];
         } else if let Some(states) = NodeStates::<Pbft>::of(world) {
             let seq = diagram.title.rsplit(' ').next()?.parse().ok()?;
             let (slot, name) = (states.state(node).slots.get(&seq), cell(1));
