@@ -176,6 +176,17 @@ impl TimerPurpose {
         let mut timers = OF_CLIENTS.iter().chain(ALL.iter().flat_map(|(_, facts)| facts.timers));
         timers.find(|(timer, _)| *timer == name).map(|(_, purpose)| *purpose)
     }
+
+    /// Returns whether a timer ends a wait for another node, unlike one that only sets a pace.
+    pub(crate) fn is_timeout(name: &str) -> bool {
+        use TimerPurpose as T;
+        const WITHOUT_PURPOSE: [&str; 3] = ["patience", "silence", "pre-commit timeout"];
+        match TimerPurpose::of(name) {
+            Some(T::Heartbeat | T::ProbePeriod | T::Retry | T::Lease | T::Arrival) => false,
+            Some(_) => true,
+            None => WITHOUT_PURPOSE.contains(&name),
+        }
+    }
 }
 
 /// Which node orders the requests.

@@ -9,9 +9,9 @@ use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes::answer_letter;
 use crate::talks::deck::Shown;
 use crate::talks::{Answer, Phase};
-use crate::tui::cast::{self, film};
+use crate::tui::cast::{self, motion};
 use crate::tui::screen_context::Context;
-use crate::tui::story::scene::{Scene, Shortfall, Spans, rows};
+use crate::tui::story::figure::{Figure, Shortfall, Spans, rows};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
@@ -40,7 +40,9 @@ fn draw_rows(rows: &[Spans], area: Rect, canvas: &mut Canvas<'_>) {
 }
 
 fn bold(phrase: &Phrase, points: bool, width: u16) -> Vec<Spans> {
-    let mut rows = rows(phrase, Vec::new(), points, width);
+    let pointers = phrase.pointers.iter().enumerate().filter(|_| points);
+    let inks: Vec<_> = pointers.map(|(index, claims)| cast::ink(index, claims)).collect();
+    let mut rows = rows(&phrase.pieces, Vec::new(), &inks, width);
     rows.iter_mut()
         .flatten()
         .filter(|it| it.0 == StyleRole::Text)
@@ -50,7 +52,7 @@ fn bold(phrase: &Phrase, points: bool, width: u16) -> Vec<Spans> {
 
 /// Draws the headline and the sentence. Returns what is left below.
 fn draw_head(show: &Presenter, slide: &Shown, area: Rect, canvas: &mut Canvas<'_>) -> Rect {
-    let is_moving = show.played_us.is_some_and(|it| it < film::end_us(&slide.frames));
+    let is_moving = show.played_us.is_some_and(|it| it < motion::end_us(&slide.frames));
     let word = &slide.headline;
     let is_big = !canvas.theme.ascii && word.chars().all(|c| c.is_ascii_alphanumeric() || c == ' ');
     let largest = if area.height >= 27 { Size::Tall } else { Size::Small };
@@ -90,7 +92,7 @@ fn poll(show: &Presenter, slide: &Shown, width: u16) -> Vec<Spans> {
         return Vec::new();
     };
     let is_told = show.stop.phase == Phase::Stands
-        && show.played_us.is_none_or(|it| it >= film::end_us(&slide.frames));
+        && show.played_us.is_none_or(|it| it >= motion::end_us(&slide.frames));
     let answer = |(index, answer): (usize, &Answer)| {
         let (letter, text, mark) = match (is_told, answer.misconception()) {
             (false, _) => (StyleRole::Selection, StyleRole::Text, "  "),
@@ -128,7 +130,7 @@ pub(crate) fn draw_picture(
         .as_ref()
         .filter(|it| show.stop.phase == Phase::Begins && !it.pointers.is_empty());
     let pointing = asked.unwrap_or(&slide.sentence);
-    let scene = |is_roomy| Scene {
+    let scene = |is_roomy| Figure {
         frames: &slide.frames,
         cast: &slide.cast,
         dashboard: None,
@@ -144,7 +146,7 @@ pub(crate) fn draw_picture(
     if is_roomy && !is_growing && !is_at_top {
         canvas.area = split_top(area, (area.height - trial.height) / 2).1;
     }
-    Scene { played_us: show.played_us, ..scene(is_roomy) }.draw(context, canvas)
+    Figure { played_us: show.played_us, ..scene(is_roomy) }.draw(context, canvas)
 }
 
 /// Draws the slide. Returns what it could not show, with the rows above the poll as its picture.

@@ -21,7 +21,7 @@ fn client_value(message: &MessageSummary) -> Option<u64> {
 
 impl Session {
     /// Returns the message that was sent in a record, and the one whose arrival caused it.
-    fn message_and_cause(
+    pub(crate) fn message_and_cause(
         &self,
         sent: EventId,
     ) -> Option<(&MessageSummary, Option<&MessageSummary>)> {

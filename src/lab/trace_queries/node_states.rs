@@ -220,6 +220,14 @@ impl StateHistory {
         self.find(who, |changed| changed <= id)
     }
 
+    /// Returns the latest state other than running that a node has had since a record.
+    pub(crate) fn left_since(&self, who: Address, first: EventId) -> Option<ProcessState> {
+        let changes = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
+        let since = changes.iter().rev().take_while(|it| it.0 >= first).map(|it| it.1);
+        let mut states = since.chain([self.before(who, first)]).map(|it| it.process_state);
+        states.find(|it| *it != ProcessState::Up)
+    }
+
     /// Returns whether a node considers itself leader although another was elected after it.
     fn is_stale(&self, who: Address, id: EventId) -> bool {
         let since = self.after(who, id).leader_since;

@@ -31,7 +31,7 @@ fn plain(text: &str) -> String {
 }
 
 fn step(index: usize, beat: &Beat) -> LessonStep {
-    let (name, text) = (beat.key().unwrap_or_else(|| format!("beat:{index}")), plain(beat.text()));
+    let (name, text) = (beat.key().unwrap_or_else(|| format!("beat:{index}")), plain(&beat.text()));
     let Beat::Ask { options, .. } = beat else {
         return LessonStep::Say(Say {
             name,

@@ -17,6 +17,9 @@ pub(crate) struct Story {
     pub title: String,
     #[serde(default)]
     pub question: Option<String>,
+    /// The puzzle that the lesson opens with, if `question` is too short for it.
+    #[serde(default)]
+    pub puzzle: Option<String>,
     pub goal: String,
     pub minutes: u32,
     pub sources: Vec<String>,
@@ -33,6 +36,11 @@ pub(crate) struct Story {
     pub incident: Option<String>,
     #[serde(default)]
     pub next: Option<String>,
+    /// The built-in exercises and textbook moments that the last page offers.
+    #[serde(default)]
+    pub exercises: Vec<String>,
+    #[serde(default)]
+    pub moments: Vec<String>,
 }
 
 pub(crate) const fn first_seed() -> u64 {
@@ -51,6 +59,10 @@ pub(crate) struct Step {
     pub cast: Vec<Member>,
     /// What the picture calls a client, a node or a property in the chain.
     pub names: BTreeMap<String, String>,
+    /// Rows of cards, each with a name or a `.` for every column.
+    pub seats: Vec<String>,
+    /// The name of the fault, the error and the failure, each with the conditions for it.
+    pub chain: Vec<(String, String)>,
     pub view: View,
     pub beats: Vec<Beat>,
 }
@@ -100,6 +112,15 @@ pub(crate) enum Member {
     },
     /// The protocol's curve.
     Curve,
+    /// A label on each node for which one of the conditions has held.
+    Mark(String, String),
+    /// The heartbeats of a node as its failure detector sees them, with silences of up to `top`.
+    Heartbeats {
+        of: String,
+        over: Span,
+        top: Span,
+        shows: Vec<Reading>,
+    },
     /// The first fault, and the violations of these two properties once they occur.
     Chain {
         error: String,
@@ -129,6 +150,8 @@ pub(crate) enum Part {
     Memory,
     Disk,
     Vote,
+    /// The vote in the node's own term.
+    Voted,
     Queue,
     Lease,
     Timer,
@@ -145,6 +168,8 @@ pub(crate) enum Part {
     /// A client's latest request.
     Result,
     Applied,
+    /// The IDs of the writes that a store with idempotency has applied.
+    Ids,
     Leader,
     Elections,
     Served,
@@ -163,6 +188,17 @@ pub(crate) enum Series {
     Served,
     Failed,
     Slow,
+}
+
+/// A figure of a failure detector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) enum Reading {
+    Silence,
+    Timeout,
+    Phi,
+    Mistakes,
+    /// The time from the crash to the suspicion.
+    Noticed,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -185,13 +221,23 @@ pub(crate) enum Beat {
     /// A question. With `play`, it is a prediction, which the run then answers.
     Ask {
         name: String,
+        /// What is shown above the picture. The `text` is beneath it.
+        #[serde(default)]
+        intro: String,
         text: String,
         options: Vec<Choice>,
         #[serde(default)]
         play: Vec<String>,
     },
     /// A task, which is solved by each action after which `goal` holds.
-    Try { name: String, text: String, goal: String, actions: Vec<Action> },
+    Try {
+        name: String,
+        #[serde(default)]
+        intro: String,
+        text: String,
+        goal: String,
+        actions: Vec<Action>,
+    },
 }
 
 /// An option, and the reply to it.
@@ -221,7 +267,31 @@ pub(crate) fn path((step, beat): Place, inside: &[PathStep]) -> Vec<PathStep> {
     [&[Field("steps"), Item(step), Field("beats"), Item(beat)], inside].concat()
 }
 
+impl Step {
+    pub fn has_part(&self, part: &Part) -> bool {
+        self.cast.iter().any(|it| it.parts().contains(part))
+    }
+
+    /// Returns the column and the row that `seats` gives to a card.
+    pub fn seat(&self, id: &str) -> Option<(u16, u16)> {
+        let column = |row: &String| row.split_whitespace().position(|it| it == id);
+        self.seats.iter().zip(0..).find_map(|(row, y)| Some((column(row)? as u16, y)))
+    }
+}
+
 impl Member {
+    pub fn parts(&self) -> &[Part] {
+        match self {
+            Member::Client(_, parts)
+            | Member::Node(_, parts)
+            | Member::Nodes(_, parts)
+            | Member::All(parts)
+            | Member::Store(parts)
+            | Member::Clients(parts) => parts,
+            _ => &[],
+        }
+    }
+
     /// Returns whether it draws only the gauges of an incident.
     pub const fn is_of_incident(&self) -> bool {
         matches!(self, Member::Place(..) | Member::Link(..) | Member::Map)
@@ -232,9 +302,16 @@ impl Member {
 pub(crate) const ANSWER_PREFIX: &str = "beat:";
 
 impl Beat {
-    pub fn text(&self) -> &str {
-        let (Beat::Say { text, .. } | Beat::Ask { text, .. } | Beat::Try { text, .. }) = self;
-        text
+    /// Returns the text above the picture, and the one beneath it.
+    pub fn texts(&self) -> [&str; 2] {
+        match self {
+            Beat::Say { text, .. } => [text, ""],
+            Beat::Ask { intro, text, .. } | Beat::Try { intro, text, .. } => [intro, text],
+        }
+    }
+
+    pub fn text(&self) -> String {
+        self.texts().join(" ").trim().to_owned()
     }
 
     /// Returns the name under which the answer is stored. The prefix keeps it apart from the answers
@@ -282,6 +359,6 @@ impl Story {
 
     /// Lists the words that the beats introduce in bold. A reply cannot, since it may never be seen.
     pub fn terms(&self) -> Vec<String> {
-        self.beats().flat_map(|(_, beat)| markup::terms(beat.text())).collect()
+        self.beats().flat_map(|(_, beat)| markup::terms(&beat.text())).collect()
     }
 }

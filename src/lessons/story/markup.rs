@@ -1,6 +1,7 @@
 //! The text of a beat: `**terms**`, `{values}` and `[words](what they point at)`.
 
-use super::picture::{Claim, Picture};
+use super::claim::Claim;
+use super::picture::Picture;
 
 /// A run of text with one emphasis.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,22 +42,39 @@ impl Phrase {
         }
     }
 
-    /// Reads a text, and fills its values in from `picture`.
-    pub fn of(mut text: &str, picture: &Picture) -> Phrase {
+    /// Reads a beat's two texts as one. Also returns the number of pieces that the first has.
+    pub fn of_two([first, second]: [&str; 2], picture: &Picture) -> (Phrase, usize) {
+        let count = if first.is_empty() { 0 } else { Phrase::of(first, picture).pieces.len() };
         let mut phrase = Phrase { has_markup: true, ..Phrase::default() };
+        if !first.is_empty() {
+            phrase.append(first, picture);
+        }
+        if !second.is_empty() {
+            phrase.append(&format!("{}{second}", if first.is_empty() { "" } else { " " }), picture);
+        }
+        (phrase, count)
+    }
+
+    /// Reads a text, and fills its values in from `picture`.
+    pub fn of(text: &str, picture: &Picture) -> Phrase {
+        let mut phrase = Phrase { has_markup: true, ..Phrase::default() };
+        phrase.append(text, picture);
+        phrase
+    }
+
+    fn append(&mut self, mut text: &str, picture: &Picture) {
         while let Some((before, after)) = text.split_once('[') {
-            phrase.add(before, None, picture);
+            self.add(before, None, picture);
             let Some([words, targets, rest]) = split_pointer(after) else {
-                phrase.add("[", None, picture);
+                self.add("[", None, picture);
                 text = after;
                 continue;
             };
-            phrase.add(words, Some(phrase.pointers.len()), picture);
-            phrase.pointers.push(Claim::all(targets));
+            self.add(words, Some(self.pointers.len()), picture);
+            self.pointers.push(Claim::all(targets));
             text = rest;
         }
-        phrase.add(text, None, picture);
-        phrase
+        self.add(text, None, picture);
     }
 
     fn add(&mut self, text: &str, pointer: Option<usize>, picture: &Picture) {

@@ -1,22 +1,29 @@
 //! Lessons of format version 3, which draw what they say.
 //!
-//! A step names its *cast*, and its text comes in *beats* that point at it. `stage` carries out a
-//! beat's moves on real runs, and `camera` reads each run into a `picture`, which is plain data.
+//! A step names its *cast*, and its text comes in *beats* that point at it. `runs` carries out a
+//! beat's moves on real runs, and `recorder` reads each run into a `picture`, which is plain data.
 //! `player` leads a learner through the beats. The released `Lesson` type cannot hold any of this,
 //! so `carrier` wraps a story in one.
 
-mod camera;
 mod carrier;
-mod claims;
+pub(crate) mod claim;
+mod conditions;
+mod description;
+mod evidence;
 pub(crate) mod format;
+pub(crate) mod heartbeats;
 pub(crate) mod markup;
+mod messages;
 mod moves;
 mod parts;
 pub(crate) mod picture;
+#[cfg(test)]
+mod picture_tests;
 pub(crate) mod player;
+mod recorder;
+mod runs;
 pub(crate) mod script;
 mod series;
-mod stage;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -25,6 +32,5 @@ mod validate;
 mod values;
 
 pub(crate) use carrier::read;
-pub(crate) use claims::{outdated, unfounded, untrue};
+pub(crate) use evidence::{outdated, unfounded, untrue};
 pub(crate) use format::Story;
-pub(crate) use validate::WORDS_MAX;

@@ -1,7 +1,7 @@
 //! The moves of a beat: the sentences of a script, and a few more.
 
 use super::Story;
-use super::picture::Claim;
+use super::claim::Claim;
 use crate::lab::Problem;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::translate_ron_errors::did_you_mean;
@@ -12,7 +12,7 @@ use crate::sim::script::spelling::without_full_stop;
 
 /// The longest that one move may let the clock run.
 const SPAN_MAX: Span = Span::secs(600);
-const VERBS: [&str; 6] = ["run", "inject", "heal", "switch", "count", "until"];
+const VERBS: [&str; 7] = ["run", "inject", "heal", "switch", "count", "show", "until"];
 
 #[derive(Clone, Debug)]
 pub(super) enum Move {
@@ -24,6 +24,8 @@ pub(super) enum Move {
     Switch(String, bool),
     /// Starts the counts and the chart again.
     Count,
+    /// Clears the arrows. From then on, these words choose the messages, if there are any.
+    Show(Vec<String>),
     /// Ends the move before it early.
     Until(Vec<Claim>),
 }
@@ -59,11 +61,15 @@ impl Move {
                 switch.map(|(name, to)| Move::Switch(name.to_owned(), to == "on"))
             }
             ("count", "") => Some(Move::Count),
+            ("show", words) => {
+                let words = without_full_stop(words).split(',').map(str::trim);
+                Some(Move::Show(words.filter(|it| !it.is_empty()).map(str::to_owned).collect()))
+            }
             ("until", claims) => Some(Move::Until(Claim::all(without_full_stop(claims)))),
             _ => Sentence::parse(text).map(Move::Say),
         };
         let expected = "a line of a script, `run 2s`, `inject FAULT`, `heal FAULT`, `switch NAME on`, \
-                        `count` or `until CLAIM`";
+                        `count`, `show` or `until CLAIM`";
         let wrong = || Problem {
             help: did_you_mean(verb, &VERBS)
                 .filter(|_| !VERBS.contains(&verb))

@@ -1,6 +1,7 @@
 //! Reads each part of a client, a node or a whole cluster from the run.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use super::format::{Part, Series};
 use super::picture::Line;
@@ -12,12 +13,15 @@ use crate::lab::text::durations;
 use crate::lab::text::values::ValueNames;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::Signal;
+use crate::oracles::finding_facts::Request;
 use crate::protocols::facts::TimerPurpose;
 use crate::sim::kernel::director::Clock;
 use crate::sim::{Address, FaultId, Op, Outcome, ProcessState, WorldSnapshot};
 
 /// The key whose value `Memory` and `Disk` show.
 const KEY: u64 = 1;
+/// What a part shows until it has a value.
+pub(super) const EMPTY: &str = "empty";
 /// The number of writes that `Log` shows.
 const ENTRIES: usize = 3;
 const BAR: usize = 10;
@@ -36,18 +40,6 @@ pub(super) struct Reader<'a> {
     body: OnceCell<Option<Body>>,
 }
 
-/// Makes a line that shows a count, unless its part says otherwise.
-fn line(id: &str, label: &str, cell: Cell, width: usize) -> Line {
-    Line {
-        id: id.to_owned(),
-        label: label.to_owned(),
-        cell,
-        width,
-        values: Values::OneOf(&["#"]),
-        former_value: None,
-    }
-}
-
 impl Part {
     /// Returns the values of a part that is neither a count nor a column.
     const fn values(&self) -> Option<Values> {
@@ -60,6 +52,8 @@ impl Part {
             Part::Result => RESULT,
             Part::Log => Values::ListOf(&["@", "(@)", "other value", "(other value)", "empty"]),
             Part::Vote => Values::OneOf(&["n#, term #", "none"]),
+            Part::Voted => Values::OneOf(&["n#", "nobody"]),
+            Part::Ids => Values::ListOf(&["#", "none"]),
             Part::Timer => Values::OneOf(&["#%"]),
             Part::Suspects => Values::ListOf(&["n#", "nobody"]),
             Part::Leader => Values::ListOf(&["n#", "none"]),
@@ -71,12 +65,29 @@ impl Part {
     }
 
     fn typed(&self, line: Line) -> Line {
-        Line { values: self.values().unwrap_or(line.values), ..line }
+        use Part as P;
+        let is_state = matches!(
+            self,
+            P::Role
+                | P::Term
+                | P::Log
+                | P::Memory
+                | P::Disk
+                | P::Vote
+                | P::Voted
+                | P::Suspects
+                | P::Leader
+                | P::Version
+                | P::Column(_)
+                | P::Columns
+                | P::State
+        ) && matches!(line.cell, Cell::Text(..));
+        Line { values: self.values().unwrap_or(line.values), is_state, ..line }
     }
 }
 
 fn labelled(label: &str, value: impl ToString, width: usize) -> Line {
-    line(label, label, Cell::plain(value), width)
+    Line::new(label, label, Cell::plain(value), width)
 }
 
 fn or(words: impl Iterator<Item = String>, otherwise: &str) -> String {
@@ -91,7 +102,7 @@ fn columns(body: Option<&Body>, node: Address, is_wanted: impl Fn(&Column) -> bo
     let one = |(index, it): (usize, &Column)| Line {
         values: Values::OneOf(it.forms),
         former_value: it.former_text(&cell(index)),
-        ..line(&it.heading, &it.heading, cell(index), it.width)
+        ..Line::new(&it.heading, &it.heading, cell(index), it.width)
     };
     wanted.map(one).collect()
 }
@@ -138,7 +149,7 @@ impl<'a> Reader<'a> {
     fn value(&self, value: Option<u64>) -> String {
         let letter =
             |it| self.values.letter(it).map_or_else(|| "other value".to_owned(), String::from);
-        value.map_or_else(|| "empty".to_owned(), letter)
+        value.map_or_else(|| EMPTY.to_owned(), letter)
     }
 
     fn memory(&self, node: Address) -> Option<String> {
@@ -180,7 +191,7 @@ impl<'a> Reader<'a> {
                 && self.session.targets_of(id).is_some_and(|it| it.contains(&who))
         };
         let name = self.faults.iter().rfind(|it| is_here(it.1)).map_or("", |it| &it.0);
-        line("fault", "", Cell::of(Tone::Bad, name), ROLE)
+        Line::new("fault", "", Cell::of(Tone::Bad, name), ROLE)
     }
 
     fn of_node(&self, node: Address, part: &Part) -> Option<Line> {
@@ -193,7 +204,7 @@ impl<'a> Reader<'a> {
                 let letter = self.value(Some(*value));
                 if *is_committed { letter } else { format!("({letter})") }
             };
-            or(values[values.len().saturating_sub(ENTRIES)..].iter().map(entry), "empty")
+            or(values[values.len().saturating_sub(ENTRIES)..].iter().map(entry), EMPTY)
         };
         let volatile = match part {
             Part::Disk => {
@@ -206,12 +217,17 @@ impl<'a> Reader<'a> {
             Part::Vote => {
                 let vote =
                     storage()?.vote.map(|(node, term)| format!("{node}, {} {term}", words.epoch));
-                return Some(line(
+                return Some(Line::new(
                     "vote",
                     "vote",
                     Cell::plain(vote.as_deref().unwrap_or("none")),
                     BAR,
                 ));
+            }
+            Part::Voted => {
+                let vote = storage()?.vote.filter(|it| it.1 >= status.glance.epoch);
+                let name = vote.map_or_else(|| "nobody".to_owned(), |it| it.0.to_string());
+                return Some(Line::new("voted", "voted for", Cell::plain(name), 6));
             }
             Part::Zone => return Some(labelled("zone", &place.zone, 1)),
             Part::Version => return Some(labelled("version", &place.version, NUMBER)),
@@ -223,15 +239,17 @@ impl<'a> Reader<'a> {
                     5,
                 ));
             }
-            Part::Role => line("role", "", Cell::plain(words.role(status.glance.role)), ROLE),
-            Part::Term => line("term", words.epoch, Cell::plain(status.glance.epoch), 2),
+            Part::Role => Line::new("role", "", Cell::plain(words.role(status.glance.role)), ROLE),
+            Part::Term => Line::new("term", words.epoch, Cell::plain(status.glance.epoch), 2),
             Part::Log => labelled("log", letters(&storage()?.log), 5),
             Part::Memory => labelled("memory", self.memory(node)?, 5),
             Part::Queue => labelled("queue", status.inbox, NUMBER),
-            Part::Timer => line("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR),
+            Part::Timer => {
+                Line::new("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR)
+            }
             Part::Lease => {
                 let column = self.columns(node, Some("lease left")).pop()?;
-                Line { values: column.values, ..line("lease", "lease", column.cell, 11) }
+                Line { values: column.values, ..Line::new("lease", "lease", column.cell, 11) }
             }
             Part::Column(heading) => self.columns(node, Some(heading)).pop()?,
             Part::Suspects => {
@@ -246,7 +264,7 @@ impl<'a> Reader<'a> {
 
     fn result(&self, client: Address) -> Line {
         let Some((_, op, fate)) = self.tally.latest.get(&client) else {
-            return line("result", "", Cell::BLANK, "write A waiting".len());
+            return Line::new("result", "", Cell::BLANK, "write A waiting".len());
         };
         let label = match op {
             Op::Write { value, .. } => format!("write {}", self.value(Some(*value))),
@@ -259,7 +277,7 @@ impl<'a> Reader<'a> {
             Fate::Answered(Outcome::Read(value)) => self.value(*value),
             Fate::Answered(_) => "rejected".to_owned(),
         };
-        line("result", &label, Cell::plain(text), "waiting".len())
+        Line::new("result", &label, Cell::plain(text), "waiting".len())
     }
 
     fn applied(&self) -> Option<Line> {
@@ -271,7 +289,25 @@ impl<'a> Reader<'a> {
             times => format!("{times} times"),
         };
         let label = format!("{} applied", self.value(self.values.value_of(*request)));
-        Some(line("applied", &label, Cell::plain(times), 5))
+        Some(Line::new("applied", &label, Cell::plain(times), 5))
+    }
+
+    /// Returns the ID of a write, if the store looks at IDs.
+    pub fn id(&self, request: Request) -> Option<usize> {
+        let has_ids = self.scene.switches.iter().any(|it| (it.0, it.1) == ("idempotency", true));
+        Some(self.tally.writes.iter().position(|it| *it == request).filter(|_| has_ids)? + 1)
+    }
+
+    fn ids(&self) -> Line {
+        let ids: BTreeSet<usize> =
+            self.tally.applied.iter().filter_map(|it| self.id(it.0)).collect();
+        let newest = ids.iter().skip(ids.len().saturating_sub(ENTRIES)).map(usize::to_string);
+        Line::new("ids", "IDs seen:", Cell::plain(or(newest, "none")), 5)
+    }
+
+    /// Returns the latest write in a node's log.
+    pub fn last_entry(&self, node: Address) -> Option<String> {
+        Some(self.value(Some(self.session.storage(&self.scene, node)?.log.last()?.0)))
     }
 
     fn of_all(&self, part: &Part) -> Option<Line> {
@@ -292,12 +328,14 @@ impl<'a> Reader<'a> {
                 let slowest = series::slowest(self.session, counts.since.0);
                 labelled("slowest", slowest.map_or_else(String::new, durations::span), 6)
             }
-            Part::Elections => line("elections", "new leaders", Cell::plain(counts.elections), 2),
+            Part::Elections => {
+                Line::new("elections", "new leaders", Cell::plain(counts.elections), 2)
+            }
             Part::Alarms => labelled("alarms", counts.alarms, 2),
             Part::Leader => {
                 labelled("leader", or(leaders.map(|it| it.address.to_string()), "none"), 5)
             }
-            Part::Memory => line(
+            Part::Memory => Line::new(
                 "memory",
                 "holds",
                 Cell::plain(leader.and_then(|it| self.memory(it)).unwrap_or_default()),
@@ -306,7 +344,10 @@ impl<'a> Reader<'a> {
             Part::Queue => {
                 labelled("queue", leader.map_or(0, |it| self.scene.nodes[it.index()].inbox), NUMBER)
             }
-            Part::Applied => self.applied().unwrap_or_else(|| line("applied", "", Cell::BLANK, 5)),
+            Part::Applied => {
+                self.applied().unwrap_or_else(|| Line::new("applied", "", Cell::BLANK, 5))
+            }
+            Part::Ids => self.ids(),
             Part::Count(label, property) => {
                 let found = self.session.signals().filter_map(Signal::raised);
                 labelled(

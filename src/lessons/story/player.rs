@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::Story;
+use super::claim::Claim;
 use super::format::{Beat, Choice, Place, Step, Variant, path};
 use super::markup::Phrase;
-use super::picture::{Claim, Picture};
-use super::stage::{Run, Stage};
+use super::picture::Picture;
+use super::runs::{Run, Runs};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Session};
 use crate::lessons::progress::{Answer, LessonProgress};
@@ -17,8 +18,8 @@ use crate::lessons::tutor::Score;
 #[derive(Clone, Debug)]
 pub(crate) struct Turn {
     pub place: Place,
-    before: Stage,
-    after: Stage,
+    before: Runs,
+    after: Runs,
     /// The motion of the latest moves. Never empty.
     pub frames: Vec<Picture>,
     /// The picture that the beat's own text is about.
@@ -41,18 +42,20 @@ pub(crate) struct Player {
     /// The first answer to each decision of this attempt, which is the one that counts.
     answers: BTreeMap<String, Answer>,
     pub is_over: bool,
+    /// Whether only the missed questions are being asked again. That is saved only at its end.
+    is_retrying: bool,
 }
 
 impl Turn {
     fn new(story: &Story, place @ (index, beat): Place, previous: Option<&Turn>) -> Turn {
         let step = &story.steps[index];
         let (before, problem) = match previous.filter(|_| beat > 0 || step.setup.is_none()) {
-            None => Stage::new(story, step, &step.runs),
+            None => Runs::new(story, step, &step.runs),
             Some(previous) => (previous.after.clone(), None),
         };
         let mut after = before;
-        if beat == 0 {
-            after.recast();
+        if beat == 0 && previous.is_some() && step.setup.is_none() {
+            after.begin_step();
         }
         let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
         let (frames, wrong) = after.play(story, step, moves, &path(place, &[Field("play")]));
@@ -93,7 +96,8 @@ impl Player {
         let keys = story.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
         let last = keys.take_while(|(_, key)| answers.contains_key(key)).last().map(|it| it.0);
         let turns = vec![Turn::new(&story, (0, 0), None)];
-        let mut player = Player { story, turns, progress, attempt, answers, is_over: false };
+        let mut player =
+            Player { story, turns, progress, attempt, answers, is_over: false, is_retrying: false };
         while last.is_some_and(|last| player.turn().place <= last) && player.following().is_some() {
             player.replay_answer();
         }
@@ -104,9 +108,11 @@ impl Player {
     fn replay_answer(&mut self) {
         let (progress, answers) = (self.progress.clone(), self.answers.clone());
         let given = self.beat().key().and_then(|key| answers.get(&key)?.choice);
-        given.inspect(|index| self.choose(*index));
+        if let Some(index) = given {
+            self.choose(index);
+        }
         self.skip();
-        self.next();
+        self.advance();
         (self.progress, self.answers) = (progress, answers);
     }
 
@@ -128,7 +134,7 @@ impl Player {
     pub fn solved_turn(&mut self, index: usize) -> &Turn {
         loop {
             if let Beat::Ask { options, .. } = self.beat() {
-                options.iter().position(Choice::is_right).inspect(|it| self.choose(*it));
+                self.choose(options.iter().position(Choice::is_right).unwrap_or(0));
             }
             self.skip();
             if index < self.turns.len() || self.is_over {
@@ -161,7 +167,7 @@ impl Player {
     }
 
     pub fn text(&self) -> Phrase {
-        Phrase::of(self.beat().text(), &self.turn().subject)
+        Phrase::of_two(self.beat().texts(), &self.turn().subject).0
     }
 
     /// Returns the reply to the latest choice, and whether that was right.
@@ -186,9 +192,11 @@ impl Player {
 
     fn record(&mut self, answer: Answer) {
         let Some(key) = self.beat().key() else { return };
-        // A wrong action is an experiment, and no reason for a review.
-        let right = answer.right || matches!(self.beat(), Beat::Try { .. });
-        self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
+        if !self.is_retrying {
+            // A wrong action is an experiment, and no reason for a review.
+            let right = answer.right || matches!(self.beat(), Beat::Try { .. });
+            self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
+        }
         self.answers.entry(key).or_insert(answer);
     }
 
@@ -208,7 +216,7 @@ impl Player {
                         scenario: it.scenario.clone(),
                         ..Variant::default()
                     };
-                    (turn.after, problem) = Stage::new(&story, step, &[run]);
+                    (turn.after, problem) = Runs::new(&story, step, &[run]);
                 }
                 (&it.play, [&beat.choice_path(index)[..], &[Field("play")]].concat())
             }
@@ -253,6 +261,47 @@ impl Player {
 
     /// Goes to the next beat or to the end, unless the learner has yet to decide.
     pub fn next(&mut self) {
+        self.advance();
+        if self.is_retrying {
+            self.go_to_open_question();
+        }
+        // Going back from the last page does not begin another attempt.
+        if self.is_over && self.progress.finished < self.attempt {
+            for (key, answer) in self.answers.iter().filter(|_| self.is_retrying) {
+                self.progress.record_answer(self.attempt, key, answer);
+            }
+            self.progress.record_result(self.passes());
+        }
+    }
+
+    fn go_to_open_question(&mut self) {
+        let is_open = |it: &Player| {
+            it.beat().is_scored()
+                && it.beat().key().is_some_and(|key| !it.answers.contains_key(&key))
+        };
+        while !self.is_over && !is_open(self) {
+            self.replay_answer();
+        }
+    }
+
+    /// Lists the questions that count and were not answered correctly, each with the option chosen.
+    pub fn missed(&self) -> Vec<(&Beat, Option<usize>)> {
+        let scored = self.story.beats().map(|it| it.1).filter(|it| it.is_scored());
+        let answered = scored.map(|beat| (beat, beat.key().and_then(|it| self.answers.get(&it))));
+        let wrong = answered.filter(|(_, answer)| answer.is_none_or(|it| !it.right));
+        wrong.map(|(beat, answer)| (beat, answer.and_then(|it| it.choice))).collect()
+    }
+
+    /// Begins another attempt, which keeps the right answers and asks only the missed questions.
+    pub fn retry_missed(&mut self) {
+        let missed: Vec<String> = self.missed().iter().filter_map(|it| it.0.key()).collect();
+        self.answers.retain(|key, _| !missed.contains(key));
+        (self.attempt, self.is_retrying) = (self.progress.attempt(), true);
+        (self.turns, self.is_over) = (vec![Turn::new(&self.story, (0, 0), None)], false);
+        self.go_to_open_question();
+    }
+
+    fn advance(&mut self) {
         // What follows a task starts from its solution, even if another action was tried after it.
         if let Some(&(solution, _)) = self.turn().chosen.iter().rfind(|it| it.1)
             && self.turn().chosen.last().is_some_and(|it| !it.1)
@@ -267,10 +316,6 @@ impl Player {
             None => self.is_over = true,
         }
         self.progress.reached = self.progress.reached.max(self.turns.len() - 1);
-        // Going back from the last page does not begin another attempt.
-        if self.is_over && self.progress.finished < self.attempt {
-            self.progress.record_result(self.passes());
-        }
     }
 
     /// Returns whether the learner may go on.

@@ -1,14 +1,14 @@
-//! Films a scenario's own script, with one take for each thing that it does.
+//! Records a scenario's own script, with one segment for each thing that it does.
 //!
-//! Pictures cost far more than the run. So the takes are listed first, and each is filmed when it is
+//! Pictures cost far more than the run. So the segments are listed first, and each is recorded when it is
 //! shown.
 
 use std::collections::BTreeSet;
 
-use super::camera::Camera;
 use super::format::{Member, Part, Step, View};
 use super::picture::{Picture, Row, Scene};
-use super::stage;
+use super::recorder::Recorder;
+use super::runs;
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::exchanges::What;
 use crate::lab::{Scenario, Session};
@@ -21,14 +21,14 @@ use crate::sim::{Address, FaultId, Input, Instant, ProcessState, Span};
 const MEMBERS_MAX: usize = 7;
 /// While the timers run, the picture is read this many times.
 const SLICES: u64 = 20;
-/// A take that has not come to rest after this many events is no longer filmed.
+/// A segment that has not come to rest after this many events is no longer recorded.
 const EVENTS_MAX: usize = 2_000;
-/// Filming ends this many events after the scenario's `until`, up to which the run is known to fit.
+/// Recording ends this many events after the scenario's `until`, up to which the run is known to fit.
 const OVERTIME_EVENTS: u64 = 200_000;
-/// The number of actions between two saved states, from which an earlier take is filmed again.
+/// The number of actions between two saved states, from which an earlier segment is recorded again.
 const CHECKPOINT_ACTIONS: usize = 16;
 
-/// What a take is about.
+/// What a segment is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {
     Line(Sentence),
@@ -37,28 +37,28 @@ pub(crate) enum Subject {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Take {
+pub(crate) struct Segment {
     pub subject: Subject,
     /// The script's own words for it, if it has any.
     pub caption: String,
     /// What the fault that it injects or heals has done by then.
     pub effect: String,
-    /// The index of its action, which the takes of that action's rules share.
+    /// The index of its action, which the segments of that action's rules share.
     action: usize,
     still: Option<Still>,
 }
 
-/// A take that only shows the last picture of its action.
+/// A segment that only shows the last picture of its action.
 #[derive(Clone, Debug)]
 enum Still {
     Whole,
     EffectOf(Sentence),
 }
 
-impl Take {
-    /// Returns a take that stays on the end of this one.
-    pub fn end(&self) -> Take {
-        Take { still: self.still.clone().or(Some(Still::Whole)), ..self.clone() }
+impl Segment {
+    /// Returns a segment that stays on the end of this one.
+    pub fn end(&self) -> Segment {
+        Segment { still: self.still.clone().or(Some(Still::Whole)), ..self.clone() }
     }
 }
 
@@ -68,7 +68,7 @@ struct Action {
     subject: Subject,
     caption: String,
     rules: Vec<Cue>,
-    /// Empty only if the action has no rules, and nothing else was filmed.
+    /// Empty only if the action has no rules, and nothing else was recorded.
     frames: Vec<Picture>,
 }
 
@@ -84,7 +84,7 @@ fn named(sentence: &Sentence) -> Vec<Address> {
     }
 }
 
-/// Casts the nodes and clients that the script names, and as many other nodes as fit.
+/// Chooses the nodes and clients that the script names, and as many other nodes as fit.
 fn cast(scenario: &Scenario) -> Step {
     let mut members = BTreeSet::new();
     let all = scenario.cues().flat_map(|it| named(&it.1.sentence));
@@ -111,7 +111,8 @@ fn is_effect(rule: &Sentence, row: &Row, scene: &Scene) -> bool {
     };
     match rule {
         Sentence::Intercept(Fate::Drop, it) => {
-            is(row.from, it.from) && row.to.iter().any(|(to, is_lost)| *is_lost && is(*to, it.to))
+            is(row.from, it.from)
+                && row.to.iter().any(|(to, loss)| loss.is_some() && is(*to, it.to))
         }
         Sentence::CrashAfter { node, .. } => {
             row.what == What::Life(ProcessState::Down) && is(row.from, Some(*node))
@@ -132,10 +133,10 @@ const fn is_start(subject: &Subject) -> bool {
     matches!(subject, Subject::Line(Sentence::Start { .. }))
 }
 
-/// How much of an action is filmed.
+/// How much of an action is recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Detail {
-    /// Only the effects of rules, which decide what takes there are.
+    /// Only the effects of rules, which decide what segments there are.
     Rules,
     /// Its end, because later pictures still have its rows.
     End,
@@ -143,11 +144,11 @@ enum Detail {
 }
 
 #[derive(Clone, Debug)]
-struct Crew {
+struct Cursor {
     session: Session,
-    camera: Camera,
+    recorder: Recorder,
     step: Step,
-    film: Vec<Scene>,
+    scenes: Vec<Scene>,
     /// The number of actions so far.
     played: usize,
     detail: Detail,
@@ -157,28 +158,28 @@ struct Crew {
     overtime: u64,
 }
 
-impl Crew {
-    fn new(scenario: &Scenario, seed: u64) -> Crew {
+impl Cursor {
+    fn new(scenario: &Scenario, seed: u64) -> Cursor {
         let timed =
             scenario.cues().filter(|it| it.0 > Instant::ZERO && it.1.sentence != Sentence::Resume);
         let times: Vec<_> = timed.map(|it| it.0).collect();
-        let mut crew = Crew {
+        let mut cursor = Cursor {
             session: Session::new(scenario.clone(), seed),
-            camera: Camera::default(),
+            recorder: Recorder::default(),
             step: cast(scenario),
-            film: Vec::new(),
+            scenes: Vec::new(),
             played: 0,
             detail: Detail::End,
             timed: times.iter().min().copied().zip(times.iter().max().copied()),
             overtime: OVERTIME_EVENTS,
         };
         if scenario.is_scripted() {
-            crew.session.advance_to(Instant::ZERO, u64::MAX);
-            crew.shoot();
+            cursor.session.advance_to(Instant::ZERO, u64::MAX);
+            cursor.capture();
         } else {
-            crew.skip_to_first_input();
+            cursor.skip_to_first_input();
         }
-        crew
+        cursor
     }
 
     /// Leaves out what happened before the user first stopped the clock.
@@ -186,15 +187,15 @@ impl Crew {
         let start = self.timed.map(|(first, _)| Instant(first.0 - 1));
         if let Some(start) = start.filter(|it| *it >= self.session.clock()) {
             self.run_to(start);
-            self.shoot();
-            self.camera.recast(&self.session);
-            self.film.clear();
+            self.capture();
+            self.recorder.begin_step(&self.session);
+            self.scenes.clear();
         }
     }
 
-    fn shoot(&mut self) {
-        let scene = self.camera.shoot(&self.session, &self.step, None);
-        self.film.extend((self.film.last() != Some(&scene)).then_some(scene));
+    fn capture(&mut self) {
+        let scene = self.recorder.capture(&self.session, &self.step, None);
+        self.scenes.extend((self.scenes.last() != Some(&scene)).then_some(scene));
     }
 
     fn until(&self) -> Instant {
@@ -237,9 +238,9 @@ impl Crew {
         self.step();
         for event in 0.. {
             if self.detail == Detail::Motion && event < EVENTS_MAX {
-                self.shoot();
+                self.capture();
             }
-            // The clock must not pass the time of the next input, which is another take.
+            // The clock must not pass the time of the next input, which is another segment.
             let next = self.session.next_input();
             let end = next.map_or(self.until(), |it| Instant(it.at.0.saturating_sub(1)));
             if is_over(&self.session) || !self.advance(start, end) {
@@ -258,16 +259,16 @@ impl Crew {
         Some(fault_descriptions::broke(&self.session, &fault))
     }
 
-    fn cut(&mut self, subject: Subject, caption: String, rules: Vec<Cue>) -> Action {
+    fn finish_action(&mut self, subject: Subject, caption: String, rules: Vec<Cue>) -> Action {
         self.played += 1;
         if self.detail == Detail::Rules && rules.is_empty() {
-            self.camera.skip(&self.session);
+            self.recorder.skip(&self.session);
             return Action { subject, caption, rules, frames: Vec::new() };
         }
-        self.shoot();
-        let frames = stage::frames(&self.step, &[std::mem::take(&mut self.film)]);
-        self.camera.age_rows();
-        self.shoot();
+        self.capture();
+        let frames = runs::frames(&self.step, &[std::mem::take(&mut self.scenes)]);
+        self.recorder.begin_moves();
+        self.capture();
         Action { subject, caption, rules, frames }
     }
 
@@ -292,17 +293,21 @@ impl Crew {
             let mut cues = begun.into_iter().map(|it| it.0);
             if let Some(action) = cues.next() {
                 let caption = self.caption(&action);
-                return Some(self.cut(Subject::Line(action.sentence), caption, cues.collect()));
+                return Some(self.finish_action(
+                    Subject::Line(action.sentence),
+                    caption,
+                    cues.collect(),
+                ));
             }
             if self.session.position() == position {
                 return None;
             }
             // What the nodes send as they start is no part of the first line.
             if self.played == 0 {
-                self.shoot();
-                self.camera.recast(&self.session);
-                self.film.clear();
-                self.shoot();
+                self.capture();
+                self.recorder.begin_step(&self.session);
+                self.scenes.clear();
+                self.capture();
             }
         }
     }
@@ -342,47 +347,48 @@ impl Crew {
             }
             if !matches!(subject, Subject::Line(Sentence::Stop | Sentence::Settle)) {
                 let caption = cue.map(|it| self.caption(&it)).unwrap_or_default();
-                return Some(self.cut(subject, caption, Vec::new()));
+                return Some(self.finish_action(subject, caption, Vec::new()));
             }
         }
         None
     }
 }
 
-/// The run of a script, from which any take can be filmed.
+/// The run of a script, from which any segment can be recorded.
 #[derive(Debug)]
-pub(crate) struct Film {
+pub(crate) struct ScriptRun {
     /// The state before every `CHECKPOINT_ACTIONS`th action, as far as it is known. Never empty.
-    checkpoints: Vec<Crew>,
-    /// The state after the action that was filmed last, and its frames.
-    latest: Option<(Crew, Vec<Picture>)>,
+    checkpoints: Vec<Cursor>,
+    /// The state after the action that was recorded last, and its frames.
+    latest: Option<(Cursor, Vec<Picture>)>,
 }
 
-impl Film {
-    pub fn new(scenario: &Scenario, seed: u64) -> Film {
-        Film { checkpoints: vec![Crew::new(scenario, seed)], latest: None }
+impl ScriptRun {
+    pub fn new(scenario: &Scenario, seed: u64) -> ScriptRun {
+        ScriptRun { checkpoints: vec![Cursor::new(scenario, seed)], latest: None }
     }
 
-    /// Lists the takes. Also returns the run at their end.
-    pub fn takes(&self) -> (Vec<Take>, Session) {
-        let (mut crew, mut takes) = (self.checkpoints[0].clone(), Vec::<Take>::new());
-        crew.detail = Detail::Rules;
-        while let Some(Action { subject, mut caption, rules, frames }) = crew.next_action() {
+    /// Lists the segments. Also returns the run at their end.
+    pub fn segments(&self) -> (Vec<Segment>, Session) {
+        let (mut cursor, mut segments) = (self.checkpoints[0].clone(), Vec::<Segment>::new());
+        cursor.detail = Detail::Rules;
+        while let Some(Action { subject, mut caption, rules, frames }) = cursor.next_action() {
             // The lines that set the nodes up make one slide.
-            if let Some(earlier) = takes.pop_if(|it| is_start(&it.subject) && is_start(&subject)) {
+            if let Some(earlier) = segments.pop_if(|it| is_start(&it.subject) && is_start(&subject))
+            {
                 format!("{} {caption}", earlier.caption).trim().clone_into(&mut caption);
             }
-            let (action, index) = (crew.played - 1, takes.len());
-            let effect = crew.effect(&subject).unwrap_or_default();
-            takes.push(Take { subject, caption, effect, action, still: None });
-            // A rule with a caption gets a take of its own, which marks its effect. If none is to be
+            let (action, index) = (cursor.played - 1, segments.len());
+            let effect = cursor.effect(&subject).unwrap_or_default();
+            segments.push(Segment { subject, caption, effect, action, still: None });
+            // A rule with a caption gets a segment of its own, which marks its effect. If none is to be
             // seen, its caption joins that of the action.
             for rule in rules {
                 let (caption, mut picture) =
-                    (crew.caption(&rule), frames[frames.len() - 1].clone());
+                    (cursor.caption(&rule), frames[frames.len() - 1].clone());
                 if mark_effect(&rule.sentence, &mut picture) && !caption.is_empty() {
                     let still = Some(Still::EffectOf(rule.sentence.clone()));
-                    takes.push(Take {
+                    segments.push(Segment {
                         subject: Subject::Line(rule.sentence),
                         caption,
                         effect: String::new(),
@@ -390,42 +396,42 @@ impl Film {
                         still,
                     });
                 } else {
-                    let own = &mut takes[index].caption;
+                    let own = &mut segments[index].caption;
                     format!("{own} {caption}").trim().clone_into(own);
                 }
             }
         }
-        (takes, crew.session)
+        (segments, cursor.session)
     }
 
-    fn film_action(&mut self, action: usize) -> (Crew, Vec<Picture>) {
+    fn record_action(&mut self, action: usize) -> (Cursor, Vec<Picture>) {
         let known = (action / CHECKPOINT_ACTIONS).min(self.checkpoints.len() - 1);
         let checkpoint = &self.checkpoints[known];
-        let mut crew = match self.latest.take() {
+        let mut cursor = match self.latest.take() {
             Some(latest) if latest.0.played == action + 1 => return latest,
-            Some((crew, _)) if (checkpoint.played..=action).contains(&crew.played) => crew,
+            Some((cursor, _)) if (checkpoint.played..=action).contains(&cursor.played) => cursor,
             _ => checkpoint.clone(),
         };
         loop {
-            if crew.played == self.checkpoints.len() * CHECKPOINT_ACTIONS {
-                self.checkpoints.push(crew.clone());
+            if cursor.played == self.checkpoints.len() * CHECKPOINT_ACTIONS {
+                self.checkpoints.push(cursor.clone());
             }
-            crew.detail = if crew.played == action { Detail::Motion } else { Detail::End };
-            let played = crew.next_action().expect("the same run has listed this take");
-            if crew.detail == Detail::Motion {
-                return (crew, played.frames);
+            cursor.detail = if cursor.played == action { Detail::Motion } else { Detail::End };
+            let played = cursor.next_action().expect("the same run has listed this segment");
+            if cursor.detail == Detail::Motion {
+                return (cursor, played.frames);
             }
         }
     }
 
-    /// Films one of the `takes`. Returns at least one frame, and the run at its end.
-    pub fn shoot(&mut self, take: &Take) -> (Vec<Picture>, Session) {
-        let filmed = self.film_action(take.action);
-        let (crew, frames) = self.latest.insert(filmed);
-        let mut frames = frames[take.still.as_ref().map_or(0, |_| frames.len() - 1)..].to_vec();
-        if let Some(Still::EffectOf(rule)) = &take.still {
+    /// Records one of the `segments`. Returns at least one frame, and the run at its end.
+    pub fn frames(&mut self, segment: &Segment) -> (Vec<Picture>, Session) {
+        let recorded = self.record_action(segment.action);
+        let (cursor, frames) = self.latest.insert(recorded);
+        let mut frames = frames[segment.still.as_ref().map_or(0, |_| frames.len() - 1)..].to_vec();
+        if let Some(Still::EffectOf(rule)) = &segment.still {
             mark_effect(rule, &mut frames[0]);
         }
-        (frames, crew.session.clone())
+        (frames, cursor.session.clone())
     }
 }

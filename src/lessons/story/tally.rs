@@ -29,6 +29,8 @@ pub(super) struct Tally {
     pub counts: Counts,
 
     pub latest: BTreeMap<Address, (u32, Op, Fate)>,
+    /// The clients' writes, in the order in which they began.
+    pub writes: Vec<Request>,
     /// Each observer, with a node that it suspects.
     pub suspicions: BTreeSet<(Address, Address)>,
     pub unhealthy: BTreeSet<Address>,
@@ -61,6 +63,7 @@ impl Tally {
         match record.what {
             EventKind::Client(C::Called { call, op }) if is_client => {
                 self.latest.insert(who, (call.serial, op, Fate::Waiting));
+                self.writes.extend(matches!(op, Op::Write { .. }).then_some((who, call.serial)));
             }
 
             EventKind::Client(C::Returned { call, outcome, .. }) => {

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use super::format::{Beat, Choice};
 use super::player::Player;
-use super::{Story, markup, read, stage};
+use super::{Story, markup, read, runs};
 
+use crate::lessons::tutor::Score;
 use crate::lessons::{COURSE, LESSONS, LessonProgress, Progress, START, lint, review_plan};
 
 fn story(name: &str, text: &str) -> Arc<Story> {
@@ -37,7 +38,7 @@ fn each_check_of_the_text_and_the_moves_can_fail() {
     let quorum = "Say(text: \"A write needs";
     for (old, new, error) in [
         ("(n1.role = leader)", "(n1.role = follower)", "the picture has `leader`"),
-        ("Make the next write wait.", &"word ".repeat(26), "26 words"),
+        ("Make the next write wait.", &"word ".repeat(41), "41 words"),
         (quorum, &("Say(text: \"More.\"),".repeat(100) + quorum), "105 beats"),
         (quorum, &("Say(text: \"More.\"),".repeat(4) + quorum), "without a decision"),
         ("goal: \"c1.result = waiting", "goal: \"c1.result = B", "no action reaches"),
@@ -134,13 +135,77 @@ fn ticks_and_review_dates_from_the_earlier_course_survive() {
 fn each_lesson_is_short_has_a_task_and_uses_at_most_two_protocols() {
     for it in course() {
         let protocol = |step| {
-            let scenario = stage::scenario(&it, step, &super::format::Variant::default());
+            let scenario = runs::scenario(&it, step, &super::format::Variant::default());
             std::ptr::from_ref(scenario.expect("it is valid").protocol.entry())
         };
         let protocols: BTreeSet<_> = it.steps.iter().map(protocol).collect();
         assert!(it.minutes <= 10 && protocols.len() <= 2, "{}", it.title);
         assert!(it.beats().any(|it| matches!(it.1, Beat::Try { .. })), "{}", it.title);
     }
+}
+
+#[test]
+fn always_choosing_one_position_passes_no_lesson() {
+    for it in course() {
+        let right = |beat: &Beat| match beat {
+            Beat::Ask { options, .. } if beat.is_scored() => {
+                Some((options.iter().position(Choice::is_right)?, options.len()))
+            }
+            _ => None,
+        };
+        let answers: Vec<_> = it.beats().filter_map(|(_, beat)| right(beat)).collect();
+        for position in 0..4 {
+            // With too few options for that position, the guesser takes the last.
+            let right = answers.iter().filter(|(right, count)| *right == position.min(count - 1));
+            let score = Score { right: right.count(), asked: answers.len() };
+            assert!(score.right < score.needed(), "{}: position {position}", it.title);
+        }
+    }
+}
+
+/// Three questions that count, of which the first option is always right, and a prediction.
+const QUIZ: &str = r#"Lesson(version: 3, title: "Quiz", goal: "You can.", minutes: 9, sources: ["A book"],
+    scenario: Inline(title: "Three nodes", protocol: Raft(), nodes: 3),
+    steps: [(cast: [All([Role])], beats: [
+        Ask(name: "a", text: "A?", options: [Right("Yes", "So."), Wrong("No", "Not so.")]),
+        Ask(name: "guess", text: "Guess?", play: ["n1 times out"],
+            options: [Right("Yes", "So."), Wrong("No", "Not so.")]),
+        Ask(name: "b", text: "B?", options: [Right("Yes", "So."), Wrong("No", "Not so.")]),
+        Say(text: "More."),
+        Ask(name: "c", text: "C?", options: [Right("Yes", "So."), Wrong("No", "Not so.")]),
+    ])])"#;
+
+#[test]
+fn a_retry_asks_only_the_missed_questions_and_counts_as_an_attempt() {
+    // Returns the questions that it answered.
+    let answer = |player: &mut Player, wrong: &[&str]| {
+        let mut asked = Vec::new();
+        while !player.is_over {
+            let text = player.beat().text();
+            asked.extend(player.is_open().then(|| text.clone()));
+            player.choose(wrong.contains(&&*text).into());
+            player.next();
+        }
+        asked
+    };
+    let mut player = Player::resume(story("quiz.ron", QUIZ), LessonProgress::default());
+    answer(&mut player, &["Guess?", "B?", "C?"]);
+    let missed: Vec<_> = player.missed().iter().map(|(beat, it)| (beat.text(), *it)).collect();
+    assert_eq!(missed, [("B?".to_owned(), Some(1)), ("C?".to_owned(), Some(1))]);
+
+    let failed = player.progress.clone();
+    player.retry_missed();
+    assert_eq!(player.turn().picture().values("n1.role").next(), Some(Some("leader".to_owned())));
+    // Someone who leaves half-way must not come back to a lesson with gaps in its answers.
+    player.clone().choose(0);
+    assert_eq!(player.progress, failed);
+    assert_eq!(answer(&mut player, &["B?", "C?"]), ["B?", "C?"]);
+    assert!(!player.progress.is_passed() && player.progress.finished == 2);
+
+    player.retry_missed();
+    assert_eq!(answer(&mut player, &["B?"]), ["B?", "C?"]);
+    assert!(player.passes() && player.progress.is_passed() && player.progress.finished == 3);
+    assert!(!player.progress.answers["beat:c"].right, "the first answer still leads to a review");
 }
 
 fn questions() -> Vec<Vec<Choice>> {

@@ -4,21 +4,26 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Story;
-use super::claims::outdated;
+use super::claim::Claim;
+use super::conditions::message_words;
+use super::evidence::{meaningless, outdated};
 use super::format::{Beat, Member, Part, Step};
+use super::messages::split_ends;
 use super::moves::Move;
+use super::picture::Picture;
 use super::player::Player;
+use super::recorder::WALL;
 use crate::lab::Problem;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
-use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lab::scenario::build_simulation::judged;
 use crate::lab::scenario::script::validate::check_member;
 use crate::lab::scenario::validate::{Checked, require};
 use crate::sim::Address;
 
-const NODE_PARTS: &str = "`Role`, `Term`, `Log`, `Memory`, `Disk`, `Vote`, `Queue`, `Lease`, \
+const NODE_PARTS: &str = "`Role`, `Term`, `Log`, `Memory`, `Disk`, `Vote`, `Voted`, `Queue`, `Lease`, \
     `Timer`, `Zone`, `Version`, `Suspects`, `Health`, `Fault`, `Column`, `Columns` or `State`";
-const GROUP_PARTS: &str = "`Memory`, `Queue`, `Applied`, `Leader`, `Elections`, `Served`, \
+const GROUP_PARTS: &str = "`Memory`, `Queue`, `Applied`, `Ids`, `Leader`, `Elections`, `Served`, \
     `Failed`, `Slow`, `Slowest`, `Alarms` or `Count`";
 
 /// What the runs of one step had to show.
@@ -30,6 +35,9 @@ struct Seen {
     headings: BTreeSet<String>,
     properties: BTreeSet<&'static str>,
     has_curve: bool,
+    has_timeline: bool,
+    /// For each claim of the chain and the marks, whether it made sense in some picture.
+    conditions: Vec<(String, Checked)>,
     /// For each node or client of the cast, whether some run has it.
     members: Vec<(Address, Checked)>,
 }
@@ -55,18 +63,6 @@ impl Member {
         };
         ids.iter().filter_map(|id| id.parse().ok())
     }
-
-    fn parts(&self) -> &[Part] {
-        match self {
-            Member::Client(_, parts)
-            | Member::Node(_, parts)
-            | Member::Nodes(_, parts)
-            | Member::All(parts)
-            | Member::Store(parts)
-            | Member::Clients(parts) => parts,
-            _ => &[],
-        }
-    }
 }
 
 fn check_owner(member: &Member, part: &Part) -> Checked {
@@ -74,6 +70,7 @@ fn check_owner(member: &Member, part: &Part) -> Checked {
     let is_of_group = matches!(
         part,
         P::Applied
+            | P::Ids
             | P::Leader
             | P::Elections
             | P::Served
@@ -112,9 +109,37 @@ fn check_place(cast: &[Member], index: usize) -> Checked {
         "the cast already has one of these, and only one is drawn",
         "a step for each",
     )?;
+    let is_alone = cast.len() == 1 || !matches!(member, Member::Heartbeats { .. });
+    require(
+        is_alone,
+        &[],
+        "the heartbeats take the whole picture",
+        "no other member in this cast",
+    )?;
     let has_place = |side: &[Member]| side.iter().any(|it| matches!(it, Member::Place(..)));
     let is_loose = matches!(member, Member::Link(..)) && !(has_place(before) && has_place(after));
     require(!is_loose, &[], "this link connects nothing", "a `Place` before it and one after it")
+}
+
+/// Checks that the claims of a step's chain and marks are about something in a picture.
+fn check_conditions(step: &Step, picture: &Picture) -> Vec<(String, Checked)> {
+    let check = |claims: Vec<Claim>| {
+        claims.iter().find_map(|it| meaningless(it, picture)).map_or(Ok(()), Err)
+    };
+    let mut all = Vec::new();
+    for (_, text) in &step.chain {
+        let claims = Claim::all(text).into_iter().filter(Claim::has_test);
+        all.push((text.clone(), check(claims.collect())));
+    }
+    for member in &step.cast {
+        let Member::Mark(_, text) = member else { continue };
+        for node in picture.scenes[0].actors.iter().filter(|it| it.node().is_some()) {
+            let claims = Claim::all(text).into_iter().filter(|it| message_words(it).is_none());
+            let claims = claims.flat_map(|it| Claim::all(&format!("{}.{it}", node.id)));
+            all.push((text.clone(), check(claims.collect())));
+        }
+    }
+    all
 }
 
 impl Seen {
@@ -124,13 +149,35 @@ impl Seen {
         self.headings.extend(other.headings.iter().cloned());
         self.properties.extend(&other.properties);
         self.members.extend(other.members.iter().cloned());
+        self.conditions.extend(other.conditions.iter().cloned());
+        self.has_timeline |= other.has_timeline;
         Seen { has_curve: self.has_curve || other.has_curve, ..self }
+    }
+
+    fn check_seats(&self, step: &Step) -> Checked {
+        let mut seated = BTreeSet::new();
+        for name in step.seats.iter().flat_map(|it| it.split_whitespace()).filter(|it| *it != ".") {
+            if !self.actors.contains(name) {
+                let known = self.actors.iter().map(String::as_str);
+                return Err(unknown_name_error(&[], name, "in the step's cast, or `.`", known));
+            }
+            require(seated.insert(name), &[], format!("`{name}` has two seats"), "one")?;
+        }
+        match self.actors.iter().find(|it| !step.seats.is_empty() && !seated.contains(&***it)) {
+            Some(name) => Err(Problem::at(&[], format!("`{name}` has no seat"), "a seat for each")),
+            None => Ok(()),
+        }
     }
 
     fn check_property(&self, name: &str) -> Checked {
         let known = self.properties.iter().copied();
         let wrong = || unknown_name_error(&[], name, "a property that this run checks", known);
         self.properties.contains(name).then_some(()).ok_or_else(wrong)
+    }
+
+    fn check_conditions(&self, conditions: &str) -> Checked {
+        let results = self.conditions.iter().filter(|it| it.0 == conditions);
+        results.map(|it| it.1.clone()).reduce(Result::or).unwrap_or(Ok(()))
     }
 
     fn check(&self, member: &Member) -> Checked {
@@ -154,6 +201,11 @@ impl Seen {
             Member::Chain { error, failure } => {
                 self.check_property(error).and(self.check_property(failure))
             }
+            Member::Heartbeats { of, .. } => {
+                let message = format!("no failure detector of this run watches {of}");
+                require(self.has_timeline, &[], message, "the protocol `PhiAccrual`")
+            }
+            Member::Mark(_, conditions) => self.check_conditions(conditions),
             Member::Curve => {
                 require(self.has_curve, &[], "this run has no curve", "a phi accrual detector")
             }
@@ -169,6 +221,7 @@ impl Seen {
             Part::Lease => "lease",
             Part::Log => "log",
             Part::Vote => "vote",
+            Part::Voted => "voted",
             _ => return false,
         };
         !self.parts.contains(id)
@@ -207,14 +260,16 @@ impl Usage {
                 seen.parts
                     .extend(scene.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
                 seen.has_curve |= scene.curve.is_some();
+                seen.has_timeline |= scene.timeline.is_some();
             }
+            seen.conditions.extend(check_conditions(open.step(), turn.picture()));
             for run in turn.runs() {
                 let scenario = run.session.scenario();
                 let members = cast.iter().flat_map(Member::addresses);
                 seen.members.extend(members.map(|it| (it, check_member(scenario, it))));
                 seen.properties.extend(judged(scenario));
-                seen.headings.extend(run.camera.headings(&run.session));
-                self.labels.extend(run.camera.labels.iter().cloned());
+                seen.headings.extend(run.recorder.headings(&run.session));
+                self.labels.extend(run.recorder.messages.labels.iter().cloned());
             }
         }
     }
@@ -241,6 +296,20 @@ impl Usage {
                 problems.extend(wrong.map(|it| it.under(&path)));
             }
         }
+        for (first, step, seen) in self.series(|a, b| a.chain == b.chain) {
+            for (index, (_, conditions)) in step.chain.iter().enumerate() {
+                let path = [Field("steps"), Item(first), Field("chain"), Item(index)];
+                let names = Claim::all(conditions).into_iter().filter(|it| !it.has_test());
+                let mut names = names.filter(|it| !self.story.faults.contains_key(&it.target));
+                let checked = names.try_for_each(|it| seen.check_property(&it.target));
+                let wrong = checked.and(seen.check_conditions(conditions)).err();
+                problems.extend(wrong.map(|it| it.under(&path)));
+            }
+        }
+        for (index, (step, seen)) in self.story.steps.iter().zip(&self.steps).enumerate() {
+            let path = [Field("steps"), Item(index), Field("seats")];
+            problems.extend(seen.check_seats(step).err().map(|it| it.under(&path)));
+        }
         for (first, step, mut seen) in self.series(|a, b| a.names == b.names) {
             let steps = self.story.steps[first..].iter().take_while(|it| it.names == step.names);
             for member in steps.flat_map(|it| &it.cast) {
@@ -248,7 +317,7 @@ impl Usage {
                     seen.actors.extend([error.clone(), failure.clone()]);
                 }
             }
-            for key in step.names.keys().filter(|it| !seen.actors.contains(*it)) {
+            for key in step.names.keys().filter(|it| !seen.actors.contains(*it) && *it != WALL) {
                 let path = [Field("steps"), Item(first), Field("names")];
                 let known = seen.actors.iter().map(String::as_str);
                 problems.push(unknown_name_error(&path, key, "in the step's cast", known));
@@ -268,15 +337,19 @@ impl Usage {
                     let message = format!("this protocol has no `{part:?}`, so it is left out");
                     Problem::at(&path, message, "a part that the protocol has")
                 }));
-                let Member::Messages(words) = member else { continue };
-                for word in words.iter().filter(|it| !self.labels.iter().any(|l| l.contains(*it))) {
-                    let known = self.labels.iter().map(String::as_str);
-                    let what = "in the label of any message or event of these runs";
-                    problems.push(unknown_name_error(&path, word, what, known));
+                if let Member::Messages(words) = member {
+                    problems.extend(self.unknown_words(words, &path));
                 }
             }
         }
-        let injected = self.injected();
+        let mut injected = BTreeSet::new();
+        for it in self.moves() {
+            match it {
+                Move::Inject(name, _) => _ = injected.insert(name),
+                Move::Show(words) => problems.extend(self.unknown_words(&words, &[Field("steps")])),
+                _ => {}
+            }
+        }
         problems.extend(self.story.faults.keys().filter(|it| !injected.contains(*it)).map(
             |name| {
                 let message = format!("no move injects the fault `{name}`");
@@ -286,16 +359,22 @@ impl Usage {
         problems
     }
 
-    fn injected(&self) -> BTreeSet<String> {
+    /// Lists the words for choosing messages that choose none.
+    fn unknown_words(&self, words: &[String], path: &[PathStep]) -> Vec<Problem> {
+        let unknown = words
+            .iter()
+            .filter(|word| !self.labels.iter().any(|it| it.contains(split_ends(word).0)));
+        let what = "in the label of any message or event of these runs";
+        let known = || self.labels.iter().map(String::as_str);
+        unknown.map(|word| unknown_name_error(path, word, what, known())).collect()
+    }
+
+    fn moves(&self) -> impl Iterator<Item = Move> {
         let played = self.story.beats().flat_map(|(_, beat)| match beat {
             Beat::Say { play, .. } | Beat::Ask { play, .. } => vec![play],
             Beat::Try { actions, .. } => actions.iter().map(|it| &it.play).collect(),
         });
         let lines = self.story.steps.iter().flat_map(|it| &it.setup).chain(played).flatten();
-        let fault = |line: &String| match Move::read(line, &self.story) {
-            Ok((_, Move::Inject(name, _))) => Some(name),
-            _ => None,
-        };
-        lines.filter_map(fault).collect()
+        lines.filter_map(|line| Some(Move::read(line, &self.story).ok()?.1))
     }
 }

@@ -3,27 +3,33 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::claims::{all_untrue, is_target, meaningless};
+use super::claim::Claim;
+use super::evidence::{all_untrue, is_target, meaningless};
 use super::format::{Beat, Member, Step, Variant, path};
 use super::markup::{self, Phrase};
 use super::moves::Move;
-use super::picture::{Claim, Picture};
+use super::picture::Picture;
 use super::player::Player;
 use super::usage::Usage;
-use super::{Story, stage};
+use super::{Story, runs};
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
+use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lab::scenario::validate::require;
 use crate::lab::{Problem, Scenario, incidents};
 use crate::lessons::format::ScenarioRef;
+use crate::lessons::{COURSE, LESSONS};
 use crate::oracles::display_names;
+use crate::oracles::finding::format_count;
 use crate::sim::Address;
 
 type Checked = Result<(), Problem>;
 
-pub(crate) const WORDS_MAX: usize = 25;
+const WORDS_MAX: usize = 40;
 const BEATS_WITHOUT_DECISION_MAX: usize = 4;
 const BEATS_MAX: usize = 100;
+/// Each has a number key.
+const OFFERS_MAX: usize = 9;
 const RUNS_MAX: usize = 3;
 const NODES_MAX: u16 = 16;
 const WORDS_PER_MINUTE: usize = 180;
@@ -69,7 +75,9 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
     };
     match member {
         Member::Client(id, _) => address(id, false),
-        Member::Node(id, _) | Member::Unseen(id) => address(id, true),
+        Member::Node(id, _) | Member::Unseen(id) | Member::Heartbeats { of: id, .. } => {
+            address(id, true)
+        }
         Member::Nodes(ids, _) => ids.iter().try_for_each(|id| address(id, true)),
         Member::All(_) => require(
             scenario.nodes <= NODES_MAX,
@@ -96,6 +104,29 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
     }
 }
 
+/// Checks what the last page offers.
+fn check_offers(story: &Story) -> Checked {
+    let check = |field, names: &[String], what, known: Vec<&str>| {
+        let Some(index) = names.iter().position(|it| !known.contains(&&**it)) else {
+            return Ok(());
+        };
+        Err(unknown_name_error(&[Field(field), Item(index)], &names[index], what, known))
+    };
+    let names = |all: &[(&'static str, &str)]| all.iter().map(|it| it.0).collect();
+    check("exercises", &story.exercises, "a built-in exercise", names(&LESSONS[COURSE..]))?;
+    check("moments", &story.moments, "a textbook moment", names(MOMENTS))?;
+    let count = story.exercises.len() + story.moments.len();
+    let message = format!("there are {count} exercises and moments");
+    require(count <= OFFERS_MAX, &[Field("exercises")], message, format!("at most {OFFERS_MAX}"))?;
+    match story.incident.as_deref().filter(|it| incidents::find(it).is_none()) {
+        Some(name) => {
+            let known = incidents::names();
+            Err(unknown_name_error(&[Field("incident")], name, "a built-in incident", known))
+        }
+        None => Ok(()),
+    }
+}
+
 /// Checks a step. `scenarios` are those of the runs before it, and become those of its own.
 fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
     require(!step.beats.is_empty(), &[], "this step has no beats", "`beats` with at least one")?;
@@ -104,6 +135,13 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
         &[Field("runs")],
         "there are too many runs",
         format!("at most {RUNS_MAX}"),
+    )?;
+    let (links, expected) = (step.chain.len(), "a fault, an error and a failure");
+    require(
+        matches!(links, 0 | 3),
+        &[Field("chain")],
+        format!("this chain has {}", format_count(links, "link")),
+        expected,
     )?;
     let is_new = step.setup.is_some() || scenarios.is_empty();
     let is_changed = step.scenario.is_some()
@@ -120,7 +158,7 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
         let only = [Variant::default()];
         let runs = if step.runs.is_empty() { &only[..] } else { &step.runs };
         *scenarios =
-            runs.iter().map(|run| stage::scenario(story, step, run)).collect::<Result<_, _>>()?;
+            runs.iter().map(|run| runs::scenario(story, step, run)).collect::<Result<_, _>>()?;
     }
     let check_moves = |lines: &[String], outer: &[PathStep]| {
         lines.iter().enumerate().try_for_each(|(index, line)| {
@@ -155,9 +193,8 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
                         ..Variant::default()
                     };
                     if run != Variant::default() {
-                        scenarios.push(
-                            stage::scenario(story, step, &run).map_err(|it| it.under(&here))?,
-                        );
+                        scenarios
+                            .push(runs::scenario(story, step, &run).map_err(|it| it.under(&here))?);
                     }
                 }
             }
@@ -201,13 +238,13 @@ impl Story {
             "at least one",
         )?;
 
-        if let Some(name) = self.incident.as_deref().filter(|it| incidents::find(it).is_none()) {
-            return Err(unknown_name_error(
-                &[Field("incident")],
-                name,
-                "a built-in incident",
-                incidents::names(),
-            ));
+        check_offers(self)?;
+        // A chain belongs to a run, so it stays for as long as that is drawn.
+        for index in 1..self.steps.len() {
+            let step = &self.steps[index];
+            if step.setup.is_none() && step.chain.is_empty() && !step.cast.is_empty() {
+                self.steps[index].chain = self.steps[index - 1].chain.clone();
+            }
         }
         let (mut scenarios, mut keys) = (Vec::new(), BTreeSet::new());
         for (index, step) in self.steps.iter().enumerate() {
@@ -233,7 +270,8 @@ impl Story {
                 .iter()
                 .enumerate()
                 .map(|(index, it)| (beat.choice_path(index).to_vec(), it.1));
-            for (inside, text) in replies.chain([(vec![Field("text")], beat.text())]) {
+            let own = beat.text();
+            for (inside, text) in replies.chain([(vec![Field("text")], &*own)]) {
                 let (count, expected) = (words(text), format!("1 to {WORDS_MAX} words"));
                 let is_short = (1..=WORDS_MAX).contains(&count);
                 problems.extend(
@@ -255,8 +293,7 @@ impl Story {
                 ));
             }
             let decision = choices.first().map_or(0, |it| words(it.1) + DECISION_WORDS);
-            all +=
-                words(beat.text()) + choices.iter().map(|it| words(it.0)).sum::<usize>() + decision;
+            all += words(&own) + choices.iter().map(|it| words(it.0)).sum::<usize>() + decision;
         }
         let minutes = all.div_ceil(WORDS_PER_MINUTE);
         let message = format!("reading and deciding take {minutes} minutes");
@@ -278,6 +315,7 @@ impl Story {
         let plain = [
             ("goal", Some(&self.goal)),
             ("question", self.question.as_ref()),
+            ("puzzle", self.puzzle.as_ref()),
             ("takeaway", self.takeaway.as_ref()),
         ];
         problems.extend(plain.into_iter().filter_map(|(field, text)| {

@@ -1,6 +1,6 @@
 //! The values that a part can ever have. A comparison with any other tests nothing.
 
-use super::picture::number;
+use super::claim::number;
 use crate::lab::Session;
 use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::scenario::build_simulation::locations_and_versions;

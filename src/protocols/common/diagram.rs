@@ -239,6 +239,17 @@ pub(crate) struct Curve {
     /// What the horizontal axis measures.
     pub axis: &'static str,
     pub end: crate::sim::Span,
+    pub detector: Option<Detection>,
+}
+
+/// What a failure detector makes of the present silence.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Detection {
+    pub observer: Address,
+    pub subject: Address,
+    /// The silence after which it suspects the subject.
+    pub timeout: crate::sim::Span,
+    pub phi: String,
 }
 
 /// What a node has in its log and on its disk.

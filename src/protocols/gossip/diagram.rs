@@ -37,6 +37,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         threshold: None,
         axis: "time since the write",
         end,
+        detector: None,
     };
     let took = format_duration(took);
     let caption = match key {

@@ -2,10 +2,10 @@
 
 use super::{Peer, PhiAccrual};
 use crate::protocols::common::diagram::{
-    Body, Cell, Curve, Diagram, Fact, Moment, POINTS, nodes_that,
+    Body, Cell, Curve, Detection, Diagram, Fact, Moment, POINTS, nodes_that,
 };
 use crate::sim::event_and_timer_text::format_duration;
-use crate::sim::{ProcessState, Span};
+use crate::sim::{Address, ProcessState, Span};
 
 /// Formats a phi below 100. Rounds down, so that a value just below the threshold is not shown as
 /// equal to it.
@@ -34,6 +34,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let threshold = f64::from(threshold) / 1e3;
     let end = Span((patience.0 * 5 / 4).max(silence.0).max(POINTS));
     let phi = |silence: Span| judge.exact(silence, &peer.window);
+    let level = rounded(phi(silence)).unwrap_or_else(|| "100 or more".to_owned());
     let curve = Curve {
         values: (1..=POINTS).map(|point| phi(Span(end.0 * point / POINTS))).collect(),
         reached: (silence.0 * POINTS / end.0) as usize,
@@ -41,8 +42,14 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         threshold: Some(threshold),
         axis: "time without a heartbeat",
         end,
+        detector: Some(Detection {
+            observer: Address::Node(observer),
+            subject: Address::Node(subject),
+            timeout: patience,
+            phi: level.clone(),
+        }),
     };
-    let level = rounded(phi(silence)).unwrap_or_else(|| "100 or more".to_owned());
+
     let suspecting: Vec<u16> =
         observers(subject).filter(|(_, peer)| peer.suspected).map(|(node, _)| node).collect();
     let verdict = match &suspecting[..] {

@@ -115,6 +115,7 @@ impl Written {
         };
         Beat::Ask {
             name: self.name.clone(),
+            intro: String::new(),
             text: poll.question.clone(),
             options: poll.answers.iter().map(choice).collect(),
             play,
@@ -183,6 +184,9 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
         title,
         question: None,
         goal,
+        puzzle: None,
+        exercises: Vec::new(),
+        moments: Vec::new(),
         minutes: 0,
         sources,
         scenario,

@@ -27,7 +27,7 @@ fn slides(story: &Story) -> Vec<(Slide, TalkStep)> {
             Beat::Say { .. } => format!("beat {}", index + 1),
             Beat::Ask { name, .. } | Beat::Try { name, .. } => name.clone(),
         };
-        let mut slide = Slide { name, caption: beat.text().to_owned(), index, ..Slide::default() };
+        let mut slide = Slide { name, caption: beat.text(), index, ..Slide::default() };
         let mut step = TalkStep {
             takes: TOLD_TIME,
             ..caption_step(&slide.name, Span::ZERO, &open.text().plain())

@@ -4,7 +4,7 @@ use super::{Deck, Slide, Source};
 use crate::lab::assessment::Assessment;
 use crate::lab::{Names, Scenario};
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::story::script::{Film, Subject, Take};
+use crate::lessons::story::script::{ScriptRun, Segment, Subject};
 use crate::oracles::display_names;
 use crate::sim::Span;
 use crate::sim::script::{Fate, Pattern, Sentence, directive};
@@ -24,10 +24,10 @@ fn message(pattern: &Pattern) -> String {
     format!("{name}{from}{to}")
 }
 
-/// Returns a headline for a take, and a sentence in case the script has none.
-fn describe(take: &Take) -> (&'static str, String) {
-    let effect = &take.effect;
-    let sentence = match &take.subject {
+/// Returns a headline for a segment, and a sentence in case the script has none.
+fn describe(segment: &Segment) -> (&'static str, String) {
+    let effect = &segment.effect;
+    let sentence = match &segment.subject {
         Subject::Line(sentence) => sentence,
         Subject::Fault(_) => return ("FAULT", format!("A fault is injected: {effect}.")),
         Subject::Switch(name, on) => {
@@ -69,8 +69,8 @@ fn describe(take: &Take) -> (&'static str, String) {
 }
 
 pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
-    let (film, names) = (Box::new(Film::new(scenario, seed)), Names::of(scenario));
-    let (mut takes, end) = film.takes();
+    let (run, names) = (Box::new(ScriptRun::new(scenario, seed)), Names::of(scenario));
+    let (mut segments, end) = run.segments();
     let slide = |index: usize, headline: &str, caption| Slide {
         name: format!("slide {}", index + 1),
         headline: headline.to_owned(),
@@ -78,27 +78,31 @@ pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
         index,
         ..Slide::default()
     };
-    let told = |(index, take): (usize, &Take)| {
-        let (headline, sentence) = describe(take);
+    let told = |(index, segment): (usize, &Segment)| {
+        let (headline, sentence) = describe(segment);
         slide(
             index,
             headline,
-            if take.caption.is_empty() { names.tell(&sentence) } else { take.caption.clone() },
+            if segment.caption.is_empty() {
+                names.tell(&sentence)
+            } else {
+                segment.caption.clone()
+            },
         )
     };
-    let mut slides: Vec<_> = takes.iter().enumerate().map(told).collect();
-    if let Some(last) = takes.last().map(Take::end) {
+    let mut slides: Vec<_> = segments.iter().enumerate().map(told).collect();
+    if let Some(last) = segments.last().map(Segment::end) {
         let violated = Assessment::with_scene(&end, &end.scene()).violation().map(|it| it.property);
         if let Some(names) = violated.map(display_names::for_property) {
             slides.push(slide(
-                takes.len(),
+                segments.len(),
                 "VIOLATED",
                 format!("The run has violated {}: {}.", names.guarantee, names.violation),
             ));
-            takes.push(last);
+            segments.push(last);
         }
     }
-    Deck { slides, source: Source::Script(film, takes), is_authored: false }
+    Deck { slides, source: Source::Script(run, segments), is_authored: false }
 }
 
 /// Makes a talk of a scenario's script. It has no steps if the script does nothing.

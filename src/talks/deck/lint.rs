@@ -6,8 +6,11 @@ use super::names::explained;
 use super::{Deck, IdleLine, Shown};
 use crate::lessons::story::markup::{self, Phrase};
 use crate::lessons::story::picture::{Actor, Picture, Scene};
-use crate::lessons::story::{WORDS_MAX, outdated, untrue};
+use crate::lessons::story::{outdated, untrue};
 use crate::talks::{Phase, TalkPosition};
+
+/// A room reads less of a slide than a learner does of a beat.
+const WORDS_MAX: usize = 25;
 
 fn words(text: &str) -> String {
     let all = text.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty());

@@ -26,7 +26,7 @@ use crate::lessons::story::format::Member;
 use crate::lessons::story::markup::Phrase;
 use crate::lessons::story::picture::Picture;
 use crate::lessons::story::player::Player;
-use crate::lessons::story::script::{Film, Take};
+use crate::lessons::story::script::{ScriptRun, Segment};
 use crate::lessons::story::{self, Story};
 use crate::sim::script::directive::{self, Payload};
 
@@ -42,7 +42,7 @@ struct Slide {
     question: Option<String>,
     /// The text of each answer, and whether it is the right one.
     answers: Vec<(String, bool)>,
-    /// The index of its beat or take.
+    /// The index of its beat or segment.
     index: usize,
     /// Whether it goes on with the picture of the slide before it.
     continues: bool,
@@ -51,7 +51,7 @@ struct Slide {
 #[derive(Debug)]
 enum Source {
     Story(Box<Player>),
-    Script(Box<Film>, Vec<Take>),
+    Script(Box<ScriptRun>, Vec<Segment>),
 }
 
 #[derive(Debug)]
@@ -102,8 +102,8 @@ impl Deck {
         let slide = &self.slides[stop.beat];
         let player = match &mut self.source {
             Source::Story(player) => player,
-            Source::Script(film, takes) => {
-                let (frames, session) = film.shoot(&takes[slide.index]);
+            Source::Script(run, segments) => {
+                let (frames, session) = run.frames(&segments[slide.index]);
                 let (headline, sentence) =
                     (slide.headline.clone(), Phrase::literal(&slide.caption));
                 return Shown {

@@ -2,80 +2,248 @@
 
 use ratatui::layout::{Constraint, Rect, Size};
 
-use super::{Painter, protocol_table, value_width, width};
+use super::{Painter, arrows, drawn_value, value_width, width};
 use crate::lessons::story::picture::{Actor, Line, Scene, state_word};
-use crate::sim::{Address, ProcessState};
+use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::stage::{
-    Card, Fate, Fence, FenceKind, Ink, Loss, Packet, Seating, Spans, Stage,
+    self, Card, CardPlaces, Fence, FenceKind, Seat, Seating, Spans, Stage,
 };
 use crate::tui::widgets::theme::StyleRole;
 
-/// The room after a line, for a pointer.
-const POINTER: u16 = 1;
 /// The columns that a message needs between two cards, and the most that it gets.
-const ARROWS: (u16, u16) = (12, 34);
+const ARROWS: (u16, u16) = (12, 40);
 /// The rows between the top and the bottom of a ring, besides a card's: at least, and at most.
-const RING_ROWS: (u16, u16) = (2, 6);
+const RING_ROWS: (u16, u16) = (2, 10);
+/// The least width of the lines of a large card.
+const LARGE_ROOM: u16 = 18;
+/// The rows that large cards must leave for the arrows between the top and the bottom.
+const LARGE_BAND: u16 = 6;
+/// The columns that they must leave between neighbours.
+const LARGE_GAP: u16 = 18;
+/// The look of the first mark, and of the second. It differs without colour too.
+const MARKS: [(BorderStyle, StyleRole); 2] =
+    [(BorderStyle::Round, StyleRole::Accent), (BorderStyle::Thick, StyleRole::Title)];
 
-fn label_width(actor: &Actor) -> u16 {
-    let labels = actor.lines.iter().filter(|it| !it.label.is_empty());
-    labels.map(|it| width(&it.label) + 1).max().unwrap_or(0)
+/// How much room the cards take. The first that fits is used.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Form {
+    /// For a single row of cards, with rows to spare.
+    Tall,
+    /// With blank rows around the lines.
+    Large,
+    Usual,
+    /// Without the values from before the latest moves.
+    Narrow,
 }
 
-fn indent(actor: &Actor, line: &Line) -> u16 {
-    if line.label.is_empty() { 0 } else { label_width(actor) }
+/// The cards of a scene. They are as large as those at the end of the motion, so that none moves.
+#[derive(Clone, Copy)]
+struct Cards<'a> {
+    scene: &'a Scene,
+    last: &'a Scene,
+    form: Form,
 }
 
 fn is_node(actor: &Actor) -> bool {
-    actor.id.parse().is_ok_and(|it: Address| it.is_node())
+    actor.node().is_some()
 }
 
-/// Returns the size of an actor's card. All nodes have the same.
-fn size(scene: &Scene, actor: &Actor) -> Size {
-    let alike =
-        || scene.actors.iter().filter(|it| it.id == actor.id || is_node(it) && is_node(actor));
-    let room = |it: &Actor| {
-        let lines = it.lines.iter().map(|line| indent(it, line) + value_width(line));
-        lines.chain([width(&it.name), width("paused")]).max().unwrap_or(0)
-    };
-    // Between two cards, each message has a row of its own.
-    let least = if scene.rows.is_some() && scene.actors.len() == 2 { 2 } else { 1 };
-    let lines = if least > 1 {
-        scene.actors.iter().map(|it| it.lines.len()).max()
-    } else {
-        alike().map(|it| it.lines.len()).max()
-    };
-    Card::size_for(
-        alike().map(room).max().unwrap_or(0) + POINTER,
-        lines.unwrap_or(0).max(least) as u16,
-    )
+/// Returns the role, if it goes beside the name. Alone, it would leave an empty card.
+fn role(actor: &Actor) -> Option<&Line> {
+    actor.lines.iter().find(|it| it.id == "role").filter(|_| actor.lines.len() > 1)
 }
 
-fn card(scene: &Scene, actor: &Actor) -> Card {
-    let line = |line: &Line| -> Spans {
+fn body(actor: &Actor) -> impl Iterator<Item = &Line> {
+    actor.lines.iter().filter(|it| role(actor) != Some(it))
+}
+
+fn indent(actor: &Actor, line: &Line) -> u16 {
+    let labels = actor.lines.iter().filter(|it| !it.label.is_empty());
+    let widest =
+        labels.map(|it| width(&it.label) + 1 + u16::from(actor.seat.is_some())).max().unwrap_or(0);
+    if line.label.is_empty() { 0 } else { widest }
+}
+
+fn state_note(actor: &Actor) -> Option<&'static str> {
+    match (actor.state, actor.was) {
+        (ProcessState::Up, Some(ProcessState::Down)) => Some("restarted"),
+        (ProcessState::Up, was) => was.map(|_| "resumed"),
+        (state, _) => Some(state_word(state)),
+    }
+}
+
+impl<'a> Cards<'a> {
+    fn past(self, line: &Line) -> String {
+        let before = line.before.as_ref().filter(|_| self.form != Form::Narrow);
+        before.map(|it| format!("{it} → ")).unwrap_or_default()
+    }
+
+    /// Returns the width that a card needs inside its walls.
+    fn room(self, actor: &Actor) -> u16 {
+        let whole = |line: &Line| {
+            let value = stage::width(&drawn_value(line)) as u16;
+            value_width(line).max(width(&self.past(line)) + value)
+        };
+        let lines = body(actor).map(|line| indent(actor, line) + whole(line));
+        let title = width(&actor.name) + role(actor).map_or(0, |it| 1 + whole(it));
+        let tags = self.last.marks.iter().filter(|_| is_node(actor)).map(|it| width(&it.label) + 3);
+        let state = state_note(actor).map_or(0, |it| width(it) + 3);
+        let foot = (tags.sum::<u16>() + state).saturating_sub(3);
+        let least = if self.form <= Form::Large { LARGE_ROOM } else { width("paused") };
+        lines.chain([title, foot, least]).max().unwrap_or(0)
+    }
+
+    /// Lists an actor as it is now and at the end, with the nodes whose cards have the same size.
+    fn alike(self, actor: &'a Actor) -> impl Iterator<Item = &'a Actor> {
+        let is_peer = |it: &Actor| is_node(it) && !it.lines.is_empty();
+        let all = self.last.actors.iter().chain(&self.scene.actors);
+        all.filter(move |it| it.id == actor.id || is_peer(it) && is_peer(actor))
+    }
+
+    /// Returns the width of a card's lines while nothing about it has changed.
+    fn usual_room(self, actor: &'a Actor) -> u16 {
+        let plain = |it: &Actor| {
+            let lines = it.lines.iter().map(|line| Line { before: None, ..line.clone() });
+            self.room(&Actor { name: it.name.clone(), ..Actor::new(&it.id, lines.collect()) })
+        };
+        self.alike(actor).map(plain).max().unwrap_or(0)
+    }
+
+    fn size(self, actor: &'a Actor) -> Size {
+        let count = |it: &Actor| body(it).count();
+        // Between two cards, each message has a row of its own.
+        let lines = if self.scene.rows.is_some() && self.scene.actors.len() == 2 {
+            self.last.actors.iter().map(count).fold(2, usize::max)
+        } else {
+            self.alike(actor).map(count).fold(1, usize::max)
+        };
+        let rows = self.row_of(lines - 1) + 1 + self.row_of(0);
+        // On a ring, cards of different widths would not line up.
+        let grown = self.alike(actor).filter(|it| it.seat.is_none() || it.id == actor.id);
+        let room = grown.map(|it| self.room(it)).fold(self.usual_room(actor), u16::max);
+        Card::size_for(room, rows as u16)
+    }
+
+    fn is_one_row(self) -> bool {
+        self.scene.actors.iter().all(|it| it.seat.is_some_and(|(_, row)| row == 0))
+    }
+
+    /// Returns the row of a card that has the line with this index.
+    fn row_of(self, index: usize) -> usize {
+        match self.form {
+            Form::Tall => 3 * index + 2,
+            Form::Large if self.is_one_row() => 2 * index + 1,
+            Form::Large => index + 1,
+            _ => index,
+        }
+    }
+
+    fn line(self, actor: &Actor, line: &Line) -> Spans {
         // A crashed node has no such part, and a follower may have no lease.
         let label = if line.value().is_empty() { "" } else { &line.label };
         let label = format!("{label:0$}", usize::from(indent(actor, line)));
-        let mut value = protocol_table::line(&line.cell);
-        if line.id == "fault" {
-            value.iter_mut().for_each(|(style, _)| *style = StyleRole::Active);
-        }
-        [vec![(StyleRole::Muted, label)], value].concat()
-    };
-    let mut card = Card::new(actor.name.clone(), size(scene, actor));
-    card.lines = actor.lines.iter().map(line).collect();
-    if actor.state != ProcessState::Up {
-        card.border = (BorderStyle::Dashed, StyleRole::Down);
-        card.fault = vec![state_word(actor.state).to_owned()];
+        [vec![(StyleRole::Muted, label + &self.past(line))], drawn_value(line)].concat()
     }
-    card
+
+    fn card(self, index: usize, actor: &'a Actor) -> Card {
+        let mut card = Card::new(actor.name.clone(), self.size(actor));
+        for (index, line) in body(actor).enumerate() {
+            card.lines.resize(self.row_of(index), Vec::new());
+            card.lines.push(self.line(actor, line));
+        }
+        if let Some(role) = role(actor).filter(|it| !it.value().is_empty()) {
+            let ink = drawn_value(role).first().map_or(StyleRole::Text, |it| it.0);
+            card.role = (ink, vec![self.past(role) + &role.value(), role.value()]);
+        }
+        for (mark, look) in self.scene.marks.iter().zip(MARKS.into_iter().cycle()) {
+            if mark.nodes.contains(&index) {
+                // With both marks, it has the line of one and the colour of the other.
+                card.border = (look.0, card.tags.first().map_or(look.1, |it| it.0));
+                card.tags.push((look.1, mark.label.clone()));
+            }
+        }
+        card.fault.extend(state_note(actor).map(str::to_owned));
+        if actor.state != ProcessState::Up {
+            card.border = (BorderStyle::Dashed, StyleRole::Down);
+        }
+        card
+    }
+
+    fn stage(self) -> Stage {
+        let actors = &self.scene.actors;
+        let has_nodes = actors.iter().any(is_node);
+        let outsiders = (0..actors.len()).filter(|it| has_nodes && !is_node(&actors[*it]));
+        let cards = actors.iter().enumerate().map(|(index, it)| self.card(index, it)).collect();
+        Stage {
+            cards,
+            outsiders: outsiders.collect(),
+            fences: walls(self.scene),
+            ..Stage::default()
+        }
+    }
+
+    /// Seats the cards where the lesson wants them.
+    fn grid(self, stage: &Stage, area: Rect) -> Option<Seating> {
+        let seat = |actor: &'a Actor| {
+            let ((column, row), size) = (actor.seat?, Card::size_for(self.usual_room(actor), 0));
+            Some(Seat { column, row, width: size.width })
+        };
+        let seats: Vec<Seat> = self.scene.actors.iter().map(seat).collect::<Option<_>>()?;
+        let tallest = stage.cards.iter().map(|it| it.size.height).max()?;
+        let is_high = match self.form {
+            Form::Tall => self.is_one_row() && self.scene.rows.is_some(),
+            _ => self.is_one_row() || area.height >= 2 * tallest + LARGE_BAND,
+        };
+        let has_room = |it: &Seating| is_high && it.least_gap() >= LARGE_GAP;
+        stage.grid(&seats, area).filter(|it| self.form > Form::Large || has_room(it))
+    }
+
+    /// Seats the cards on a ring that is no larger than they need, if one fits.
+    fn ring(self, stage: &Stage, area: Rect, is_roomy: bool) -> Option<Seating> {
+        let sizes = || stage.cards.iter().map(|card| card.size);
+        let (widest, tallest) =
+            sizes().map(|it| it.width).max().zip(sizes().map(|it| it.height).max())?;
+        let has_messages = self.scene.rows.is_some();
+        // The outsiders share one seat.
+        let seats = (stage.cards.len() - stage.outsiders.len().saturating_sub(1)) as u16;
+        let on_left: u16 = stage.outsiders.iter().map(|it| stage.cards[*it].size.height).sum();
+        let between = if is_roomy || has_messages { RING_ROWS.1 } else { RING_ROWS.0 };
+        let height = match seats {
+            ..=2 => tallest,
+            3 => 2 * tallest + between,
+            _ => 2 * tallest + (tallest + 2).max(between),
+        };
+        let gap = if has_messages { ARROWS.1 } else { ARROWS.0 };
+        let columns = if seats > 4 { seats / 2 + 1 } else { seats.min(2) + u16::from(seats == 4) };
+        let width = (columns * (widest + gap) - gap).min(area.width);
+        let has_room =
+            !has_messages || width >= sizes().take(2).map(|it| it.width).sum::<u16>() + ARROWS.0;
+        let area = Rect { height: height.max(on_left).min(area.height), ..area };
+        stage.ring(area.centered_horizontally(Constraint::Length(width))).filter(|_| has_room)
+    }
+
+    /// Returns whether the cards fit in one row, with room for messages between neighbours.
+    fn fit_in_row(self, stage: &Stage, area: Rect) -> bool {
+        let gap = if self.scene.rows.is_some() { ARROWS.0 } else { 1 };
+        stage.cards.iter().map(|card| card.size.width + gap).sum::<u16>() <= area.width + gap
+    }
+}
+
+/// Returns the side of a partition that an actor is drawn on. A client with a seat is on that of the
+/// nearest node, although no partition separates it from the others.
+fn side(scene: &Scene, actor: &Actor) -> Option<usize> {
+    actor.side.or_else(|| {
+        let (column, row) = actor.seat?;
+        let nodes = scene.actors.iter().filter_map(|it| it.side.zip(it.seat));
+        Some(nodes.min_by_key(|(_, seat)| (seat.0.abs_diff(column), seat.1.abs_diff(row)))?.0)
+    })
 }
 
 /// Returns a wall around each side of a partition but the largest.
 fn walls(scene: &Scene) -> Vec<Fence> {
-    let members = |side: usize| -> Vec<usize> {
-        (0..scene.actors.len()).filter(|it| scene.actors[*it].side == Some(side)).collect()
+    let members = |own: usize| -> Vec<usize> {
+        (0..scene.actors.len()).filter(|it| side(scene, &scene.actors[*it]) == Some(own)).collect()
     };
     let mut sides: Vec<_> =
         (0..scene.actors.len()).map(members).filter(|it| !it.is_empty()).collect();
@@ -85,124 +253,94 @@ fn walls(scene: &Scene) -> Vec<Fence> {
     let wall = |members| Fence {
         kind: FenceKind::Wall,
         members,
-        labels: vec!["╳".to_owned()],
+        labels: scene.wall.iter().cloned().chain(["╳".to_owned()]).collect(),
         gates: Vec::new(),
     };
     sides.into_iter().map(wall).collect()
 }
 
-/// Lists the latest messages, of which the newest has covered `percent` of its way. Only the last
-/// `lanes` between two cards fit.
-fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> {
-    let rows: Vec<_> = scene.rows.iter().flatten().filter(|it| it.is_new).collect();
-    let mut packets: Vec<Packet> = Vec::new();
-    for (index, row) in rows.iter().enumerate() {
-        let progress = if index + 1 == rows.len() { f32::from(percent) / 100.0 } else { 1.0 };
-        for &(to, is_lost) in row.to.iter().filter(|(to, _)| *to != row.from) {
-            let sides = scene.actors[row.from].side.zip(scene.actors[to].side);
-            let fate = match scene.actors[to].state {
-                _ if !is_lost => Fate::Arrives,
-                _ if sides.is_some_and(|(one, other)| one != other) => Fate::Dies(Loss::AtWall),
-                ProcessState::Down => Fate::Dies(Loss::AtReceiver),
-                _ => Fate::Dies(Loss::OnTheWay),
-            };
-            let is_beside =
-                |it: &Packet| [(row.from, to), (to, row.from)].contains(&(it.from, it.to));
-            if packets.iter().filter(|it| is_beside(it)).count() >= lanes {
-                packets.iter().position(is_beside).map(|oldest| packets.remove(oldest));
-            }
-            packets.push(Packet {
-                from: row.from,
-                to,
-                labels: [&row.label].into_iter().chain(&row.short).cloned().collect(),
-                names: Vec::new(),
-                mark: '●',
-                ink: Ink { line: StyleRole::Text, label: StyleRole::Title },
-                fate,
-                progress,
-                is_whole: progress >= 1.0,
-            });
-        }
-    }
-    packets
-}
-
-fn stage(scene: &Scene) -> Stage {
-    let has_nodes = scene.actors.iter().any(is_node);
-    let outsiders = (0..scene.actors.len()).filter(|it| has_nodes && !is_node(&scene.actors[*it]));
-    let cards = scene.actors.iter().map(|actor| card(scene, actor)).collect();
-    Stage { cards, outsiders: outsiders.collect(), fences: walls(scene), ..Stage::default() }
-}
-
-/// Seats the cards on a ring that is no larger than they need, if one fits.
-fn ring(scene: &Scene, stage: &Stage, area: Rect, is_roomy: bool) -> Option<Seating> {
-    let sizes = || stage.cards.iter().map(|card| card.size);
-    let (widest, tallest) =
-        sizes().map(|it| it.width).max().zip(sizes().map(|it| it.height).max())?;
-    let has_messages = scene.rows.is_some();
-    // The outsiders share one seat.
-    let seats = (stage.cards.len() - stage.outsiders.len().saturating_sub(1)) as u16;
-    let on_left: u16 = stage.outsiders.iter().map(|it| stage.cards[*it].size.height).sum();
-    let between = if is_roomy || has_messages { RING_ROWS.1 } else { RING_ROWS.0 };
-    let height = match seats {
-        ..=2 => tallest,
-        3 => 2 * tallest + between,
-        _ => 2 * tallest + (tallest + 2).max(between),
-    };
-    let gap = if has_messages { ARROWS.1 } else { ARROWS.0 };
-    let columns = if seats > 4 { seats / 2 + 1 } else { seats.min(2) + u16::from(seats == 4) };
-    let width = (columns * (widest + gap) - gap).min(area.width);
-    let has_room =
-        !has_messages || width >= sizes().take(2).map(|it| it.width).sum::<u16>() + ARROWS.0;
-    let area = Rect { height: height.max(on_left).min(area.height), ..area };
-    stage.ring(area.centered_horizontally(Constraint::Length(width))).filter(|_| has_room)
-}
-
-/// Returns whether the cards fit in one row, with room for messages between neighbours.
-fn is_one_row(scene: &Scene, stage: &Stage, area: Rect) -> bool {
-    let gap = if scene.rows.is_some() { ARROWS.0 } else { 1 };
-    stage.cards.iter().map(|card| card.size.width + gap).sum::<u16>() <= area.width + gap
-}
-
-/// Returns whether a scene fits in an area, as a ring or as one row.
+/// Returns whether a scene fits in an area: on its seats, as a ring or as one row.
 pub(super) fn fits(scene: &Scene, area: Rect) -> bool {
-    let stage = stage(scene);
-    is_one_row(scene, &stage, area) || ring(scene, &stage, area, false).is_some()
+    let cards = Cards { scene, last: scene, form: Form::Narrow };
+    let stage = cards.stage();
+    if scene.actors.iter().all(|it| it.seat.is_some()) {
+        return cards.grid(&stage, area).is_some();
+    }
+    cards.fit_in_row(&stage, area) || cards.ring(&stage, area, false).is_some()
+}
+
+/// Chooses the form and the seats. Also returns the rows that messages need beneath the cards.
+fn arrange<'a>(painter: &Painter<'a, '_>, area: Rect) -> (Cards<'a>, Stage, Seating, u16) {
+    let cards = |form| Cards { scene: painter.scene, last: painter.last, form };
+    let on_grid =
+        [Form::Tall, Form::Large, Form::Usual, Form::Narrow].into_iter().find_map(|form| {
+            let stage = cards(form).stage();
+            let seating = cards(form).grid(&stage, area)?;
+            Some((cards(form), stage, seating, 0))
+        });
+    // Places that are not nodes, such as users and data centres, form a chain.
+    let is_chain = |cards: Cards<'_>, stage: &Stage| {
+        !cards.scene.actors.iter().any(is_node) && cards.fit_in_row(stage, area)
+    };
+    let on_ring = || {
+        [Form::Usual, Form::Narrow].into_iter().find_map(|form| {
+            let stage = cards(form).stage();
+            let seating = cards(form).ring(&stage, area, painter.is_roomy)?;
+            let is_wanted = !painter.is_stacked && !is_chain(cards(form), &stage);
+            is_wanted.then_some((cards(form), stage, seating, 0))
+        })
+    };
+    on_grid.or_else(on_ring).unwrap_or_else(|| {
+        let usual = cards(Form::Usual);
+        let cards =
+            if usual.fit_in_row(&usual.stage(), area) { usual } else { cards(Form::Narrow) };
+        let (stage, scene) = (cards.stage(), cards.scene);
+        // In a row, a message passes beneath the cards between its ends.
+        let has_passing =
+            scene.rows.is_some() && scene.actors.len() > 2 && !is_chain(cards, &stage);
+        let passes = if has_passing { 2 } else { 0 };
+        let height = (stage.rows(area).height() + passes).min(area.height);
+        let seating = stage.rows(Rect { height, ..area });
+        (cards, stage, seating, passes)
+    })
+}
+
+fn add_anchors(painter: &mut Painter<'_, '_>, cards: Cards<'_>, index: usize, places: &CardPlaces) {
+    let actor = &cards.scene.actors[index];
+    let mut add = |id: String, at: Rect| painter.anchors.add(painter.index, id, at);
+    add(actor.id.clone(), places.name);
+    add(format!("{}.state", actor.id), places.fault);
+    if let Some(role) = role(actor) {
+        let own = width(&role.value()).min(places.role.width);
+        add(
+            format!("{}.role", actor.id),
+            Rect { x: places.role.right() - own, width: own, ..places.role },
+        );
+    }
+    let marks = cards.scene.marks.iter().filter(|it| it.nodes.contains(&index));
+    marks.zip(&places.tags).for_each(|(mark, at)| add(mark.label.clone(), *at));
+    for (index, line) in body(actor).enumerate() {
+        let Some(row) = places.lines.get(cards.row_of(index)) else { continue };
+        let at = if super::is_picture(line) && !line.label.is_empty() {
+            Rect { width: width(&line.label), ..*row }
+        } else {
+            let x = row.x + indent(actor, line) + width(&cards.past(line));
+            Rect { x, width: stage::width(&drawn_value(line)) as u16, ..*row }
+        };
+        add(format!("{}.{}", actor.id, line.id), at);
+    }
 }
 
 /// Returns the number of rows used.
 pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
-    let (scene, mut stage) = (painter.scene, stage(painter.scene));
-    // Places that are not nodes, such as users and data centres, form a chain.
-    let is_chain = !scene.actors.iter().any(is_node) && is_one_row(scene, &stage, area);
-    let on_ring = ring(scene, &stage, area, painter.is_roomy);
-    let on_ring = on_ring.filter(|_| !painter.is_stacked && !is_chain);
-    let has_passing = scene.rows.is_some() && scene.actors.len() > 2 && !is_chain;
-    // In a row, a message passes beneath the cards between its ends.
-    let passes = if on_ring.is_none() && has_passing { 2 } else { 0 };
-    let seating = on_ring.unwrap_or_else(|| {
-        let height = (stage.rows(area).height() + passes).min(area.height);
-        stage.rows(Rect { height, ..area })
-    });
-    let lanes = if let [one, _] = &stage.cards[..] { one.size.height - 2 } else { 2 };
-    stage.packets = packets(scene, painter.percent, lanes.into());
+    let (cards, mut stage, seating, passes) = arrange(painter, area);
+    let lanes = if let [one, _] = &stage.cards[..] { (one.size.height - 2).min(4) } else { 2 };
+    stage.packets = arrows::packets(cards.scene, painter.percent, lanes.into());
     let drawing = stage.draw(&seating, painter.canvas);
     painter.anchors.overflows |= !seating.fits();
     painter.anchors.has_hidden_message |= !drawing.unlabelled.is_empty();
-    painter.anchors.kept.extend(drawing.walls);
-    for (actor, places) in scene.actors.iter().zip(drawing.cards) {
-        let (anchors, edge) = (&mut *painter.anchors, places.frame.right());
-        let name = Rect { x: places.name.x - 1, width: places.name.width + 2, ..places.name };
-        anchors.kept.push(name);
-        anchors.add(painter.index, actor.id.clone(), name, edge);
-        if actor.state != ProcessState::Up {
-            anchors.add(painter.index, format!("{}.state", actor.id), places.fault, edge);
-        }
-        for (line, at) in actor.lines.iter().zip(places.lines) {
-            let drawn = protocol_table::line(&line.cell).iter().map(|it| width(&it.1)).sum();
-            let at = Rect { x: at.x + indent(actor, line), width: drawn, ..at };
-            anchors.add(painter.index, format!("{}.{}", actor.id, line.id), at, edge);
-        }
+    for (index, places) in drawing.cards.iter().enumerate() {
+        add_anchors(painter, cards, index, places);
     }
     seating.height() + passes
 }

@@ -1,7 +1,10 @@
 //! Draws a cast: the few clients, nodes, messages and charts that a sentence is about.
 
+mod arrows;
 mod cards;
-pub(crate) mod film;
+mod chain;
+mod heartbeats;
+pub(crate) mod motion;
 mod pointer;
 mod sequence;
 mod table;
@@ -11,12 +14,14 @@ use unicode_width::UnicodeWidthStr;
 
 pub(crate) use pointer::{Anchors, ink};
 
+use crate::lab::session::diagram::Cell;
 use crate::lessons::story::format::View;
-use crate::lessons::story::picture::{Chart, Line, Picture, STAGES, Scene};
+use crate::lessons::story::picture::{Chart, Line, Picture, Scene};
 use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
 use crate::tui::overview::rate_chart;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::stage::{self, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
 const STAGE_INKS: [StyleRole; 3] = [StyleRole::Active, StyleRole::Error, StyleRole::Failure];
@@ -25,7 +30,7 @@ const GUTTER: u16 = 3;
 /// The free columns to the left of a picture that has room to spare.
 const INDENT: u16 = 6;
 const CURVE_ROWS: u16 = 7;
-const CHAIN_ROWS: u16 = 3;
+
 /// A table is left out if fewer rows than this would remain for the messages above it.
 const SEQUENCE_ROWS_MIN: u16 = 8;
 
@@ -46,21 +51,43 @@ struct Painter<'a, 'b> {
     canvas: &'a mut Canvas<'b>,
     anchors: &'a mut Anchors,
     scene: &'a Scene,
+    /// The same run at the end of the motion.
+    last: &'a Scene,
     index: usize,
     percent: u16,
     is_roomy: bool,
     is_centred: bool,
     /// Whether several runs share the height, which leaves none of them room for a ring.
     is_stacked: bool,
+    /// The rows for the chain, which are the same for runs that are side by side.
+    chain_rows: u16,
+    chain_from: u16,
 }
 
 fn width(text: &str) -> u16 {
     text.width().min(1_000) as u16
 }
 
+fn drawn_value(line: &Line) -> Spans {
+    let mut spans = protocol_table::line(&line.cell);
+    let ink = match line.stage {
+        _ if line.id == "fault" => Some(StyleRole::Active),
+        Some(stage) => Some(STAGE_INKS[stage]),
+        None => line.before.as_ref().map(|_| StyleRole::Title),
+    };
+    if let Some(ink) = ink.filter(|_| !is_picture(line)) {
+        spans.iter_mut().for_each(|span| span.0 = ink);
+    }
+    spans
+}
+
+/// Returns whether a value is drawn with shapes, which reverse video would turn inside out.
+const fn is_picture(line: &Line) -> bool {
+    matches!(line.cell, Cell::Remaining(_) | Cell::Votes { .. })
+}
+
 fn value_width(line: &Line) -> u16 {
-    let drawn: u16 = protocol_table::line(&line.cell).iter().map(|it| width(&it.1)).sum();
-    drawn.max(line.width as u16)
+    stage::width(&drawn_value(line)).max(line.width).min(1_000) as u16
 }
 
 impl Painter<'_, '_> {
@@ -71,63 +98,47 @@ impl Painter<'_, '_> {
         at
     }
 
-    /// Draws a part's value. `edge` is where its box ends.
-    fn put_value(&mut self, (x, y): (u16, u16), owner: &str, line: &Line, edge: u16) {
+    fn put_value(&mut self, (x, y): (u16, u16), owner: &str, line: &Line) {
         let mut at = Rect::new(x, y, 0, 1);
-        for (style, text) in protocol_table::line(&line.cell) {
-            let style = if line.id == "fault" { StyleRole::Active } else { style };
+        for (style, text) in drawn_value(line) {
             at.width += self.put((at.right(), y), &text, style).width;
         }
-        self.anchors.add(self.index, format!("{owner}.{}", line.id), at, edge);
+        self.anchors.add(self.index, format!("{owner}.{}", line.id), at);
     }
 
     /// Returns the number of rows used.
     fn draw_chart(&mut self, chart: &Chart, area: Rect) -> u16 {
-        let height = chart.series.len() as u16 * if self.is_roomy { 3 } else { 2 };
+        let is_tall = chart.series.len() == 1 && area.height >= 12;
+        let height =
+            if is_tall { 4 } else { chart.series.len() as u16 * (2 + u16::from(self.is_roomy)) };
         self.anchors.overflows |= height > area.height;
         let bands = rate_chart::draw(chart, Rect { height, ..area }, self.canvas);
         for ((name, _), band) in chart.series.iter().zip(bands) {
             let id = format!("chart.{name}");
-            self.anchors.kept.push(band.name);
-            self.anchors.tinted.push((self.index, id.clone(), band.bars));
-            self.anchors.add(self.index, id, band.rate, band.rate.right());
-        }
-        height + u16::from(self.is_roomy)
-    }
 
-    fn draw_chain(&mut self, chain: &[Option<String>; 3], area: Rect) {
-        let indent = if area.width >= 70 { INDENT } else { 0 };
-        let (pitch, mut before) = (((area.width - indent) / 3).min(26), None);
-        for (index, name) in chain.iter().enumerate() {
-            let (x, style) = (area.x + indent + index as u16 * pitch, STAGE_INKS[index]);
-            let Some(name) = name else { continue };
-            if let Some((from, style)) = before.filter(|(from, _)| from + 3 < x) {
-                let arrow = "━".repeat(usize::from(x - from - 3)) + "►";
-                let at = self.put((from + 1, area.y), &arrow, style);
-                self.anchors.kept.push(at);
-            }
-            let title = self.put((x, area.y), &STAGES[index].to_uppercase(), style);
-            let at = self.put((x, area.y + 1), name, style);
-            self.anchors.kept.extend([title, at]);
-            self.anchors.add(self.index, STAGES[index].to_owned(), at, at.right());
-            before = Some((title.right(), style));
+            self.anchors.tinted.push((self.index, id.clone(), band.bars));
+            self.anchors.add(self.index, id, band.rate);
         }
+        height + u16::from(self.is_roomy || is_tall)
     }
 
     /// Returns the number of rows used.
     fn draw(&mut self, view: View, rows_max: usize, area: Rect) -> u16 {
         let (scene, mut y) = (self.scene, area.y);
+        if let Some(timeline) = &scene.timeline {
+            return heartbeats::draw(self, timeline, area);
+        }
         if !scene.title.is_empty() {
             let at = self.put((area.x, y), &scene.title, StyleRole::Title);
             let rule = "─".repeat(area.width.saturating_sub(at.width + 1).into());
             self.put((at.right() + 1, y), &rule, StyleRole::Border);
-            self.anchors.kept.push(at);
+
             y += 1;
         }
         if let Some(day) = &scene.day {
             let at =
                 self.put((area.x, y), &format!("{} UTC, simulated", day.clock()), StyleRole::Text);
-            self.anchors.add(self.index, "clock".to_owned(), at, at.right());
+            self.anchors.add(self.index, "clock".to_owned(), at);
             y += 1;
         }
         let below = |y: u16| split_top(area, y - area.y).1;
@@ -139,7 +150,7 @@ impl Painter<'_, '_> {
             curve::draw(curve, at, self.canvas);
             y += CURVE_ROWS;
         }
-        let chain = if scene.chain.is_some() { CHAIN_ROWS } else { 0 };
+        let chain = self.chain_rows;
         let room = Rect { height: below(y).height.saturating_sub(chain), ..below(y) };
         y += match view {
             _ if scene.actors.is_empty() => 0,
@@ -162,18 +173,20 @@ impl Painter<'_, '_> {
                 room.height
             }
         };
-        scene.chain.as_ref().inspect(|it| self.draw_chain(it, Rect { y: y + 1, ..area }));
+        // Runs that are side by side have their chains in the same rows.
+        let y = y.max(self.chain_from);
+        chain::draw(self, chain == 2, Rect { y, ..area });
         y + chain - area.y
     }
 }
 
 /// Returns the least number of rows that a scene's title, charts and chain take.
-fn rows_besides_actors(scene: &Scene) -> u16 {
+fn rows_besides_actors(scene: &Scene, width: u16) -> u16 {
     u16::from(!scene.title.is_empty())
         + u16::from(scene.day.is_some())
         + scene.chart.as_ref().map_or(0, |chart| chart.series.len() as u16 * 2)
         + if scene.curve.is_some() { CURVE_ROWS } else { 0 }
-        + if scene.chain.is_some() { CHAIN_ROWS } else { 0 }
+        + chain::height(scene, width)
 }
 
 /// Draws the picture into the canvas's area. Several runs go side by side if they fit.
@@ -182,26 +195,42 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
     let count = picture.scenes.len().max(1) as u16;
     let column = (area.width + GUTTER) / count - GUTTER.min((area.width + GUTTER) / count);
     let fits = |scene: &Scene| match picture.view {
+        _ if scene.timeline.is_some() => false,
         View::Boxes => {
-            let height = area.height.saturating_sub(rows_besides_actors(scene));
+            let height = area.height.saturating_sub(rows_besides_actors(scene, column));
             cards::fits(scene, Rect { width: column, height, ..area })
         }
         View::Table => table::least_width(scene) <= column,
         View::Sequence | View::SequenceAndTable => true,
     };
     let (is_beside, mut top) = (motion.last.scenes.iter().all(fits), 0);
+    // Cards in several rows take all the room that there is, so a run with one row leaves a gap.
+    let has_rows = |scene: &Scene| scene.actors.iter().any(|it| it.seat.is_some_and(|it| it.1 > 0));
+    let is_uneven =
+        is_beside && picture.scenes.iter().any(has_rows) && !picture.scenes.iter().all(has_rows);
+    let gap = u16::from(area.height >= 7 * count);
     let rows_max = motion.last.scenes.iter().map(sequence::height).max().unwrap_or(0);
     for (index, scene) in picture.scenes.iter().enumerate() {
         let own = if is_beside {
             Rect { x: area.x + index as u16 * (column + GUTTER), width: column, ..area }
+        } else if scene.timeline.is_some() || scene.actors.iter().any(|it| it.seat.is_some()) {
+            // These take whatever they get, so each gets its share.
+            let (rest, left) = (split_top(area, top).1, count - index as u16);
+            Rect { height: rest.height.saturating_sub(gap * (left - 1)) / left, ..rest }
         } else {
             split_top(area, top).1
         };
+        let chain_rows = motion.last.scenes.iter().map(|it| chain::height(it, own.width)).max();
+        let chain_from =
+            if is_uneven { area.bottom().saturating_sub(chain_rows.unwrap_or(0)) } else { 0 };
         let is_roomy = motion.is_roomy && (is_beside || count == 1);
         let mut painter = Painter {
             canvas,
             anchors: &mut anchors,
             scene,
+            last: motion.last.scenes.get(index).unwrap_or(scene),
+            chain_rows: chain_rows.unwrap_or(0),
+            chain_from,
             index,
             percent: motion.percent,
             is_roomy,
@@ -210,7 +239,7 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
         };
         let used = painter.draw(picture.view, rows_max, own);
         anchors.scenes.push(Rect { height: used, ..own }.intersection(area));
-        top += used;
+        top += used + if scene.timeline.is_some() { gap } else { 0 };
     }
     anchors
 }

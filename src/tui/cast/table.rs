@@ -7,7 +7,7 @@ use crate::lessons::story::picture::{Actor, Line, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The room after each column, which a pointer can use.
+/// The room after each column.
 const GAP: u16 = 3;
 const STATE: u16 = "crashed".len() as u16 + GAP;
 
@@ -61,31 +61,27 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let (mut end, mut places) = (left + name_width(scene), Vec::new());
     for (line, wide) in columns(scene) {
         let label = painter.put((end, y), &line.label, StyleRole::Muted);
-        painter.anchors.add(painter.index, line.id.clone(), label, label.right());
+        painter.anchors.add(painter.index, line.id.clone(), label);
         places.push((&line.id, end));
         end += wide;
     }
     for actor in rows(scene) {
         y += 1 + u16::from(painter.is_roomy && !actor.is_walled);
         if actor.is_walled {
-            let wall = painter.put(
-                (left, y),
-                &"╳ ".repeat(usize::from(end - left) / 2),
-                StyleRole::Active,
-            );
-            painter.anchors.kept.push(wall);
+            painter.put((left, y), &"╳ ".repeat(usize::from(end - left) / 2), StyleRole::Active);
+
             y += 1;
         }
         let name = painter.put((left, y), &actor.name, StyleRole::Title);
-        painter.anchors.kept.push(name);
-        painter.anchors.add(painter.index, actor.id.clone(), name, end);
+
+        painter.anchors.add(painter.index, actor.id.clone(), name);
         for line in &actor.lines {
             let x = places.iter().find(|it| *it.0 == line.id).map_or(end, |it| it.1);
-            painter.put_value((x, y), &actor.id, line, x);
+            painter.put_value((x, y), &actor.id, line);
         }
         if actor.state != ProcessState::Up {
             let state = painter.put((end, y), state_word(actor.state), StyleRole::Down);
-            painter.anchors.add(painter.index, format!("{}.state", actor.id), state, state.right());
+            painter.anchors.add(painter.index, format!("{}.state", actor.id), state);
         }
     }
     y + 1 - area.y

@@ -14,7 +14,6 @@ const ROWS_MAX: u16 = 4;
 
 /// Where the parts of one series are.
 pub(crate) struct Band {
-    pub name: Rect,
     /// The room for the whole period.
     pub bars: Rect,
     pub rate: Rect,
@@ -47,7 +46,8 @@ pub(crate) fn draw(chart: &Chart, area: Rect, canvas: &mut Canvas<'_>) -> Vec<Ba
         };
         let latest = counts.last().map(|it| format!("{it}/s")).unwrap_or_default();
         let rate = put(end + 1, &latest, StyleRole::Text);
-        Band { name: put(area.x, name, StyleRole::Title), bars, rate }
+        put(area.x, name, StyleRole::Title);
+        Band { bars, rate }
     };
     (0..).zip(&chart.series).map(band).collect()
 }

@@ -11,11 +11,12 @@ use crate::lab::Problem;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::story::format::{Member, path};
+use crate::lessons::story::picture::STAGES;
 use crate::lessons::story::player::Player;
 use crate::lessons::story::usage::Usage;
 use crate::lessons::story::{self, Story, markup};
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary};
-use crate::tui::cast::film;
+use crate::tui::cast::motion;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
@@ -104,12 +105,14 @@ pub(crate) fn unknown_names(story: &Story) -> Vec<Problem> {
 /// Lists what depends on how we draw and label things, and so can only be a warning.
 pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
     let (mut known, mut problems) = (known_before(&story), Vec::new());
+    // The chain names its stages from the start, also in the lesson that defines them.
+    known.extend(STAGES);
     let mut screen =
         LessonScreen::new(String::new(), Player::resume(story.clone(), LessonProgress::default()));
     let mut usage = Usage::new(story.clone());
     Player::visit_all(story, &mut |open, outcomes| {
         usage.observe(open, outcomes);
-        known.extend(names(markup::terms(open.beat().text())));
+        known.extend(names(markup::terms(&open.beat().text())));
         let insides = (0..).map(|index| open.beat().choice_path(index).to_vec());
         for (player, inside) in
             [(open, vec![Field("text")])].into_iter().chain(outcomes.iter().zip(insides))
@@ -123,7 +126,7 @@ pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
             screen.begin_motion(0);
             // The end of each frame, and then the page at rest.
             let mut found = None;
-            for played_us in film::frame_ends(&screen.player.turn().frames)
+            for played_us in motion::frame_ends(&screen.player.turn().frames)
                 .into_iter()
                 .map(Some)
                 .chain([None])

@@ -4,9 +4,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::LessonScreen;
-use super::page::{draw_footer, page_area};
+use super::page::{draw_footer, draw_title, page_area};
 use crate::lab::incidents;
-use crate::lessons::{self, Exercise};
+use crate::lab::scenario::builtin;
+use crate::lab::scenario::script::moments::MOMENTS;
+use crate::lessons::story::format::Beat;
+use crate::lessons::story::markup;
+use crate::lessons::{self, Exercise, LESSONS};
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
@@ -14,6 +18,32 @@ use crate::tui::widgets::theme::StyleRole;
 
 const LABEL: u16 = 12;
 const SOURCES: &str = "Sources";
+
+/// Lists the questions that were missed, each with the answer that was given.
+fn missed(screen: &LessonScreen) -> String {
+    let line = |(beat, choice): (&Beat, Option<usize>)| {
+        let choices = beat.choices();
+        let given = choice.and_then(|it| choices.get(it));
+        let given =
+            given.map_or("You skipped it.".to_owned(), |it| format!("You chose: {}.", it.0));
+        format!("✖ {} {given}", markup::plain(&beat.text()))
+    };
+    screen.player.missed().into_iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// Lists the lesson's exercises and textbook moments, each after its key.
+fn offers(screen: &LessonScreen) -> Vec<String> {
+    let title = |all: &[(&str, &'static str)], name: &String| {
+        all.iter()
+            .find(|it| it.0 == name)
+            .and_then(|it| builtin::field(it.1, "title"))
+            .unwrap_or("")
+    };
+    let story = &screen.player.story;
+    let exercises = story.exercises.iter().map(|it| title(LESSONS, it).to_owned());
+    let moments = story.moments.iter().map(|it| format!("Textbook moment: {}", title(MOMENTS, it)));
+    exercises.chain(moments).zip(1..).map(|(title, key)| format!("{key} {title}")).collect()
+}
 
 /// Lists each label with its text.
 pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
@@ -25,8 +55,10 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     let verdict = match score.asked {
         0 => ("Done", story.goal.clone()),
         _ if screen.player.passes() => ("Passed", format!("{result} {}", story.goal)),
-        _ => ("Not passed", format!("{result} You need {}. ", score.needed())),
+        _ => ("Not passed", format!("{result} You need {}.", score.needed())),
     };
+    let missed = (!screen.player.passes()).then(|| ("Missed", missed(screen)));
+    let offers = offers(screen).join("\n");
     let practice = screen.exercise().map(|exercise| match exercise {
         Exercise::OnCall => "An on-call case of a class that you have met.".to_owned(),
         Exercise::Brief(name) => {
@@ -36,8 +68,10 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     let incident = story.incident.as_deref().and_then(incidents::find);
     let all = [
         Some(verdict),
+        missed,
         story.takeaway.clone().map(|it| ("Remember", it)),
         Some(("Terms", story.terms().join(", "))).filter(|it| !it.1.is_empty()),
+        Some(("Try it", offers)).filter(|it| !it.1.is_empty()),
         practice.map(|it| ("Practice", it)),
         incident.map(|it| ("Real outage", it.title.clone())),
         screen
@@ -57,7 +91,7 @@ pub(super) fn draw(
 ) -> usize {
     let page = page_area(area);
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
-    canvas.put(page.x, page.y, &screen.player.story.title, StyleRole::Title);
+    draw_title(screen, page, &mut canvas);
     let (body, mut rows) =
         (draw_footer(screen, context, split_top(page, 2).1, &mut canvas), Vec::new());
     for (label, text) in paragraphs(screen) {

@@ -39,7 +39,14 @@ impl LessonScreen {
     fn perform_at_end(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         let open = |name: &str| vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))];
         Some(match command {
-            Command::OPEN => self.next_lesson().map_or_else(|| vec![Request::Close], open),
+            Command::OPEN if !self.player.passes() => {
+                self.player.retry_missed();
+                self.begin_motion(0);
+                Vec::new()
+            }
+            Command::OPEN | Command::Skip => {
+                self.next_lesson().map_or_else(|| vec![Request::Close], open)
+            }
             Command::RestartStep => open(&self.name),
             Command::Practise => {
                 vec![Request::Practise(self.exercise().map(|_| self.name.clone())?)]
@@ -56,7 +63,16 @@ impl LessonScreen {
                 );
                 Vec::new()
             }
-            _ => return None,
+            _ => {
+                let index = CLASSES.iter().position(|it| *it == command)?;
+                let story = &self.player.story;
+                if let Some(name) = story.exercises.get(index) {
+                    return Some(open(name));
+                }
+                let start =
+                    builtin_content::named(story.moments.get(index - story.exercises.len())?);
+                vec![start.map_or_else(Request::Say, Request::Open)]
+            }
         })
     }
 
@@ -107,7 +123,9 @@ impl LessonScreen {
                 let mut lab =
                     Lab::new(self.player.session().clone(), self.player.story.title.clone());
                 lab.running = false;
-                self.player.turn().picture().sample().inspect(|at| lab.show_sample(*at));
+                if let Some(at) = self.player.turn().picture().sample() {
+                    lab.show_sample(at);
+                }
                 let back =
                     format!("{} returns to the lesson.", context.hints().name(Command::BACK));
                 return Some(vec![Request::Run(Box::new(lab)), Request::Say(back)]);
@@ -143,9 +161,29 @@ impl Commands for LessonScreen {
         let back = Offer::new(&[Command::Undo], "back", "Goes back one beat.");
         let all = if player.is_over {
             let next = if self.next_lesson().is_some() { "next lesson" } else { "finish" };
+            let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
+            let offers = player.story.exercises.len() + player.story.moments.len();
             vec![
-                Some(Offer::new(&[Command::OPEN], next, "Leaves this lesson.")),
-                (!player.passes()).then(|| Offer::of(Command::RestartStep, "try again")),
+                has_failed.then(|| {
+                    Offer::new(
+                        &[Command::OPEN],
+                        "try those again",
+                        "Asks the missed questions again.",
+                    )
+                }),
+                Some(Offer::new(
+                    &[if has_failed { Command::Skip } else { Command::OPEN }],
+                    next,
+                    leave,
+                )),
+                has_failed.then(|| Offer::of(Command::RestartStep, "start over")),
+                (offers > 0).then(|| {
+                    Offer::new(
+                        &CLASSES[..offers],
+                        "try it",
+                        "Opens an exercise or a textbook moment.",
+                    )
+                }),
                 self.exercise().map(|_| Offer::of(Command::Practise, "practise")),
                 player
                     .story

@@ -1,10 +1,11 @@
 //! The screen of a lesson of format version 3: one beat, its picture, and the learner's choices.
 
 mod check;
+mod choices;
 mod end_page;
+pub(crate) mod figure;
 mod keys;
 mod page;
-pub(crate) mod scene;
 #[cfg(test)]
 mod tests;
 
@@ -19,7 +20,7 @@ use crate::lessons::story::Story;
 use crate::lessons::story::format::Member;
 use crate::lessons::story::player::Player;
 use crate::oncall::investigation::Dashboard;
-use crate::tui::cast::film::{self, FRAME_US, LEAD_US};
+use crate::tui::cast::motion::{self, FRAME_US, LEAD_US};
 use crate::tui::input::command::Command;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
@@ -93,7 +94,8 @@ impl Screen for LessonScreen {
     fn play(&mut self, real_us: u64, context: &Context<'_>) {
         let played = self.played_us.filter(|_| !context.options.reduced_motion);
         self.played_us = played.map(|it| it + real_us.min(FRAME_US));
-        self.played_us = self.played_us.filter(|it| *it < film::end_us(&self.player.turn().frames));
+        self.played_us =
+            self.played_us.filter(|it| *it < motion::end_us(&self.player.turn().frames));
     }
 
     fn draw(

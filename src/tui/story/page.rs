@@ -1,12 +1,16 @@
-//! Lays out one beat: its sentence above the picture, and the reply and the choices below.
+//! Lays out one beat: its sentence, the picture, and directly beneath that the question, the choices
+//! and the reply.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+
 use unicode_width::UnicodeWidthStr;
 
-use super::LessonScreen;
-use super::scene::{Scene, Shortfall, Spans, rows};
+use super::figure::{Figure, Shortfall, Spans, rows};
+use super::{LessonScreen, choices};
 use crate::lessons::story::format::Beat;
+use crate::lessons::story::markup::{Phrase, Piece};
+use crate::lessons::{COURSE, LESSONS};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::Commands;
 use crate::tui::views::view_inputs::Drawn;
@@ -15,11 +19,15 @@ use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A larger screen centres a page of this size, so that the words stay close to their picture.
-const PAGE: (u16, u16) = (104, 40);
-/// The rows that are kept for the sentence, so that the picture does not move.
-const TEXT_ROWS: u16 = 2;
-/// The rows for the reply and the choices of a question that has no picture.
-const BARE_ROWS: u16 = 6;
+const PAGE: (u16, u16) = (148, 48);
+/// Longer lines are hard to read.
+const TEXT_WIDTH_MAX: u16 = 110;
+/// A lower page does without most of its blank rows.
+const AIRY_FROM: u16 = 28;
+/// On a lower page, a question that has been answered moves up, and leaves its rows to the reply.
+const TALL_FROM: u16 = 34;
+/// From this height of a picture, tables and charts have blank rows.
+const ROOMY_FROM: u16 = 20;
 
 pub(super) fn page_area(screen: Rect) -> Rect {
     let (width, height) = (screen.width.saturating_sub(2).min(PAGE.0), screen.height.min(PAGE.1));
@@ -31,63 +39,15 @@ pub(super) fn page_area(screen: Rect) -> Rect {
     )
 }
 
-/// Lists the choices that are shown, each with its index.
-fn choices(screen: &LessonScreen) -> Vec<(usize, StyleRole, String)> {
-    let (beat, is_moving) = (screen.player.beat(), screen.played_us.is_some());
-    let chosen = &screen.player.turn().chosen;
-    let one = |(index, (text, _)): (usize, (&str, &str))| {
-        let is_latest = chosen.last().is_some_and(|it| it.0 == index);
-        let result = chosen.iter().find(|it| it.0 == index).map(|it| it.1);
-        let (style, mark) = match (beat, result) {
-            _ if screen.selected == Some(index) || is_latest && is_moving => {
-                (StyleRole::Selection, "")
-            }
-            (_, Some(true)) => (StyleRole::Title, " ✓"),
-            (Beat::Try { .. }, Some(false)) => (StyleRole::Muted, " (tried)"),
-            (_, Some(false)) => (StyleRole::Muted, " ✖"),
-            (Beat::Ask { options, .. }, None) if !chosen.is_empty() => {
-                (options[index].is_right() && !is_moving).then_some((StyleRole::Title, " ✓"))?
-            }
-            _ => (StyleRole::Text, ""),
-        };
-        Some((index, style, format!("{} {text}{mark}", index + 1)))
-    };
-    beat.choices().into_iter().enumerate().filter_map(one).collect()
-}
-
-/// Draws the choices at the bottom of `area`, side by side if they fit. Returns what is left above.
-fn draw_choices(
-    screen: &LessonScreen,
-    area: Rect,
-    canvas: &mut Canvas<'_>,
-    drawn: &mut Drawn,
-) -> Rect {
-    let (all, shown) = (screen.player.beat().choices(), choices(screen));
-    let mark = if matches!(screen.player.beat(), Beat::Try { .. }) { " (tried)".len() } else { 3 };
-    let widths: Vec<u16> = all.iter().map(|it| (it.0.width() + mark + 4) as u16).collect();
-    let is_one_row = widths.iter().sum::<u16>() <= area.width + 2;
-    let columns = if is_one_row { all.len().max(1) } else { 1 };
-    let is_packed = columns == 1 && !screen.player.is_open() && shown.len() < all.len();
-    let height = if is_packed { 2 } else { all.len().div_ceil(columns) as u16 };
-    let (rest, own) = split_top(area, area.height.saturating_sub(height));
-    for (place, (index, style, text)) in shown.into_iter().enumerate() {
-        let place = if is_packed { place } else { index };
-        let (x, y) = (
-            own.x + widths[..place % columns].iter().sum::<u16>(),
-            own.y + (place / columns) as u16,
-        );
-        let end = canvas.put(x, y, &text, style);
-        if style == StyleRole::Text {
-            canvas.put(x, y, &(index + 1).to_string(), StyleRole::Accent);
-        }
-        drawn.rows.push((Rect::new(x, y, end.saturating_sub(x), 1), index));
-    }
-    rest
+pub(super) fn draw_title(screen: &LessonScreen, page: Rect, canvas: &mut Canvas<'_>) -> u16 {
+    let index = LESSONS[..COURSE].iter().position(|it| it.0 == screen.name);
+    let number = index.map(|it| format!("{}  ", it + 1)).unwrap_or_default();
+    canvas.put(page.x, page.y, &(number + &screen.player.story.title), StyleRole::Title)
 }
 
 fn draw_header(screen: &LessonScreen, page: Rect, canvas: &mut Canvas<'_>) {
     let (number, count) = screen.player.position();
-    let end = canvas.put(page.x, page.y, &screen.player.story.title, StyleRole::Title);
+    let end = draw_title(screen, page, canvas);
     let mut progress = vec![
         (StyleRole::Accent, "●".repeat(number)),
         (StyleRole::Border, "○".repeat(count - number)),
@@ -139,6 +99,85 @@ pub(super) fn draw_footer(
     rest
 }
 
+/// Wraps the texts of a lesson for one page.
+struct Layout<'a> {
+    screen: &'a LessonScreen,
+    page: Rect,
+}
+
+impl Layout<'_> {
+    fn width(&self) -> u16 {
+        self.page.width.min(TEXT_WIDTH_MAX)
+    }
+
+    fn gap(&self) -> u16 {
+        u16::from(self.page.height >= AIRY_FROM)
+    }
+
+    fn is_tall(&self) -> bool {
+        self.page.height >= TALL_FROM
+    }
+
+    /// Wraps the puzzle, which the lesson opens with.
+    fn puzzle(&self) -> Vec<Spans> {
+        let story = &self.screen.player.story;
+        let lines = story
+            .puzzle
+            .as_ref()
+            .or(story.question.as_ref())
+            .map(|it| wrapped(it, self.width().into()));
+        let mut rows: Vec<Spans> =
+            lines.into_iter().flatten().map(|it| vec![(StyleRole::Accent, it)]).collect();
+        rows.extend((self.is_tall() && !rows.is_empty()).then(Vec::new));
+        rows
+    }
+
+    fn question(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
+        let bold: Vec<Piece> =
+            pieces.iter().map(|it| Piece { is_term: true, ..it.clone() }).collect();
+        rows(&bold, Vec::new(), inks, self.width())
+    }
+
+    fn reply(&self, reply: &Phrase, is_right: bool, inks: &[StyleRole]) -> Vec<Spans> {
+        let verdict =
+            if is_right { (StyleRole::Title, "✓ ") } else { (StyleRole::Failure, "✖ ") };
+        rows(&reply.pieces, vec![(verdict.0, verdict.1.to_owned())], inks, self.width())
+    }
+
+    /// Returns the rows that a beat needs above the picture and beneath it, whatever is chosen.
+    fn needs(&self, beat: &Beat, is_first: bool) -> (u16, u16) {
+        let picture = self.screen.player.turn().picture();
+        let [above, beneath] = beat.texts().map(|it| Phrase::of(it, picture));
+        let puzzle = if is_first { self.puzzle().len() } else { 0 };
+        let intro = (puzzle + rows(&above.pieces, Vec::new(), &[], self.width()).len()) as u16;
+        let question = self.question(&beneath.pieces, &[]).len() as u16;
+        let reply =
+            |it: &(&str, &str)| self.reply(&Phrase::of(it.1, picture), true, &[]).len() as u16;
+        let Some(reply) = beat.choices().iter().map(reply).max() else { return (intro, 0) };
+        let choices = 1 + choices::height(beat, self.page.width) + self.gap();
+        if self.is_tall() {
+            (intro, choices + question + 1 + reply)
+        } else {
+            (intro.max(question), choices + question.max(reply))
+        }
+    }
+
+    /// Returns the rows that any beat of the step needs, so that the picture stays where it is.
+    fn kept(&self) -> (u16, u16) {
+        let player = &self.screen.player;
+        let beats = player.step().beats.iter().enumerate();
+        let needs =
+            beats.map(|(index, it)| self.needs(it, (player.turn().place.0, index) == (0, 0)));
+        needs.fold((2, 0), |most, it| (most.0.max(it.0), most.1.max(it.1)))
+    }
+}
+
+/// Draws rows from the top of `area`, and returns what is left.
+fn draw_rows(text: &[Spans], area: Rect, canvas: &mut Canvas<'_>) -> Rect {
+    area.rows().zip(text).for_each(|(at, spans)| canvas.line(at, spans));
+    split_top(area, text.len() as u16).1
+}
+
 pub(super) fn draw(
     screen: &LessonScreen,
     context: &Context<'_>,
@@ -147,44 +186,46 @@ pub(super) fn draw(
     drawn: &mut Drawn,
 ) -> Shortfall {
     let (page, player) = (page_area(area), &screen.player);
-    let mut canvas = Canvas { buf, theme: context.theme, area: page };
+    let (layout, mut canvas) =
+        (Layout { screen, page }, Canvas { buf, theme: context.theme, area: page });
     draw_header(screen, page, &mut canvas);
-    let rest = draw_footer(screen, context, split_top(page, 2).1, &mut canvas);
-    let (text, reply) = (player.text(), player.reply());
-    let above = rows(&text, Vec::new(), reply.is_none(), page.width);
-    let (own, rest) = split_top(rest, (above.len() as u16).max(TEXT_ROWS) + 1);
-    own.rows().zip(&above).for_each(|(at, spans)| canvas.line(at, spans));
-    // Without a picture, the choices stay close to their question.
-    let has_cast = !player.step().cast.is_empty();
-    let rest = if has_cast { rest } else { split_top(rest, BARE_ROWS).0 };
-    let mut rest = draw_choices(screen, rest, &mut canvas, drawn);
-    if let Some((reply, is_right)) = &reply {
-        let verdict =
-            if *is_right { (StyleRole::Title, "✓ ") } else { (StyleRole::Failure, "✖ ") };
-        let below = rows(reply, vec![(verdict.0, verdict.1.to_owned())], true, page.width);
-        let own;
-        (rest, own) =
-            split_top(rest, rest.height.saturating_sub((below.len() as u16).max(TEXT_ROWS)));
-        own.rows()
-            .zip(&below)
-            .filter(|_| screen.played_us.is_none())
-            .for_each(|(at, spans)| canvas.line(at, spans));
-    }
-    if !has_cast {
-        return Shortfall::default();
-    }
-    canvas.area = Rect {
-        height: rest.height.saturating_sub(u16::from(!player.beat().choices().is_empty())),
-        ..rest
-    };
-    let scene = Scene {
+    let body = draw_footer(screen, context, split_top(page, 1 + layout.gap()).1, &mut canvas);
+    let (text, split) = Phrase::of_two(player.beat().texts(), &player.turn().subject);
+    let (reply, (above, beneath)) = (player.reply(), layout.kept());
+    let (mut top, rest) = split_top(body, above + 1);
+
+    canvas.area = Rect { height: rest.height.saturating_sub(beneath), ..rest };
+    let figure = Figure {
         frames: &player.turn().frames,
         cast: &player.step().cast,
         dashboard: screen.dashboard.as_ref().map(|it| &it.1),
         played_us: screen.played_us,
         pointing: reply.as_ref().map_or(&text, |it| &it.0),
-        is_roomy: area.height >= 34,
+        is_roomy: canvas.area.height >= ROOMY_FROM,
         is_centred: false,
     };
-    scene.draw(context, &mut canvas)
+    let has_cast = !player.step().cast.is_empty();
+    let shown = if has_cast { figure.draw(context, &mut canvas) } else { Shortfall::default() };
+    let used = shown.height.min(canvas.area.height) + u16::from(has_cast);
+    canvas.area = body;
+
+    let (intro, question) = text.pieces.split_at(split);
+    let inks = if reply.is_none() { &shown.inks[..] } else { &[] };
+    let mut bottom = split_top(rest, used).1;
+    if player.turn().place == (0, 0) {
+        top = draw_rows(&layout.puzzle(), top, &mut canvas);
+    }
+    if reply.is_some() && !layout.is_tall() {
+        draw_rows(&layout.question(question, inks), top, &mut canvas);
+    } else {
+        draw_rows(&rows(intro, Vec::new(), inks, layout.width()), top, &mut canvas);
+        bottom = draw_rows(&layout.question(question, inks), bottom, &mut canvas);
+        bottom = split_top(bottom, layout.gap()).1;
+    }
+    choices::draw(screen, bottom, &mut canvas, drawn);
+    if let Some((reply, is_right)) = reply.filter(|_| screen.played_us.is_none()) {
+        let below = split_top(bottom, choices::height(player.beat(), page.width) + layout.gap()).1;
+        draw_rows(&layout.reply(&reply, is_right, &shown.inks), below, &mut canvas);
+    }
+    shown
 }

@@ -1,12 +1,17 @@
 //! Tests of what a learner sees in a lesson, and of the checks on it.
 
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
+use ratatui::style::Modifier;
 
 use super::check::text_in;
+use super::figure::Figure;
 use super::{LEAD_US, LessonScreen};
+use crate::lessons::story::markup::Phrase;
 use crate::lessons::{COURSE, LESSONS, START};
 use crate::tui::input::Code;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::theme::Theme;
 use crate::tui::{Options, Start, State, app};
 
 fn begin(name: &str) -> State {
@@ -56,7 +61,7 @@ fn each_check_of_the_screen_can_fail() {
     let cast = "Node(\"n1\", [Role]), Messages([\"write\"])";
     let crowded = START.replacen("All([Role, Memory])", cast, 1);
     assert_eq!(warnings(&crowded), [""; 0]);
-    let found = warnings(&crowded.replacen("\"client\"}", &format!("\"{}\"}}", "x".repeat(54)), 1));
+    let found = warnings(&crowded.replacen("\"client\"}", &format!("\"{}\"}}", "x".repeat(57)), 1));
     assert!(found.iter().any(|it| it.contains("no room for its label")), "{found:?}");
 }
 
@@ -64,16 +69,25 @@ fn each_check_of_the_screen_can_fail() {
 fn the_sentence_comes_before_the_motion_and_space_replays_it() {
     let mut state = begin(LESSONS[0].0);
     let first = rows(&mut state, (80, 24)).concat();
-    assert!(first.contains("A client saves") && first.contains("memory empty"), "{first}");
+    assert!(first.contains("A client saves") && first.contains("memory  empty"), "{first}");
     app::tick(&mut state, LEAD_US / 4, &mut || false);
     assert_eq!(rows(&mut state, (80, 24)).concat(), first);
     wait(&mut state);
     let last = rows(&mut state, (80, 24)).concat();
-    assert!(last.contains("memory A") && last.contains('◄'), "{last}");
+    assert!(last.contains("empty → A") && last.contains("write A"), "{last}");
     app::input(&mut state, Code::Char(' '));
     assert_eq!(rows(&mut state, (80, 24)).concat(), first);
     wait(&mut state);
     assert_eq!(rows(&mut state, (80, 24)).concat(), last);
+}
+
+/// Returns the cell after the first place that has this text.
+fn cell_after<'a>(buf: &'a Buffer, before: &str) -> &'a Cell {
+    let (rows, length) = (text_in(buf, buf.area), before.chars().count());
+    let place = |(y, row): (u16, &String)| {
+        Some(((row[..row.find(before)?].chars().count() + length) as u16, y))
+    };
+    &buf[(0..).zip(&rows).find_map(place).expect(before)]
 }
 
 #[test]
@@ -81,16 +95,85 @@ fn words_share_a_colour_with_what_they_name_and_with_nothing_else() {
     let mut state = begin(LESSONS[0].0);
     wait(&mut state);
     let buf = draw(&mut state, (80, 24));
-    let ink = |before: &str| {
-        let (rows, length) = (text_in(&buf, buf.area), before.chars().count());
-        let place = |(y, row): (u16, &String)| {
-            Some(((row[..row.find(before)?].chars().count() + length) as u16, y))
-        };
-        buf[(0..).zip(&rows).find_map(place).expect(before)].fg
-    };
-    assert_eq!(ink("the value "), ink("│ memory "));
+    let ink = |before| cell_after(&buf, before).fg;
+    assert_eq!(ink("the value "), ink("memory  empty → "));
     assert_ne!(ink("the value "), ink("A client "));
     assert_ne!(ink("the value "), ink("│ mem"));
+}
+
+#[test]
+fn pointing_needs_no_colour_and_changes_no_other_cell() {
+    for theme in [Theme::default(), Theme::default().without_colour()] {
+        let mut state = begin(LESSONS[1].0);
+        // On to the crash, whose colour has a meaning.
+        wait(&mut state);
+        app::input(&mut state, Code::Enter);
+        wait(&mut state);
+        let (screen, area) = (lesson(&state), Rect::new(0, 0, 80, 16));
+        let picture = |pointing: &Phrase| {
+            let (mut buf, context) = (Buffer::empty(area), state.context());
+            let figure = Figure {
+                frames: &screen.player.turn().frames,
+                cast: &[],
+                dashboard: None,
+                played_us: None,
+                pointing,
+                is_roomy: false,
+                is_centred: false,
+            };
+            figure.draw(&context, &mut Canvas { buf: &mut buf, theme: &theme, area });
+            buf
+        };
+        let [plain, pointed] = [Phrase::default(), screen.player.text()].map(|it| picture(&it));
+        let changed: Vec<_> = area.positions().filter(|at| plain[*at] != pointed[*at]).collect();
+        let text: String = changed.iter().map(|at| pointed[*at].symbol()).collect();
+        assert_eq!(text, "timertimercrashed");
+        assert!(changed.iter().all(|at| pointed[*at].modifier.contains(Modifier::REVERSED)));
+        assert_eq!(cell_after(&pointed, "crash").fg, cell_after(&plain, "crash").fg);
+    }
+}
+
+#[test]
+fn the_picture_grows_with_the_screen_and_the_question_is_directly_beneath_it() {
+    let mut state = begin(LESSONS[1].0);
+    while !lesson(&state).player.is_open() {
+        app::input(&mut state, Code::Enter);
+    }
+    let heights = [(80, 24), (100, 30), (200, 60)].map(|size| {
+        let rows = rows(&mut state, size);
+        let row = |text: &str| rows.iter().position(|it| it.contains(text)).expect(text);
+        let bottom = rows.iter().rposition(|it| it.contains('└')).expect("n1 has crashed");
+        assert_eq!(row("Who will be"), bottom + 2, "{size:?}");
+        assert!(row("1 n2") <= bottom + 4, "{size:?}");
+        bottom - row("╭")
+    });
+    assert!(heights[0] < heights[1] && heights[1] < heights[2], "{heights:?}");
+}
+
+#[test]
+fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
+    let finished = || {
+        let mut state = begin("no-answer");
+        while !lesson(&state).player.is_over {
+            let may_go_on = lesson(&state).player.may_go_on();
+            app::input(&mut state, if may_go_on { Code::Enter } else { Code::Char('x') });
+        }
+        state
+    };
+    let mut state = finished();
+    let (story, page) = (lesson(&state).player.story.clone(), rows(&mut state, (160, 50)).concat());
+    assert!(page.contains("Not passed") && page.contains("a packet capture"), "{page}");
+    app::input(&mut state, Code::Enter);
+    assert!(lesson(&state).player.beat().is_scored() && lesson(&state).player.is_open());
+
+    for (key, title) in [('1', "receive omission"), ('3', "applied twice")] {
+        let mut state = finished();
+        assert!(story.exercises.len() == 2 && page.contains(title), "{page}");
+        app::input(&mut state, Code::Char(key));
+        assert!(state.app().top_as::<LessonScreen>().is_none(), "{key}");
+        let lab = state.lab.as_ref().expect("it has opened");
+        assert_eq!(lab.guide.is_some(), key == '1');
+    }
 }
 
 #[test]

@@ -21,7 +21,7 @@ use crate::sim::ProcessState;
 use crate::sim::collections::SmallMap;
 use crate::talks::deck::{Deck, Shown};
 use crate::talks::{Phase, SavedTalk, Talk, TalkPosition, View, Votes};
-use crate::tui::cast::film;
+use crate::tui::cast::motion;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, PlaybackBounds};
@@ -200,7 +200,7 @@ impl Presenter {
             return;
         };
         let trip = if slide.cast.contains(&Member::Map) { TRIP_US } else { 0 };
-        self.played_us = Some(played_us).filter(|it| *it < film::end_us(&slide.frames) + trip);
+        self.played_us = Some(played_us).filter(|it| *it < motion::end_us(&slide.frames) + trip);
     }
 
     /// Caches the state of the run for the current position in the talk.

@@ -5,7 +5,7 @@ pub(crate) use super::talk_keys::paste;
 use crate::lab::Session;
 use crate::talks::{Phase, SavedTalk, TalkPosition, Votes};
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::cast::film;
+use crate::tui::cast::motion;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::PlaybackBounds;
@@ -71,7 +71,7 @@ pub(crate) fn play_slide(state: &mut State, real_us: u64) {
     if let Some(show) = &mut state.show
         && let Some(played_us) = show.played_us
     {
-        show.play_slide(played_us + real_us.min(film::FRAME_US));
+        show.play_slide(played_us + real_us.min(motion::FRAME_US));
     }
 }
 
@@ -187,7 +187,7 @@ fn play(state: &mut State, stop: TalkPosition) {
     if show.deck.is_some() {
         stand(state, stop);
         let moving = state.show.iter_mut().filter(|_| !state.options.reduced_motion);
-        return moving.for_each(|show| show.play_slide(film::LEAD_US));
+        return moving.for_each(|show| show.play_slide(motion::LEAD_US));
     }
     let (until, begins) = (show.talk.at(stop), TalkPosition::begins(stop.beat));
     if stop.phase != Phase::Stands || until == show.talk.at(begins) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ratatui::layout::Rect;
 
-use super::columns::Columns;
+use super::columns::{Columns, PITCH_MAX};
 use super::lines::{Line, Lines};
 use super::{Emphasis, End, Fate, Leg, Painter, Row};
 use crate::tui::widgets::stage::Loss;
@@ -88,6 +88,12 @@ impl Painter<'_, '_> {
             (Leg::Leaves(id) | Leg::Lands(id), _) => self.tracks.0[&id].x,
             (_, Fate::Arrives | Fate::Dies(Loss::AtReceiver)) => short_of(from, to, 1),
             (_, Fate::Dies(Loss::AtSender)) => short_of(to, from, 2),
+            // With room to spare, a message that the network loses ends half-way.
+            (_, Fate::Dies(_)) if self.columns.pitch > PITCH_MAX => {
+                let label = (row.text.len() + row.details.len()).min(100) as u16 + 10;
+                let spare = from.abs_diff(to).saturating_sub(label);
+                short_of(from, to, spare.clamp(gap, self.columns.pitch / 2))
+            }
             _ => short_of(from, to, gap),
         }
     }

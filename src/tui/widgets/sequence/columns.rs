@@ -9,7 +9,8 @@ use crate::tui::widgets::theme::StyleRole;
 const PITCH_MIN: u16 = 4;
 /// The distance between lifelines at which most labels fit. Margins get only what is left then.
 const PITCH_USUAL: u16 = 19;
-const PITCH_MAX: u16 = 32;
+pub(super) const PITCH_MAX: u16 = 32;
+const PITCH_FILLING: u16 = 52;
 /// The distance between two lifelines that exchange no messages.
 pub(crate) const PITCH_NEAR: u16 = 5;
 /// The most that a heading sticks out on each side of its lifeline.
@@ -69,7 +70,11 @@ impl Columns {
             sides[side] += more;
             spare -= more;
         }
-        let pitch = (room.saturating_sub(sides[0] + sides[1] + 1) / gaps).min(PITCH_MAX);
+        let between = room.saturating_sub(sides[0] + sides[1] + 1);
+        let pitch = (between / gaps).min(if options.fills { PITCH_FILLING } else { PITCH_MAX });
+        if options.fills {
+            sides[0] += (between - pitch * gaps) / 2;
+        }
         let step = |x: &mut u16, it: &Lifeline| {
             let gap = if it.is_near_next { PITCH_NEAR } else { pitch };
             Some(std::mem::replace(x, x.saturating_add(gap)))

@@ -73,14 +73,17 @@ impl Lines {
         let expected = count.max(options.rows_expected).max(1);
         let is_whole = shown.len() == rows.len();
         let spare = if is_whole { ys.len().saturating_sub(used + expected - count) } else { 0 };
-        let gap = (spare / expected).min(if expected <= FEW_ROWS { 2 } else { 1 });
+        let gap = (spare / expected).min(if expected <= FEW_ROWS || options.fills { 2 } else { 1 });
         let groups = rows.iter().skip(1).filter(|it| it.spacing == Spacing::Apart).count();
         let parts_groups = gap == 0 && groups <= spare;
 
+        // With too few lines to space all rows out, the latest ones get them.
+        let is_tight = options.fills && gap == 0 && groups == 0 && expected == count;
         let [has_above, has_below] = hints(&shown);
         let (mut next, mut lines) = (ys.start + u16::from(has_above), Vec::new());
         for index in shown.clone() {
-            let is_apart = parts_groups && index > 0 && rows[index].spacing == Spacing::Apart;
+            let is_apart = parts_groups && index > 0 && rows[index].spacing == Spacing::Apart
+                || is_tight && heights[index..].iter().filter(|it| **it > 0).count() < spare;
             if heights[index] > 0 {
                 let gap = if lines.is_empty() { gap.min(1) } else { gap };
                 next += (gap + usize::from(is_apart) + heights[index]) as u16;

@@ -172,6 +172,8 @@ pub(crate) struct Options {
     pub has_captions: bool,
     /// Whether to say how many rows there is no room for.
     pub counts_hidden: bool,
+    /// Whether the diagram is the whole page, and so is centred and grows with it.
+    pub fills: bool,
 }
 
 impl Default for Options {
@@ -183,6 +185,7 @@ impl Default for Options {
             margins: [0, 0],
             has_captions: false,
             counts_hidden: true,
+            fills: false,
         }
     }
 }

@@ -28,6 +28,8 @@ pub(crate) struct Card {
     pub fault: Vec<String>,
     /// Its zone, which is shown if nothing else needs the bottom border.
     pub place: String,
+    /// The groups that it belongs to, such as a quorum. They share the bottom border with its fault.
+    pub tags: Spans,
 }
 
 /// Where the parts of a card were drawn.
@@ -35,7 +37,9 @@ pub(crate) struct Card {
 pub(crate) struct CardPlaces {
     pub frame: Rect,
     pub name: Rect,
+    pub role: Rect,
     pub fault: Rect,
+    pub tags: Vec<Rect>,
     /// The lines that were drawn.
     pub lines: Vec<Rect>,
 }
@@ -52,6 +56,7 @@ impl Card {
             lines: Vec::new(),
             fault: Vec::new(),
             place: String::new(),
+            tags: Vec::new(),
         }
     }
 
@@ -85,8 +90,14 @@ impl Card {
         }
         canvas.draw_box(at, self.border.0, self.border.1);
         let edge = |y: u16| Rect::new(at.x + 1, y, at.width - 2, 1);
-        let (name, has_epoch) = self.draw_top(edge(at.y), canvas);
-        let mut places = CardPlaces { frame: at, name, ..CardPlaces::default() };
+        let (title, has_epoch) = self.draw_top(edge(at.y), canvas);
+        let name = Rect { width: self.name.1.width() as u16, ..title };
+        let role = Rect {
+            x: name.right() + 1,
+            width: title.width.saturating_sub(name.width + 1),
+            ..title
+        };
+        let mut places = CardPlaces { frame: at, name, role, ..CardPlaces::default() };
         for (line, y) in self.lines.iter().zip(at.y + 1..at.bottom() - 1) {
             // A line may take the blank before the right wall, and then the one after the left.
             let indent = u16::from(width(line) < edge(y).width.into());
@@ -102,6 +113,13 @@ impl Card {
             let fault = [(StyleRole::Active, fault.clone())];
             places.fault = put_in_border(&fault, bottom, Side::Right, canvas);
             bottom.width = places.fault.x.saturating_sub(bottom.x + 1);
+        }
+        for tag in self.tags.iter().rev() {
+            let fits = tag.1.width() + 2 <= bottom.width.into();
+            let at =
+                fits.then(|| put_in_border(std::slice::from_ref(tag), bottom, Side::Right, canvas));
+            bottom.width = at.map_or(bottom.width, |it| it.x.saturating_sub(bottom.x + 2));
+            places.tags.insert(0, at.unwrap_or_default());
         }
         let muted = |text: &str| vec![(StyleRole::Muted, text.to_owned())];
         let foot = match &self.lines[places.lines.len()..] {
@@ -126,7 +144,7 @@ impl Card {
         places
     }
 
-    /// Draws the name, the role and the epoch. Returns the name's place, and whether the epoch fit.
+    /// Draws the name, the role and the epoch. Returns the place of the first two, and whether the epoch fit.
     fn draw_top(&self, edge: Rect, canvas: &mut Canvas<'_>) -> (Rect, bool) {
         let (room, name) = (usize::from(edge.width), self.name.1.width());
         let role = self.role.1.iter().find(|role| name + 1 + role.width() <= room);
@@ -137,7 +155,7 @@ impl Card {
         if has_epoch && !self.epoch.is_empty() {
             put_in_border(&[(StyleRole::Muted, self.epoch.clone())], edge, Side::Right, canvas);
         }
-        (Rect { width: name as u16, ..at }, has_epoch || self.epoch.is_empty())
+        (at, has_epoch || self.epoch.is_empty())
     }
 
     /// Draws the card as one row. Its lines start after a column for titles of this width.

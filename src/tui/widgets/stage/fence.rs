@@ -59,8 +59,9 @@ pub(super) fn lay(stage: &Stage, ground: &mut Ground) -> Vec<BTreeSet<Position>>
             FenceKind::Frame => FRAME_MARGIN,
             _ => (WALL_MARGIN.0, WALL_MARGIN.1.min(ground.area.height / 6).max(1)),
         };
-        let yard =
-            straddled(fence, margin, ground).unwrap_or_else(|| yard(fence, margin, None, ground));
+        let yard = side(fence, ground)
+            .or_else(|| straddled(fence, margin, ground))
+            .unwrap_or_else(|| yard(fence, margin, None, ground));
         outlines.push(outline(&yard, ground.area));
         if fence.kind != FenceKind::Frame {
             ground.yards.push((fence.members.clone(), yard));
@@ -89,6 +90,15 @@ fn widened(frame: Rect, (columns, rows): (u16, u16), others: &[Rect]) -> Rect {
             |by: &u16| !others.iter().any(|it| it.intersects(extend(at, side, 2 * by - 1)));
         extend(at, side, (1..=most).rfind(is_clear).unwrap_or(1))
     })
+}
+
+/// Returns the whole side of a grid that the members are on, unless other cards are among them.
+fn side(fence: &Fence, ground: &Ground) -> Option<Vec<Rect>> {
+    let all = fence.members.iter().map(|card| ground.frames[*card]).reduce(Rect::union)?;
+    let others = (0..ground.frames.len()).filter(|card| !fence.members.contains(card));
+    let others: Vec<Rect> = others.map(|card| ground.frames[card]).collect();
+    let is_apart = ground.is_grid && others.iter().all(|it| !it.intersects(all));
+    is_apart.then(|| vec![widened(all, (ground.area.width, ground.area.height), &others)])
 }
 
 /// Returns the areas that a fence encloses: one around each member, and those that join them.
@@ -255,8 +265,24 @@ fn draw_label(
             places.into_iter().find(|it| it.positions().all(|at| ground.get(at) == Use::Free))?;
         Some((at, format!(" {label} ")))
     };
-    let found =
-        fence.labels.iter().find_map(inside).or_else(|| fence.labels.iter().find_map(beside));
+    // An upright wall across a grid has its name as low as the cards allow.
+    let across = |label: &String| {
+        let length = label.width() as u16 + 2;
+        let places = cells
+            .iter()
+            .rev()
+            .map(|at| Rect::new(at.x.saturating_sub(length / 2), at.y, length, 1));
+        let is_free = |at: Position| ground.get(at) == Use::Free || cells.contains(&at);
+        let at = places
+            .filter(|it| ground.is_grid && it.positions().all(is_free))
+            .max_by_key(|it| it.y)?;
+        Some((at, format!(" {label} ")))
+    };
+    let labels = || fence.labels.iter();
+    let found = labels()
+        .find_map(inside)
+        .or_else(|| labels().find_map(across))
+        .or_else(|| labels().find_map(beside));
     if let Some((at, label)) = found {
         canvas.put(at.x, at.y, &label, StyleRole::Active);
         ground.fill(at, Use::Text);

@@ -31,6 +31,7 @@ pub(super) struct Ground {
     pub cuts: Vec<((usize, usize), Position)>,
     /// The place towards which lines bend to avoid cards. In a grid there are too many to avoid.
     pub middle: Option<Rect>,
+    pub is_grid: bool,
     /// The labels and arrowheads drawn so far, each with the index of its packet.
     pub handles: Vec<(usize, Rect)>,
     /// The labels of the gaps in walls, which messages may cross.
@@ -49,6 +50,7 @@ impl Ground {
             yards,
             cuts,
             middle: None,
+            is_grid: false,
             handles: Vec::new(),
             gate_labels: Vec::new(),
             uses,

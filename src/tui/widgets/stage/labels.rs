@@ -100,7 +100,9 @@ fn on_arrow(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<(usize, Rect
             let covered = with_margins(at).filter(|it| ground.get(*it) == Use::Line);
             let (hidden, foreign): (Vec<_>, Vec<_>) = covered.partition(|it| own.contains(it));
             // An arrow that is mostly label shows neither its sender nor its direction.
-            let hides_arrow = hidden.contains(&own[0]) || 2 * hidden.len() > own.len();
+            let is_most = 2 * hidden.len() > own.len();
+            let is_left = ground.is_grid && own.len() - hidden.len() >= 6;
+            let hides_arrow = hidden.contains(&own[0]) || is_most && !is_left;
             let beside = Rect { x: at.x.saturating_sub(3), width: at.width + 6, ..at };
             let [above, below] = [at.y.saturating_sub(1), at.y + 1].map(|y| Rect { y, ..at });
             let around = [above, below, beside];

@@ -3,12 +3,13 @@
 //! It is the only way in which a cluster is drawn. It takes plain data and knows no run, so the lab
 //! (`overview::cluster`) and a lesson's cast (`cast::cards`) each fill in a `Stage`.
 //!
-//! `ring` places the cards, `card` draws one, and `fence` draws walls and frames around them.
+//! `ring` or `grid` places the cards, `card` draws one, and `fence` draws walls and frames around them.
 //! `path` finds the way between two cards, and `traffic` draws messages on it in Braille `dots`.
 
 mod card;
 mod dots;
 mod fence;
+mod grid;
 mod ground;
 mod labels;
 mod path;
@@ -19,6 +20,7 @@ mod traffic;
 
 pub(crate) use card::{Card, CardPlaces};
 pub(crate) use fence::{Cut, Fence, FenceKind};
+pub(crate) use grid::Seat;
 use ground::Ground;
 use ratatui::layout::{Rect, Size};
 pub(crate) use traffic::{Fate, Ink, LIE_MARK, Loss, Packet, mark};
@@ -60,7 +62,9 @@ pub(crate) struct Drawing {
     pub cards: Vec<CardPlaces>,
     /// The packets for whose label there was no room. Only their marks say what they are.
     pub unlabelled: Vec<usize>,
+
     /// The cells of the fences.
+    #[cfg(test)]
     pub walls: Vec<Rect>,
     /// The labels and arrowheads, each with the index of its packet.
     pub handles: Vec<(usize, Rect)>,
@@ -73,6 +77,8 @@ pub(crate) struct Seating {
     seats: Vec<Rect>,
     /// The place towards which lines bend.
     middle: Rect,
+    /// Whether the cards are on a grid, which a wall divides in a straight line.
+    is_grid: bool,
 }
 
 impl Stage {
@@ -84,7 +90,16 @@ impl Stage {
         for (card, seat) in order.iter().zip(ring::around(area, &sizes, self.outsiders.len())?) {
             seats[*card] = seat;
         }
-        Some(Seating { area, seats, middle: area })
+        Some(Seating { area, seats, middle: area, is_grid: false })
+    }
+
+    /// Seats each card in the given column and row, if they fit.
+    pub fn grid(&self, places: &[Seat], area: Rect) -> Option<Seating> {
+        let sizes: Vec<Size> = self.cards.iter().map(|card| card.size).collect();
+        let seats = grid::spread(area, &sizes, places)?;
+        let height = seats.iter().map(|seat| seat.bottom() - area.y).max()?;
+        let area = Rect { height, ..area };
+        Some(Seating { area, seats, middle: area, is_grid: true })
     }
 
     /// Seats the cards in rows from the top, for an area that is too flat for a ring. The last
@@ -96,7 +111,12 @@ impl Stage {
         for (card, seat) in order.iter().zip(ring::in_rows(area, &sizes)) {
             seats[*card] = seat;
         }
-        Seating { area, seats, middle: Rect { y: area.bottom(), height: 1, ..area } }
+        Seating {
+            area,
+            seats,
+            middle: Rect { y: area.bottom(), height: 1, ..area },
+            is_grid: false,
+        }
     }
 
     /// Lists the cards in the order of their seats. The members of a fence move up to its first
@@ -118,6 +138,7 @@ impl Stage {
         let frames = ring::grown(seating, &self.cards);
         let mut ground = Ground::new(seating.area, frames.clone());
         ground.middle = Some(seating.middle);
+        ground.is_grid = seating.is_grid;
         ground.ports = self
             .ports
             .iter()
@@ -134,8 +155,13 @@ impl Stage {
         let cards = self.cards.iter().zip(frames).map(|(card, at)| card.draw(at, canvas)).collect();
         let unlabelled = traffic::draw(&self.packets, &self.links, &mut ground, canvas);
         fence::erase_crossed_labels(&ground, canvas);
-        let walls = outlines.iter().flatten().map(|at| Rect::new(at.x, at.y, 1, 1)).collect();
-        Drawing { cards, unlabelled, walls, handles: ground.handles }
+        Drawing {
+            cards,
+            unlabelled,
+            #[cfg(test)]
+            walls: outlines.iter().flatten().map(|at| Rect::new(at.x, at.y, 1, 1)).collect(),
+            handles: ground.handles,
+        }
     }
 
     /// Draws each card as one row, for an area in which no seating fits.
@@ -151,6 +177,16 @@ impl Seating {
     /// Returns the number of rows from the top of the area to the bottom of the lowest card.
     pub fn height(&self) -> u16 {
         self.seats.iter().map(|seat| seat.bottom() - self.area.y).max().unwrap_or(0)
+    }
+
+    /// Returns the fewest columns between two cards that are side by side.
+    pub fn least_gap(&self) -> u16 {
+        let pairs =
+            self.seats.iter().flat_map(|one| self.seats.iter().map(move |other| (one, other)));
+        let beside = pairs.filter(|(one, other)| {
+            one.x < other.x && one.y < other.bottom() && other.y < one.bottom()
+        });
+        beside.map(|(one, other)| other.x.saturating_sub(one.right())).min().unwrap_or(u16::MAX)
     }
 
     pub fn fits(&self) -> bool {

@@ -87,7 +87,7 @@ pub(super) struct Trip<'a> {
 
 impl<'a> Trip<'a> {
     fn new(packets: &'a [Packet], index: usize, ground: &Ground) -> Option<Trip<'a>> {
-        let (packet, lane) = (&packets[index], lane(packets, index));
+        let (packet, lane) = (&packets[index], lane(packets, index, ground));
         let path = Path::between(ground, (packet.from, packet.to), lane, packet.is_whole)?;
         let end = match packet.fate {
             Fate::Arrives | Fate::Dies(Loss::AtReceiver) => path.dots.len() - 1,
@@ -185,13 +185,18 @@ fn wall(packet: &Packet, path: &Path, ground: &Ground) -> Option<usize> {
 }
 
 /// Returns the lane of a packet. The whole arrows between two cards run side by side.
-fn lane(packets: &[Packet], index: usize) -> f32 {
+fn lane(packets: &[Packet], index: usize, ground: &Ground) -> f32 {
     let own = &packets[index];
     let is_beside = |it: &&Packet| {
         it.is_whole && [(own.from, own.to), (own.to, own.from)].contains(&(it.from, it.to))
     };
     let [before, all] = [&packets[..index], packets].map(|it| it.iter().filter(is_beside).count());
-    if own.is_whole { before as f32 - (all - 1) as f32 / 2.0 } else { 0.0 }
+    // Between tall cards, blank rows set the arrows apart.
+    let height = |end: usize| ground.frames.get(end).map_or(0, |it| usize::from(it.height));
+    let room = height(own.from).min(height(own.to));
+    let pitch =
+        if ground.is_grid { (room.saturating_sub(1) / all.max(1)).clamp(1, 3) as f32 } else { 1.0 };
+    if own.is_whole { pitch * (before as f32 - (all - 1) as f32 / 2.0) } else { 0.0 }
 }
 
 /// Draws the links and the packets. Returns the packets for whose label there was no room.

@@ -1,13 +1,14 @@
-//! Carries out moves on a step's runs, and films them.
+//! Carries out moves on a step's runs, and records what they show.
 
 use std::collections::BTreeSet;
 
 use super::Story;
-use super::camera::Camera;
-use super::claims::meaningless;
+use super::claim::Claim;
+use super::evidence::meaningless;
 use super::format::{Beat, Member, Step, Variant};
 use super::moves::Move;
-use super::picture::{Claim, Picture, STAGES, Scene};
+use super::picture::{Picture, STAGES, Scene};
+use super::recorder::Recorder;
 use super::values::Vocabulary;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::incidents::{self, IncidentRun};
@@ -29,7 +30,7 @@ const FRAMES_MAX: usize = 14;
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     pub session: Session,
-    pub camera: Camera,
+    pub recorder: Recorder,
     /// The end of the move that lets the clock run, and the time between two pictures of it.
     running: Option<(Instant, Span)>,
     /// The stored run of an incident, and the time in it. While only that is shown, the session waits.
@@ -37,7 +38,7 @@ pub(super) struct Run {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Stage {
+pub(super) struct Runs {
     pub runs: Vec<Run>,
 }
 
@@ -107,14 +108,14 @@ impl Run {
         }
     }
 
-    fn shoot(&mut self, step: &Step) -> Scene {
+    fn capture(&mut self, step: &Step) -> Scene {
         let is_beyond = self.stored.as_ref().is_some_and(|(run, now)| *now > run.incident.end());
         if is_beyond || !step.cast.iter().all(Member::is_of_incident) {
             self.leave_stored_run();
         }
         let stored = self.stored.as_ref().filter(|_| !step.cast.is_empty());
         let stored = stored.map(|(run, now)| run.clone().until((now.0 / PERIOD.0) as usize));
-        self.camera.shoot(&self.session, step, stored)
+        self.recorder.capture(&self.session, step, stored)
     }
 
     /// Returns whether the run is already as the move would leave it.
@@ -124,7 +125,7 @@ impl Run {
                 self.session.scene().switches.iter().any(|it| (it.0, it.1) == (name, *on))
             }
             Move::Heal(name) => {
-                self.camera.faults.iter().rfind(|it| it.0 == *name).is_some_and(|last| {
+                self.recorder.faults.iter().rfind(|it| it.0 == *name).is_some_and(|last| {
                     let all = self.session.faults();
                     all.iter().any(|(it, status)| it.id == last.1 && *status == FaultStatus::Healed)
                 })
@@ -134,7 +135,7 @@ impl Run {
     }
 
     fn begin(&mut self, story: &Story, it: Move) -> Result<(), Problem> {
-        if !matches!(it, Move::Run(_)) {
+        if !matches!(it, Move::Run(_) | Move::Show(_)) {
             self.leave_stored_run();
         }
         let from_now = |now, span: Span| Some((now + span, Span(span.0.div_ceil(SLICES))));
@@ -165,10 +166,10 @@ impl Run {
                     return Err(Problem::at(&[], why, "a fault that can act on this run"));
                 }
                 let id = self.session.apply(RunCommand::Inject { fault, heal_after });
-                self.camera.faults.extend(id.map(|id| (name, id)));
+                self.recorder.faults.extend(id.map(|id| (name, id)));
             }
             Move::Heal(name) => {
-                let found = self.camera.faults.iter().rfind(|it| it.0 == name).map(|it| it.1);
+                let found = self.recorder.faults.iter().rfind(|it| it.0 == name).map(|it| it.1);
                 let wrong =
                     || Problem::at(&[], "this fault was not injected", "`inject` before it");
                 self.session.apply(RunCommand::Heal(found.ok_or_else(wrong)?));
@@ -180,7 +181,8 @@ impl Run {
                 }
                 self.session.apply(RunCommand::Set { switch, on });
             }
-            Move::Count => self.camera.count_from_here(&self.session),
+            Move::Count => self.recorder.count_from_here(&self.session),
+            Move::Show(words) => self.recorder.show(words),
             Move::Until(_) => {}
         }
         Ok(())
@@ -202,12 +204,12 @@ impl Run {
             && self.session.step()
     }
 
-    /// Films the move that has begun, to its end or until the claims hold. Returns whether they do.
-    fn finish(&mut self, step: &Step, until: &[Claim], film: &mut Vec<Scene>) -> bool {
+    /// Records the move that has begun, to its end or until the claims hold. Returns whether they do.
+    fn finish(&mut self, step: &Step, until: &[Claim], scenes: &mut Vec<Scene>) -> bool {
         for _ in 0..EVENTS_MAX {
-            let scene = self.shoot(step);
+            let scene = self.capture(step);
             let is_there = !until.is_empty() && until.iter().all(|it| it.holds_in(&scene));
-            film.extend((film.last() != Some(&scene)).then_some(scene));
+            scenes.extend((scenes.last() != Some(&scene)).then_some(scene));
             if is_there && self.running.take().is_some() && self.session.is_directed() {
                 self.say(&Sentence::Stop);
             }
@@ -218,10 +220,10 @@ impl Run {
         false
     }
 
-    /// Films the move that has begun until the claims hold, and fails unless they come to do so.
-    fn finish_when(&mut self, step: &Step, claims: &[Claim], film: &mut Vec<Scene>) -> Checked {
-        let is_there = self.finish(step, claims, film);
-        let shown = Picture { view: step.view, scenes: vec![film[film.len() - 1].clone()] };
+    /// Records the move that has begun until the claims hold, and fails unless they come to do so.
+    fn finish_when(&mut self, step: &Step, claims: &[Claim], scenes: &mut Vec<Scene>) -> Checked {
+        let is_there = self.finish(step, claims, scenes);
+        let shown = Picture { view: step.view, scenes: vec![scenes[scenes.len() - 1].clone()] };
         claims.iter().find_map(|it| meaningless(it, &shown)).map_or(Ok(()), Err)?;
         let is_bare = |it: &&Claim| !it.has_test() && !STAGES.contains(&&*it.target);
         if let Some(claim) = claims.iter().find(is_bare) {
@@ -237,7 +239,7 @@ impl Run {
         &mut self,
         (story, step): (&Story, &Step),
         lines: &[String],
-        film: &mut Vec<Scene>,
+        scenes: &mut Vec<Scene>,
         acted: &mut BTreeSet<usize>,
     ) -> Result<(), Problem> {
         let mut is_under_way = false;
@@ -245,24 +247,28 @@ impl Run {
             let here = |problem: Problem| Problem { path: vec![Item(index)], ..problem };
             let (only, it) = Move::read(line, story).map_err(here)?;
             match it {
-                _ if only.is_some_and(|name| name != self.camera.title) => {}
+                _ if only.is_some_and(|name| name != self.recorder.title) => {}
                 Move::Until(claims) => {
                     is_under_way = false;
                     acted.insert(index);
-                    self.finish_when(step, &claims, film).map_err(here)?;
+                    self.finish_when(step, &claims, scenes).map_err(here)?;
                 }
                 it => {
                     if is_under_way && !matches!(&it, Move::Say(it) if it.is_rule()) {
-                        self.finish(step, &[], film);
+                        self.finish(step, &[], scenes);
                     }
                     acted.extend((!self.is_idle(&it)).then_some(index));
+                    // After an `until`, the messages that are still in flight wait for the next move.
+                    is_under_way = !matches!(it, Move::Show(_));
                     self.begin(story, it).map_err(here)?;
-                    is_under_way = true;
                 }
             }
         }
         if is_under_way {
-            self.finish(step, &[], film);
+            self.finish(step, &[], scenes);
+        } else if !lines.is_empty() {
+            scenes.push(self.capture(step));
+            scenes.dedup();
         }
         match self.session.director().and_then(|it| it.idle_lines().next()) {
             Some(_) => Err(Problem::at(&[], "a rule matches no message", "a message that is sent")),
@@ -271,9 +277,9 @@ impl Run {
     }
 }
 
-impl Stage {
+impl Runs {
     /// Starts the runs of a step, with the clock stopped, and plays its setup unseen.
-    pub fn new(story: &Story, step: &Step, runs: &[Variant]) -> (Stage, Option<Problem>) {
+    pub fn new(story: &Story, step: &Step, runs: &[Variant]) -> (Runs, Option<Problem>) {
         let start = |run: &Variant| {
             let scenario = scenario(story, step, run).expect("reading the lesson has tried this");
             let seed = step.seed.unwrap_or(story.seed);
@@ -282,7 +288,7 @@ impl Stage {
                 (Session::new(scenario, seed).in_lesson(), stored.map(|it| (it, Instant::ZERO)));
             let vocabulary = Vocabulary::new(&session, story.faults.keys().cloned().collect());
             let mut run = Run {
-                camera: Camera::new(run.name.clone(), vocabulary),
+                recorder: Recorder::new(run.name.clone(), vocabulary),
                 session,
                 running: None,
                 stored,
@@ -296,16 +302,19 @@ impl Stage {
         // An action with its own settings starts a run for which the setup was not written.
         let (is_own, only) = (runs == step.runs, [Variant::default()]);
         let runs = if runs.is_empty() { &only } else { runs };
-        let mut stage = Stage { runs: runs.iter().map(start).collect() };
+        let mut all = Runs { runs: runs.iter().map(start).collect() };
         let setup = step.setup.as_deref().unwrap_or_default();
-        let (_, failed, idle) = stage.film(story, step, setup);
-        stage.recast();
-        (stage, failed.or(idle.filter(|_| is_own)).map(|it| it.under(&[Field("setup")])))
+        let (_, failed, idle) = all.record(story, step, setup);
+        // What follows a `show` stays in the picture.
+        if !setup.iter().any(|it| matches!(Move::read(it, story), Ok((_, Move::Show(_))))) {
+            all.begin_step();
+        }
+        (all, failed.or(idle.filter(|_| is_own)).map(|it| it.under(&[Field("setup")])))
     }
 
     /// Forgets the messages and counts of the step before.
-    pub fn recast(&mut self) {
-        self.runs.iter_mut().for_each(|run| run.camera.recast(&run.session));
+    pub fn begin_step(&mut self) {
+        self.runs.iter_mut().for_each(|run| run.recorder.begin_step(&run.session));
     }
 
     /// Plays the moves at `path`. Returns at least one frame, and the first thing that went wrong.
@@ -316,32 +325,32 @@ impl Stage {
         lines: &[String],
         path: &[PathStep],
     ) -> (Vec<Picture>, Option<Problem>) {
-        let (films, failed, idle) = self.film(story, step, lines);
-        (frames(step, &films), failed.or(idle).map(|it| it.under(path)))
+        let (recordings, failed, idle) = self.record(story, step, lines);
+        (frames(step, &recordings), failed.or(idle).map(|it| it.under(path)))
     }
 
-    /// Returns the film of each run, the first move that failed, and the first that no run needed.
-    fn film(
+    /// Returns the scenes of each run, the first move that failed, and the first that no run needed.
+    fn record(
         &mut self,
         story: &Story,
         step: &Step,
         lines: &[String],
     ) -> (Vec<Vec<Scene>>, Option<Problem>, Option<Problem>) {
-        let (mut films, mut failed, mut acted) = (Vec::new(), None, BTreeSet::new());
+        let (mut recordings, mut failed, mut acted) = (Vec::new(), None, BTreeSet::new());
         for run in &mut self.runs {
             if !lines.is_empty() {
-                run.camera.age_rows();
+                run.recorder.begin_moves();
             }
-            let mut film = vec![run.shoot(step)];
-            failed = failed.or(run.play((story, step), lines, &mut film, &mut acted).err());
-            films.push(film);
+            let mut scenes = vec![run.capture(step)];
+            failed = failed.or(run.play((story, step), lines, &mut scenes, &mut acted).err());
+            recordings.push(scenes);
         }
         let idle = (0..lines.len()).find(|index| !acted.contains(index));
-        (films, failed, idle.map(|it| self.idle_move(story, &lines[it]).under(&[Item(it)])))
+        (recordings, failed, idle.map(|it| self.idle_move(story, &lines[it]).under(&[Item(it)])))
     }
 
     fn idle_move(&self, story: &Story, line: &str) -> Problem {
-        let runs = self.runs.iter().map(|it| &*it.camera.title).filter(|it| !it.is_empty());
+        let runs = self.runs.iter().map(|it| &*it.recorder.title).filter(|it| !it.is_empty());
         match Move::read(line, story) {
             Ok((Some(name), _)) if !runs.clone().any(|it| it == name) => {
                 unknown_name_error(&[], name, "the name of one of the step's `runs`", runs)
@@ -354,12 +363,12 @@ impl Stage {
     }
 }
 
-/// Picks a few frames from the films of one or more runs, including the first and the last.
-pub(super) fn frames(step: &Step, films: &[Vec<Scene>]) -> Vec<Picture> {
-    let last = films.iter().map(Vec::len).max().unwrap_or(1).min(FRAMES_MAX) - 1;
+/// Picks a few frames from the recordings of one or more runs, including the first and the last.
+pub(super) fn frames(step: &Step, recordings: &[Vec<Scene>]) -> Vec<Picture> {
+    let last = recordings.iter().map(Vec::len).max().unwrap_or(1).min(FRAMES_MAX) - 1;
     let frame = |index: usize| {
-        let scene = |film: &Vec<Scene>| film[index * (film.len() - 1) / last.max(1)].clone();
-        Picture { view: step.view, scenes: films.iter().map(scene).collect() }
+        let scene = |scenes: &Vec<Scene>| scenes[index * (scenes.len() - 1) / last.max(1)].clone();
+        Picture { view: step.view, scenes: recordings.iter().map(scene).collect() }
     };
     (0..=last).map(frame).collect()
 }

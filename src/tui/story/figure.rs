@@ -1,15 +1,15 @@
 //! What a lesson and a slide share: a sentence, and the picture that it points at.
 
+use crate::tui::widgets::stage;
 use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
 
 use crate::lab::text::typography::is_unit;
 use crate::lessons::story::format::Member;
-use crate::lessons::story::markup::Phrase;
+use crate::lessons::story::markup::{Phrase, Piece};
 use crate::lessons::story::picture::Picture;
 use crate::oncall::investigation::Dashboard;
 use crate::tui::boards::lesson_figures;
-use crate::tui::cast::{self, Motion, film};
+use crate::tui::cast::{self, Motion, motion};
 use crate::tui::incident;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
@@ -28,17 +28,16 @@ pub(crate) struct Shortfall {
     pub overflows: bool,
     pub has_hidden_message: bool,
     pub missing: Vec<String>,
+    /// The colour of each pointer.
+    pub inks: Vec<StyleRole>,
 }
 
-/// Wraps a phrase. Words that point have their colour only while `points`.
-pub(crate) fn rows(phrase: &Phrase, lead: Spans, points: bool, width: u16) -> Vec<Spans> {
+/// Wraps pieces of a phrase. Words that point have their pointer's colour, if `inks` has one.
+pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16) -> Vec<Spans> {
     let mut words = vec![lead];
-    for piece in &phrase.pieces {
+    for piece in pieces {
         let plain = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
-        let style = piece
-            .pointer
-            .filter(|_| points)
-            .map_or(plain, |it| cast::ink(it, &phrase.pointers[it]));
+        let style = piece.pointer.and_then(|it| inks.get(it).copied()).unwrap_or(plain);
         for (index, word) in piece.text.split([' ', '\n']).enumerate() {
             // A unit stays with its number.
             let is_unit = is_unit(word);
@@ -47,13 +46,14 @@ pub(crate) fn rows(phrase: &Phrase, lead: Spans, points: bool, width: u16) -> Ve
             words.last_mut().expect("it starts with one").push((style, word));
         }
     }
-    let measure = |word: &Spans| (1, word.iter().map(|it| it.1.width()).sum());
+    words.retain(|word| stage::width(word) > 0);
+    let measure = |word: &Spans| (1, stage::width(word));
     let rows = wrap_pieces(words.into_iter(), measure, width.into(), (0, 0));
     rows.into_iter().map(|words| words.join(&(StyleRole::Text, " ".to_owned()))).collect()
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Scene<'a> {
+pub(crate) struct Figure<'a> {
     pub frames: &'a [Picture],
     pub cast: &'a [Member],
     pub dashboard: Option<&'a Dashboard>,
@@ -64,10 +64,10 @@ pub(crate) struct Scene<'a> {
     pub is_centred: bool,
 }
 
-impl Scene<'_> {
+impl Figure<'_> {
     pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> Shortfall {
-        let ((picture, percent), area) = (film::frame(self.frames, self.played_us), canvas.area);
-        let (last, Scene { is_roomy, is_centred, .. }) =
+        let ((picture, percent), area) = (motion::frame(self.frames, self.played_us), canvas.area);
+        let (last, Figure { is_roomy, is_centred, .. }) =
             (&self.frames[self.frames.len() - 1], *self);
         let mut anchors =
             cast::draw(&picture, Motion { last, percent, is_roomy, is_centred }, canvas);
@@ -85,7 +85,7 @@ impl Scene<'_> {
                 (Member::Map, _, Some(day)) => {
                     // The request sets out once the clock has stopped.
                     let trip =
-                        self.played_us.and_then(|it| it.checked_sub(film::end_us(self.frames)));
+                        self.played_us.and_then(|it| it.checked_sub(motion::end_us(self.frames)));
                     let above = 1 + u16::from(is_roomy);
                     let claims = self.pointing.pointers.iter().flatten();
                     let subjects: Vec<&str> =
@@ -105,13 +105,14 @@ impl Scene<'_> {
             anchors.scenes = vec![area];
         }
         let pointers = if self.played_us.is_some() { &[][..] } else { &self.pointing.pointers };
-        let missing = anchors.point(&picture, pointers, canvas);
+        let pointed = anchors.point(&picture, pointers, canvas);
         Shortfall {
-            picture: area,
+            picture: Rect { height: height.min(area.height), ..area },
             height,
             overflows: anchors.overflows,
             has_hidden_message: anchors.has_hidden_message,
-            missing,
+            missing: pointed.missing,
+            inks: pointed.inks,
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Tests what a text points at and claims against a picture's data, whatever is drawn of it.
 
+use super::claim::Claim;
 use super::markup::Phrase;
-use super::picture::{Claim, Picture, STAGES, Scene};
+use super::picture::{Picture, STAGES, Scene};
 use super::values::Range;
 use crate::lab::Problem;
 use crate::lab::incidents::scenario_reference::unknown_name_error;

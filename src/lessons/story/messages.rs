@@ -1,0 +1,245 @@
+//! Turns the records of a run into the rows of a scene: the messages and events that a cast shows.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::format::{Member, Part, Step};
+use super::parts::Reader;
+use super::picture::{Actor, Row};
+use crate::lab::Session;
+use crate::lab::text::values::ValueNames;
+use crate::lab::text::{decisions, message_label};
+use crate::lab::trace_queries::exchanges::{self, End, Exchange, Passage, What};
+use crate::protocols::facts::TimerPurpose;
+use crate::protocols::message_facts::MessageFacts;
+use crate::sim::client::{ANSWER, CALL};
+use crate::sim::{
+    Address, DecisionKind, EventId, EventKind, MessageSummary, Outcome, Record, Refusal,
+};
+
+/// The most rows that a scene keeps, which is more than any screen shows.
+const ROWS_MAX: usize = 60;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Messages {
+    pub rows: Vec<Row>,
+    /// The labels that the cast could have chosen from.
+    pub labels: BTreeSet<String>,
+    /// The words that a `show` move has put in place of the cast's.
+    pub words: Vec<String>,
+    /// The requests that have been sent at least once.
+    sent: BTreeSet<(Address, u64)>,
+    /// The clients that one node of a store has sent on to another.
+    redirected: BTreeSet<Address>,
+    /// Why a voter refused a candidate, until its reply arrives.
+    refusals: BTreeMap<(Address, Address), Refusal>,
+}
+
+/// What a record is read for.
+#[derive(Clone, Copy)]
+pub(super) struct Source<'a> {
+    pub session: &'a Session,
+    pub step: &'a Step,
+    pub reader: &'a Reader<'a>,
+    pub actors: &'a [Actor],
+}
+
+impl Source<'_> {
+    fn index(&self, who: Address) -> Option<usize> {
+        let ids =
+            [&*who.to_string(), if who.is_node() { "store" } else { "clients" }].map(str::to_owned);
+        ids.iter().find_map(|id| self.actors.iter().position(|it| it.id == *id))
+    }
+
+    fn is_unseen(&self, who: Address) -> bool {
+        self.step.cast.contains(&Member::Unseen(who.to_string()))
+    }
+}
+
+/// Returns the label by which `Messages` chooses a message. It has a value only if the message has
+/// a field for one, so that `Messages(["read"])` does not choose an `AppendEntries` with a read.
+fn label_to_choose(message: &MessageSummary, shown: &str) -> String {
+    let has_value = [&CALL, &ANSWER].contains(&message.kind)
+        || MessageFacts::of(message, None).value().is_some();
+    if has_value { shown } else { message_label::name(message) }.to_owned()
+}
+
+/// Splits a filter such as `Update * -> n4` into its words, and its sender and receiver.
+pub(super) fn split_ends(filter: &str) -> (&str, Option<[&str; 2]>) {
+    let split = filter.split_once(" -> ").and_then(|(left, to)| Some((left.rsplit_once(' ')?, to)));
+    split.map_or((filter, None), |((words, from), to)| (words, Some([from, to])))
+}
+
+fn refusal_words(why: Refusal) -> String {
+    match why {
+        Refusal::OldEpoch => "stale term".to_owned(),
+        Refusal::VotedFor(other) => format!("voted for {other}"),
+        Refusal::LogBehind => "your log is behind".to_owned(),
+        Refusal::LeaderAlive => "has a leader".to_owned(),
+    }
+}
+
+impl Messages {
+    pub fn age(&mut self) {
+        self.rows.iter_mut().for_each(|row| row.is_new = false);
+    }
+
+    /// Adds a note about an actor. It comes before what the actor has sent since `first`, because
+    /// the change is what made it send.
+    pub fn add_change(&mut self, row: Row, first: EventId) {
+        let is_effect = |it: &&Row| it.from == row.from && !it.to.is_empty() && it.at >= first;
+        let place = self.rows.len() - self.rows.iter().rev().take_while(is_effect).count();
+        let at = self.rows.get(place).map_or(row.at, |it| EventId(it.at.0.saturating_sub(1)));
+        self.rows.insert(place, Row { at, ..row });
+    }
+
+    pub fn add(&mut self, mut row: Row) {
+        let is_delayed = |row: &Row| matches!(row.what, What::Message(it) if it.is_delayed);
+        // A broadcast is one row.
+        if let Some(last) = self.rows.last_mut()
+            && (last.from, &last.label, &last.details, &last.remark, last.is_new)
+                == (row.from, &row.label, &row.details, &row.remark, true)
+            && is_delayed(last) == is_delayed(&row)
+            && row.to.first().is_some_and(|new| last.to.iter().all(|it| it.0 != new.0))
+        {
+            return last.to.append(&mut row.to);
+        }
+        self.rows.push(row);
+        self.rows.drain(..self.rows.len().saturating_sub(ROWS_MAX));
+    }
+
+    fn is_chosen(&self, step: &Step, name: &str, row: &Row, from: Address) -> bool {
+        let to = if let What::Message(it) = row.what { Some(it.to) } else { None };
+        let matches = |filter: &String| {
+            let (words, ends) = split_ends(filter);
+            let is = |wanted: &str, who: Option<Address>| {
+                wanted == "*" || who.is_some_and(|it| it.to_string() == wanted)
+            };
+            (name.contains(words) || words.contains(' ') && row.label == words)
+                && ends.is_none_or(|ends| is(ends[0], Some(from)) && is(ends[1], to))
+        };
+        if !self.words.is_empty() {
+            return self.words.iter().any(matches);
+        }
+        step.cast
+            .iter()
+            .any(|it| matches!(it, Member::Messages(words) if words.iter().any(matches)))
+    }
+
+    /// Lists the chosen messages that a rule holds back. They are still on their way.
+    pub fn held(&self, source: Source<'_>) -> Vec<Row> {
+        let (session, mut rows) = (source.session, Vec::new());
+        for it in session.waiting().into_iter().filter(|it| it.is_held) {
+            let Some((from, to)) = source.index(it.from).zip(source.index(it.to)) else { continue };
+            let label = session.arrow_label(it.sent, &it.detail, &ValueNames::of_run(session));
+            let passage = Passage { to: it.to, end: End::Held, sent: it.sent, is_delayed: true };
+            let row = Row {
+                details: label.details,
+                epoch: MessageFacts::of(&it.detail, None).epoch,
+                at: session.next_record(),
+                what: What::Message(passage),
+                ..Row::new(from, vec![(to, None)], label.text)
+            };
+            let name = label_to_choose(&it.detail, &row.label);
+            rows.extend(self.is_chosen(source.step, &name, &row, it.from).then_some(row));
+        }
+        rows
+    }
+
+    /// Returns what a message says about the parts that the cast shows.
+    fn remark(
+        &mut self,
+        Source { step, reader, .. }: Source<'_>,
+        (from, to): (Address, Address),
+        message: &MessageSummary,
+    ) -> Option<String> {
+        let has_logs = step.has_part(&Part::Log);
+        if MessageFacts::of(message, None).candidacy.is_some() && has_logs {
+            let last = reader.last_entry(from);
+            return Some(last.map_or("empty log".to_owned(), |it| format!("log ends at {it}")));
+        }
+        if let Some(why) = self.refusals.remove(&(from, to)) {
+            return (has_logs || step.has_part(&Part::Voted)).then(|| refusal_words(why));
+        }
+        let has_id = message.kind == &CALL && step.has_part(&Part::Ids);
+        Some(format!("ID {}", reader.id((from, message.values[0] as u32)).filter(|_| has_id)?))
+    }
+
+    /// Returns whether a record is a request that is only being sent on. Seen from outside a store,
+    /// that is still one attempt.
+    fn is_sent_on(&mut self, record: &Record) -> bool {
+        let EventKind::Delivered { from, detail } = record.what else { return false };
+        if matches!(detail.answers(), Some(Outcome::Redirect(_))) {
+            self.redirected.extend(record.who);
+        }
+        detail.kind == &CALL && self.redirected.remove(&from)
+    }
+
+    /// Returns the row of a record but for its ends, and the label by which a cast chooses it.
+    fn read(&mut self, source: Source<'_>, record: &Record) -> Option<(Address, Row, String)> {
+        let (session, values) = (source.session, ValueNames::of_run(source.session));
+        let Exchange { at, who, what, label } = match record.decision() {
+            Some((who, it)) => {
+                if let DecisionKind::RefusesVote(candidate, why) = it.kind {
+                    self.refusals.insert((who, candidate), why);
+                }
+                Exchange::event(record.id, who, What::Other, decisions::label(it.kind).to_owned())
+            }
+            None => exchanges::exchange(session, record, &values)?,
+        };
+        let mut name = label.text.clone();
+        let mut row =
+            Row { details: label.details, at, what, ..Row::new(0, Vec::new(), label.text) };
+        match (&record.what, what) {
+            (EventKind::Fired { timer }, _) if TimerPurpose::is_timeout(timer) => {
+                "timeout".clone_into(&mut row.label)
+            }
+            (_, What::Leads | What::Timeout) => return None,
+            (
+                EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. },
+                What::Message(passage),
+            ) => {
+                if detail.kind == &CALL && !self.sent.insert((who, detail.values[0])) {
+                    row.label.push_str(", again");
+                }
+                name = label_to_choose(detail, &row.label);
+                row.short = message_label::both_names(detail, None, &values).last().cloned();
+                let cause = session.message_and_cause(passage.sent).and_then(|it| it.1);
+                let facts = MessageFacts::of(detail, cause);
+                row.epoch = facts.epoch;
+                // The details end with the message's own remark, if they exist.
+                let is_wanted = !row.details.is_empty() && source.step.has_part(&Part::Log);
+                let own = facts.remark.filter(|_| is_wanted).map(str::to_owned);
+                let added = self.remark(source, (who, passage.to), detail);
+                if let Some(added) = added.as_ref().filter(|_| !row.details.is_empty()) {
+                    row.details = format!("{}, {added}", row.details);
+                }
+                row.remark = added.or(own).unwrap_or_default();
+            }
+            _ => {}
+        }
+        Some((who, row, name))
+    }
+
+    /// Adds a row for a record, if the cast has its message or event and both of its ends.
+    pub fn observe(&mut self, source: Source<'_>, record: &Record) -> Option<()> {
+        let (who, mut row, name) = self.read(source, record)?;
+        if source.actors.iter().any(|it| it.id == "store") && self.is_sent_on(record) {
+            return None;
+        }
+        let is_chosen = self.is_chosen(source.step, &name, &row, who);
+        self.labels.extend(is_chosen.then(|| row.label.clone()).into_iter().chain([name]));
+        row.from = source.index(who)?;
+        let is_shown = match row.what {
+            What::Message(passage) => {
+                let loss = if let End::Lost(point) = passage.end { Some(point) } else { None };
+                row.to = vec![(source.index(passage.to).filter(|it| *it != row.from)?, loss)];
+                is_chosen
+                    && !source.is_unseen(passage.to)
+                    && !(loss.is_some() && source.is_unseen(who))
+            }
+            What::Life(_) if source.actors[row.from].id != "store" => !source.is_unseen(who),
+            _ => is_chosen && !source.is_unseen(who),
+        };
+        is_shown.then(|| self.add(row))
+    }
+}

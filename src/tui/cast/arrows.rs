@@ -1,0 +1,64 @@
+//! The messages of the latest moves, as the arrows of a stage.
+
+use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
+use crate::lessons::story::picture::{Row, Scene};
+use crate::tui::widgets::stage::{Fate, Ink, Loss, Packet};
+use crate::tui::widgets::theme::StyleRole;
+
+pub(super) const fn loss(point: DropPoint) -> Loss {
+    match point {
+        DropPoint::Sender => Loss::AtSender,
+        DropPoint::Link => Loss::OnTheWay,
+        DropPoint::Receiver => Loss::AtReceiver,
+    }
+}
+
+/// Lists the wordings of a message, longest first.
+fn labels(scene: &Scene, row: &Row) -> Vec<String> {
+    let details = Some(&row.details).filter(|_| scene.shows_epochs);
+    let extras = details.into_iter().chain([&row.remark]).filter(|it| !it.is_empty());
+    let longer = extras.map(|it| format!("{}, {it}", row.label));
+    longer.chain([row.label.clone()]).chain(row.short.clone()).collect()
+}
+
+/// Lists the latest messages, of which the newest has covered `percent` of its way. Only the last
+/// `lanes` between two cards fit, and a repeated message is drawn once.
+pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> {
+    let rows: Vec<_> = scene.rows.iter().flatten().filter(|it| it.is_new).collect();
+    let mut packets: Vec<Packet> = Vec::new();
+    for (index, row) in rows.iter().enumerate() {
+        let progress = if index + 1 == rows.len() { f32::from(percent) / 100.0 } else { 1.0 };
+        for &(to, lost) in row.to.iter().filter(|(to, _)| *to != row.from) {
+            let sides = scene.actors[row.from].side.zip(scene.actors[to].side);
+            let fate = match lost {
+                None => Fate::Arrives,
+                Some(_) if sides.is_some_and(|(one, other)| one != other) => {
+                    Fate::Dies(Loss::AtWall)
+                }
+                Some(point) => Fate::Dies(loss(point)),
+            };
+            let labels = labels(scene, row);
+            packets
+                .retain(|it| (it.from, it.to) != (row.from, to) || !it.labels.contains(&row.label));
+            let is_beside =
+                |it: &Packet| [(row.from, to), (to, row.from)].contains(&(it.from, it.to));
+            if packets.iter().filter(|it| is_beside(it)).count() >= lanes
+                && let Some(oldest) = packets.iter().position(is_beside)
+            {
+                packets.remove(oldest);
+            }
+            packets.push(Packet {
+                from: row.from,
+                to,
+                labels,
+                names: Vec::new(),
+                mark: '●',
+                ink: Ink { line: StyleRole::Muted, label: StyleRole::Title },
+                fate,
+                progress,
+                is_whole: progress >= 1.0,
+            });
+        }
+    }
+    packets
+}
