@@ -88,7 +88,7 @@ impl Messages {
     pub fn add_change(&mut self, row: Row, first: EventId) {
         let is_effect = |it: &&Row| it.from == row.from && !it.to.is_empty() && it.at >= first;
         let place = self.rows.len() - self.rows.iter().rev().take_while(is_effect).count();
-        let at = self.rows.get(place).map_or(row.at, |it| EventId(it.at.0.saturating_sub(1)));
+        let at = self.rows[..place].last().map_or(first, |it| it.at.max(first));
         self.rows.insert(place, Row { at, ..row });
     }
 

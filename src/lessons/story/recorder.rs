@@ -182,10 +182,9 @@ impl Recorder {
                         Some(last) => format!("{} → {value}", last.text()),
                         None => line.text(),
                     };
-                let at = EventId(self.next.0.saturating_sub(1));
+
                 let row = Row::new(from, Vec::new(), text);
-                self.messages
-                    .add_change(Row { part: Some(id), at, stage: line.stage, ..row }, first);
+                self.messages.add_change(Row { part: Some(id), stage: line.stage, ..row }, first);
             }
         }
     }

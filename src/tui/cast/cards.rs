@@ -33,7 +33,9 @@ enum Form {
     /// With blank rows around the lines.
     Large,
     Usual,
-    /// Without the values from before the latest moves.
+    /// Without room kept for longer values.
+    Tight,
+    /// Also without the values from before the latest moves.
     Narrow,
 }
 
@@ -83,7 +85,8 @@ impl<'a> Cards<'a> {
     fn room(self, actor: &Actor) -> u16 {
         let whole = |line: &Line| {
             let value = stage::width(&drawn_value(line)) as u16;
-            value_width(line).max(width(&self.past(line)) + value)
+            let is_tight = self.form >= Form::Tight && actor.seat.is_some();
+            (width(&self.past(line)) + value).max(if is_tight { 0 } else { value_width(line) })
         };
         let lines = body(actor).map(|line| indent(actor, line) + whole(line));
         let title = width(&actor.name) + role(actor).map_or(0, |it| 1 + whole(it));
@@ -105,7 +108,11 @@ impl<'a> Cards<'a> {
     fn usual_room(self, actor: &'a Actor) -> u16 {
         let plain = |it: &Actor| {
             let lines = it.lines.iter().map(|line| Line { before: None, ..line.clone() });
-            self.room(&Actor { name: it.name.clone(), ..Actor::new(&it.id, lines.collect()) })
+            self.room(&Actor {
+                name: it.name.clone(),
+                seat: it.seat,
+                ..Actor::new(&it.id, lines.collect())
+            })
         };
         self.alike(actor).map(plain).max().unwrap_or(0)
     }
@@ -236,7 +243,8 @@ fn side(scene: &Scene, actor: &Actor) -> Option<usize> {
     actor.side.or_else(|| {
         let (column, row) = actor.seat?;
         let nodes = scene.actors.iter().filter_map(|it| it.side.zip(it.seat));
-        Some(nodes.min_by_key(|(_, seat)| (seat.0.abs_diff(column), seat.1.abs_diff(row)))?.0)
+        let distance = |(x, y): (u16, u16)| (x.abs_diff(column) + y.abs_diff(row), y.abs_diff(row));
+        Some(nodes.min_by_key(|it| distance(it.1))?.0)
     })
 }
 
@@ -272,8 +280,9 @@ pub(super) fn fits(scene: &Scene, area: Rect) -> bool {
 /// Chooses the form and the seats. Also returns the rows that messages need beneath the cards.
 fn arrange<'a>(painter: &Painter<'a, '_>, area: Rect) -> (Cards<'a>, Stage, Seating, u16) {
     let cards = |form| Cards { scene: painter.scene, last: painter.last, form };
-    let on_grid =
-        [Form::Tall, Form::Large, Form::Usual, Form::Narrow].into_iter().find_map(|form| {
+    let on_grid = [Form::Tall, Form::Large, Form::Usual, Form::Tight, Form::Narrow]
+        .into_iter()
+        .find_map(|form| {
             let stage = cards(form).stage();
             let seating = cards(form).grid(&stage, area)?;
             Some((cards(form), stage, seating, 0))
@@ -337,8 +346,13 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let lanes = if let [one, _] = &stage.cards[..] { (one.size.height - 2).min(4) } else { 2 };
     stage.packets = arrows::packets(cards.scene, painter.percent, lanes.into());
     let drawing = stage.draw(&seating, painter.canvas);
-    painter.anchors.overflows |= !seating.fits();
-    painter.anchors.has_hidden_message |= !drawing.unlabelled.is_empty();
+    let has_seats = cards.scene.actors.iter().any(|it| it.seat.is_some());
+    painter.anchors.overflows |= !seating.fits() || has_seats && !seating.is_grid;
+    // The card of a client with a result says what its messages are.
+    let has_result = |end: usize| cards.scene.actors[end].lines.iter().any(|it| it.id == "result");
+    let mut unlabelled = drawing.unlabelled.iter().map(|it| &stage.packets[*it]);
+    painter.anchors.has_hidden_message |=
+        unlabelled.any(|it| !has_result(it.from) && !has_result(it.to));
     for (index, places) in drawing.cards.iter().enumerate() {
         add_anchors(painter, cards, index, places);
     }

@@ -102,7 +102,12 @@ impl Plot<'_> {
         }
         for (at, state) in line.states.iter().filter(|it| it.1 != ProcessState::Up) {
             let Some(x) = self.column(*at) else { continue };
-            let x = (x + 1).min(area.right() + MARGIN - width(state_word(*state)));
+            // Nothing follows a crash but the suspicion, whose mark must not be covered.
+            let is_last = line.states.last() == Some(&(*at, ProcessState::Down));
+            if is_last {
+                painter.canvas.glyph(x, y, '╳', STAGE_INKS[0]);
+            }
+            let x = if is_last { area.right() + 1 } else { (x + 1).min(area.right()) };
             painter.put((x, y), state_word(*state), STAGE_INKS[0]);
         }
     }
@@ -130,7 +135,7 @@ fn draw_readings(painter: &mut Painter<'_, '_>, area: Rect) {
     x = (x + GUTTER).max(title.right() + 3);
     for actor in &scene.actors {
         for line in actor.lines.iter().filter(|it| !it.value().is_empty()) {
-            x = painter.put((x, area.y), &line.label, StyleRole::Muted).right() + 1;
+            x = painter.put((x, area.y), &line.label, StyleRole::Muted).right() + 2;
             painter.put_value((x, area.y), &actor.id, line);
             x += super::value_width(line) + 2;
         }

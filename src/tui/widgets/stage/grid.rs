@@ -3,7 +3,7 @@
 use ratatui::layout::{Rect, Size};
 
 /// The columns between neighbours: the least, what most labels need, and the most.
-const GAP_MIN: u16 = 3;
+const GAP_MIN: u16 = 2;
 const GAP_USUAL: u16 = 32;
 const GAP_MAX: u16 = 48;
 /// The most rows between the top row of cards and the bottom one.

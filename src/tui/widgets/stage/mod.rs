@@ -78,7 +78,7 @@ pub(crate) struct Seating {
     /// The place towards which lines bend.
     middle: Rect,
     /// Whether the cards are on a grid, which a wall divides in a straight line.
-    is_grid: bool,
+    pub is_grid: bool,
 }
 
 impl Stage {
