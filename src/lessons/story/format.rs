@@ -199,6 +199,8 @@ pub(crate) enum Reading {
     Mistakes,
     /// The time from the crash to the suspicion.
     Noticed,
+    /// The names of the faults, at the times at which they were injected.
+    Faults,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

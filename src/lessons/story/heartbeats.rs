@@ -7,7 +7,7 @@ use crate::lab::Session;
 use crate::lab::session::diagram::{Body, Cell};
 use crate::lab::text::durations;
 use crate::protocols::common::diagram::Detection;
-use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
+use crate::sim::{Address, EventKind, FaultId, Instant, ProcessState, ProtocolEvent, Record, Span};
 
 const DURATION: Values = Values::OneOf(&["# us", "# ms", "#.# s", "# s"]);
 
@@ -26,6 +26,8 @@ pub(crate) struct Timeline {
     pub suspicions: Vec<(Instant, bool)>,
     /// The sender's state from each of these times on.
     pub states: Vec<(Instant, ProcessState)>,
+    /// The faults that the lesson names.
+    pub faults: Vec<(Instant, String)>,
 }
 
 /// Returns the last value that was set by `at`.
@@ -95,9 +97,11 @@ impl HeartbeatLog {
         now: Instant,
         detection: &Detection,
         shows: &[Reading],
+        faults: &[(String, FaultId)],
     ) -> (Timeline, Actor) {
         let line = &mut self.timeline;
         let last = line.last_arrival(now);
+        line.faults.extend(faults.iter().skip(line.faults.len()).map(|it| (now, it.0.clone())));
         if line.timeouts.last().is_none_or(|it| it.1 != detection.timeout) {
             line.timeouts.push((last, detection.timeout));
         }
@@ -105,27 +109,35 @@ impl HeartbeatLog {
             let text = span.map(durations::span).unwrap_or_default();
             Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), 6) }
         };
-        let reading = |it: &Reading| match it {
-            Reading::Silence => duration("silence", "silent for", Some(now.since(last))),
-            Reading::Timeout => duration("timeout", "timeout", Some(detection.timeout)),
-            Reading::Noticed => duration("noticed", "crash noticed after", line.noticed_after()),
-            Reading::Phi => {
-                let phi = Line::new("phi", "phi", Cell::plain(&detection.phi), 4);
-                Line { values: Values::OneOf(&["#.#", "100 or more"]), ..phi }
-            }
-            Reading::Mistakes => {
-                let count = line.suspicions.iter().filter(|it| it.1).count();
-                let mistakes = Line::new("mistakes", "false suspicions", Cell::plain(count), 2);
-                Line { stage: (count > 0).then_some(1), ..mistakes }
-            }
+        let reading = |it: &Reading| {
+            Some(match it {
+                Reading::Faults => return None,
+                Reading::Silence => duration("silence", "silent for", Some(now.since(last))),
+                Reading::Timeout => duration("timeout", "timeout", Some(detection.timeout)),
+                Reading::Noticed => {
+                    duration("noticed", "crash noticed after", line.noticed_after())
+                }
+                Reading::Phi => {
+                    let phi = Line::new("phi", "phi", Cell::plain(&detection.phi), 4);
+                    Line { values: Values::OneOf(&["#.#", "100 or more"]), ..phi }
+                }
+                Reading::Mistakes => {
+                    let count = line.suspicions.iter().filter(|it| it.1).count();
+                    let mistakes = Line::new("mistakes", "false suspicions", Cell::plain(count), 2);
+                    Line { stage: (count > 0).then_some(1), ..mistakes }
+                }
+            })
         };
-        let detector = Actor::new("detector", shows.iter().map(reading).collect());
+        let detector = Actor::new("detector", shows.iter().filter_map(reading).collect());
         let mut timeline = Timeline { now, ..line.clone() };
         if !shows.contains(&Reading::Timeout) {
             timeline.timeouts.clear();
         }
         if !shows.iter().any(|it| matches!(it, Reading::Mistakes | Reading::Noticed)) {
             timeline.suspicions.clear();
+        }
+        if !shows.contains(&Reading::Faults) {
+            timeline.faults.clear();
         }
         (timeline, detector)
     }

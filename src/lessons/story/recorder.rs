@@ -238,7 +238,8 @@ impl Recorder {
                     let found = of.parse().ok().and_then(|it| heartbeats::detection(session, it));
                     let Some(detection) = found else { continue };
                     records.clone().for_each(|it| self.heartbeats.observe(it, &detection));
-                    let (timeline, detector) = self.heartbeats.read(now, &detection, shows);
+                    let (timeline, detector) =
+                        self.heartbeats.read(now, &detection, shows, &self.faults);
                     let start = Instant(now.0.saturating_sub(over.0));
                     scene.timeline = Some(Timeline { start, over: *over, top: *top, ..timeline });
                     scene.actors = vec![detector];

@@ -3,7 +3,7 @@
 use ratatui::layout::{Constraint, Rect, Size};
 
 use super::{Painter, arrows, drawn_value, value_width, width};
-use crate::lessons::story::picture::{Actor, Line, Scene, state_word};
+use crate::lessons::story::picture::{Actor, Line, Mark, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::stage::{
@@ -83,14 +83,21 @@ impl<'a> Cards<'a> {
 
     /// Returns the width that a card needs inside its walls.
     fn room(self, actor: &Actor) -> u16 {
+        let is_tight = self.form >= Form::Tight && actor.seat.is_some();
         let whole = |line: &Line| {
             let value = stage::width(&drawn_value(line)) as u16;
-            let is_tight = self.form >= Form::Tight && actor.seat.is_some();
+
             (width(&self.past(line)) + value).max(if is_tight { 0 } else { value_width(line) })
         };
         let lines = body(actor).map(|line| indent(actor, line) + whole(line));
         let title = width(&actor.name) + role(actor).map_or(0, |it| 1 + whole(it));
-        let tags = self.last.marks.iter().filter(|_| is_node(actor)).map(|it| width(&it.label) + 3);
+        let has = |mark: &Mark| mark.nodes.iter().any(|it| self.last.actors[*it].id == actor.id);
+        let tags = self
+            .last
+            .marks
+            .iter()
+            .filter(|it| is_node(actor) && (!is_tight || has(it)))
+            .map(|it| width(&it.label) + 3);
         let state = state_note(actor).map_or(0, |it| width(it) + 3);
         let foot = (tags.sum::<u16>() + state).saturating_sub(3);
         let least = if self.form <= Form::Large { LARGE_ROOM } else { width("paused") };

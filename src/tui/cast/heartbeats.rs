@@ -85,6 +85,15 @@ impl Plot<'_> {
         if let Some(timeout) = line.timeout(line.now).filter(|it| *it <= line.top) {
             painter.put((area.right() + 1, self.row(timeout)), "timeout", StyleRole::Accent);
         }
+        for (x, name) in line.faults.iter().filter_map(|it| Some((self.column(it.0)?, &it.1))) {
+            // The name is on the left, since the silence that a fault causes is on the right.
+            let text = format!("{name} ▼");
+            painter.put(
+                ((x + 1).saturating_sub(width(&text)).max(area.x), area.y),
+                &text,
+                STAGE_INKS[0],
+            );
+        }
         let top = durations::span(line.top);
         painter.put((area.x - 1 - width(&top).min(GUTTER - 1), area.y), &top, StyleRole::Muted);
         let y = area.y + area.height / 2;

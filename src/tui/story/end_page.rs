@@ -11,6 +11,7 @@ use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::markup;
 use crate::lessons::{self, Exercise, LESSONS};
+use crate::tui::input::command::Command;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
@@ -117,7 +118,11 @@ pub(super) fn draw(
         canvas.put(
             body.x,
             body.bottom().saturating_sub(1),
-            &scroll_hint(first, hidden - first),
+            &format!(
+                "{}  ({} to scroll)",
+                scroll_hint(first, hidden - first),
+                context.hints().hint(&[Command::UP, Command::DOWN])
+            ),
             StyleRole::Accent,
         );
     }

@@ -7,6 +7,7 @@ use ratatui::layout::Rect;
 use super::lines::Line;
 use super::{Emphasis, End, Fate, Leg, Painter, Row, Spacing, joined, width};
 use crate::sim::collections::Sort;
+use crate::tui::widgets::stage::Loss;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The cells of line that are left between the sender and the words, if there is room.
@@ -121,6 +122,12 @@ impl Painter<'_, '_> {
             let place = usize::from(is_landing && from < first);
             sides.insert(place, side(last + 2..area.right(), true));
         }
+        // A message that never leaves has its name just beyond its cross.
+        if let [end @ End { fate: Fate::Dies(Loss::AtSender), leg: Leg::Whole, .. }] = row.ends() {
+            let (tip, to) = (self.tip(row, end), self.columns.xs[end.to]);
+            let cells = if to > tip { tip + 2..to - 1 } else { to + 2..tip - 1 };
+            sides.insert(0, side(cells, to > tip));
+        }
         all.extend(sides);
         all
     }
@@ -141,8 +148,11 @@ impl Painter<'_, '_> {
         // Words at the far end of an arrow seem to belong to the node there. With height to
         // spare, they go above it.
         let from = self.columns.xs[row.from];
-        let is_near =
-            |it: &Stretch| it.cells.start.abs_diff(from).min(it.cells.end.abs_diff(from)) <= 2;
+        let is_unsent = row.ends().iter().all(|it| it.fate == Fate::Dies(Loss::AtSender));
+        let is_near = |it: &Stretch| {
+            it.cells.start.abs_diff(from).min(it.cells.end.abs_diff(from))
+                <= if is_unsent { 4 } else { 2 }
+        };
         let is_strict = self.canvas.area.height >= ROOMY_FROM && !is_landing(row);
         let mut sides =
             stretches.iter().filter(|it| !it.is_on_arrow && (!is_strict || is_near(it)));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::label::Place;
-use super::{HEADING_ROWS, NOW, Options, Painter, Sequence, Shape, Spacing};
+use super::{HEADING_ROWS, NOW, Options, Painter, Row, Sequence, Shape, Spacing, width};
 
 /// The least room in which a line is spent on counting the hidden rows.
 const COUNTS_FROM: usize = 10;
@@ -49,8 +49,12 @@ impl Lines {
         let ys = area.y + HEADING_ROWS..area.bottom();
         let places: Vec<Option<Place>> =
             (0..rows.len()).map(|index| painter.place(index, !options.has_captions)).collect();
+        // A note that has to go to the left of its lifeline would cover the arrow.
+        let fits_beside = |note: &Row| {
+            painter.columns.xs[note.from] + 2 + width(&note.text, painter.canvas) <= area.right()
+        };
         let height = |index: usize| match (rows[index].spacing, places[index]) {
-            (Spacing::SameLine, _) => 0,
+            (Spacing::SameLine, _) if fits_beside(&rows[index]) => 0,
             (_, Some(Place { is_above: true, .. })) => 2,
             _ => 1,
         };
