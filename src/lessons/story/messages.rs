@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::format::{Member, Part, Step};
+use super::format::{Member, Part, Step, View};
 use super::parts::Reader;
 use super::picture::{Actor, Row};
 use crate::lab::Session;
@@ -206,9 +206,13 @@ impl Messages {
                 let cause = session.message_and_cause(passage.sent).and_then(|it| it.1);
                 let facts = MessageFacts::of(detail, cause);
                 row.epoch = facts.epoch;
-                // The details end with the message's own remark, if they exist.
-                let is_wanted = !row.details.is_empty() && source.step.has_part(&Part::Log);
-                let own = facts.remark.filter(|_| is_wanted).map(str::to_owned);
+                // The details end with the message's own reason, which is only of use beside a log.
+                let mut own = facts.remark.filter(|_| !row.details.is_empty()).map(str::to_owned);
+                if let Some(reason) = own.take_if(|_| !source.step.has_part(&Part::Log))
+                    && source.step.view == View::Boxes
+                {
+                    row.details = row.details.replace(&format!(", {reason}"), "");
+                }
                 let added = self.remark(source, (who, passage.to), detail);
                 if let Some(added) = added.as_ref().filter(|_| !row.details.is_empty()) {
                     row.details = format!("{}, {added}", row.details);
