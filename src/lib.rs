@@ -47,6 +47,15 @@
 #![cfg_attr(not(feature = "terminal"), allow(dead_code))]
 #![cfg_attr(not(test), deny(clippy::disallowed_fields))]
 
+/// Like `debug_assert!`, but also checked in the unit tests, whose profiles turn that off.
+macro_rules! invariant {
+    ($($condition:tt)*) => {
+        if cfg!(any(test, debug_assertions)) {
+            assert!($($condition)*);
+        }
+    };
+}
+
 pub mod causes;
 #[cfg(feature = "terminal")]
 pub mod cli;

@@ -125,7 +125,7 @@ impl Snapshot {
     /// Takes the next step if it is due by `until`, and passes its records to the oracles so that
     /// their state matches the position. Returns whether a step was taken.
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
-        debug_assert_eq!(sink.keep, TraceLevel::Everything);
+        invariant!(sink.keep == TraceLevel::Everything);
         let stepped = self.driver.step(until, sink);
         Register::take_notes(self.driver.world_mut());
         for record in sink.records.drain(..) {
@@ -218,7 +218,7 @@ impl Timeline {
 
     /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
     pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
-        debug_assert_eq!(sink.keep, TraceLevel::Everything);
+        invariant!(sink.keep == TraceLevel::Everything);
         let stepped = self.record_step(sink, |driver, sink| driver.step(until, sink));
         let moves = self.frontier.position().moves;
         if stepped

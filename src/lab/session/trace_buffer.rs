@@ -38,7 +38,7 @@ impl TraceBuffer {
 
     /// Appends a record, evicting the oldest chunk if the buffer is full.
     pub fn push(&mut self, record: Record) {
-        debug_assert_eq!(record.id, self.next_id(), "records are numbered one after the other");
+        invariant!(record.id == self.next_id(), "records are numbered one after the other");
         if self.chunks.back().is_none_or(|chunk| chunk.len() >= CHUNK_RECORDS) {
             if self.chunks.len() >= CHUNKS_MAX {
                 self.chunks.pop_front();

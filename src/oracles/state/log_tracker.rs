@@ -203,7 +203,7 @@ impl LogTracker {
 
     /// Records the first decision for a slot.
     pub(super) fn decide(&mut self, slot: u64, decision: Decision) {
-        debug_assert!(slot > 0 && self.find(slot).is_none(), "only the first of a slot is kept");
+        invariant!(slot > 0 && self.find(slot).is_none(), "only the first of a slot is kept");
         if slot > self.len() + 1 {
             self.out_of_order.insert(slot, decision);
             return;

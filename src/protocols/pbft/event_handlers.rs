@@ -106,7 +106,7 @@ impl Step<'_> {
     /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
     /// record if needed. `seq` must be between the watermarks.
     pub fn slot(&mut self, seq: u64) -> &mut Slot {
-        debug_assert!(self.in_window(seq), "there are slots between the watermarks alone");
+        invariant!(self.in_window(seq), "there are slots between the watermarks alone");
         self.state.slots.entry(seq).or_default()
     }
 

@@ -234,7 +234,7 @@ impl<'a> Step<'a> {
 
     /// Appends entries to the log. May be called at most once per handled event.
     pub fn append(&mut self, entries: Entries) {
-        debug_assert!(self.unsaved_entries.is_empty(), "a step appends once");
+        invariant!(self.unsaved_entries.is_empty(), "a step appends once");
         let first = self.state.log.last_index() + 1;
         self.state.log.extend(&entries);
         for (slot, entry) in (first..).zip(entries.as_slice()) {

@@ -314,7 +314,7 @@ impl Sim for Kernel {
             return self.direct(sink, |it| it.advance());
         }
         let Some((at, pending)) = self.queue.pop() else { return false };
-        debug_assert!(at >= self.now, "virtual time never runs backwards");
+        invariant!(at >= self.now, "virtual time never runs backwards");
         let (before, events) = (self.now, self.event_count);
         self.now = at;
         self.process_pending(pending, sink);
@@ -374,7 +374,7 @@ impl Sim for Kernel {
     }
 
     fn fork(&self) -> Box<dyn Sim> {
-        debug_assert!(self.has_no_leaked_handles(), "what will not come is discarded");
+        invariant!(self.has_no_leaked_handles(), "what will not come is discarded");
         Box::new(self.clone())
     }
 

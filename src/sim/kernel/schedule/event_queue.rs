@@ -55,7 +55,7 @@ impl<T> Queue<T> {
     fn insert_entry(&mut self, at: Instant, slot: u32) {
         assert!(slot < PENDING_MAX, "more is to come than any world needs");
         self.sequence += 1;
-        debug_assert!(self.sequence < 1 << SEQUENCE_BITS, "a run ends before 2^40 events");
+        invariant!(self.sequence < 1 << SEQUENCE_BITS, "a run ends before 2^40 events");
         let entry =
             Entry::from(at.0) << 64 | Entry::from(self.sequence << SLOT_BITS | u64::from(slot));
         if !self.near.try_insert(entry) {
