@@ -97,7 +97,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let mut lesson = open(Start::Lesson("fault-error-failure".to_owned()));
     // On to the failure. In a beat with motion, the first Enter finishes that.
-    for key in "....2...3....".chars() {
+    for key in "....2...3...".chars() {
         app::input(&mut lesson, if key == '.' { Code::Enter } else { Code::Char(key) });
     }
     write("lesson", svg(&screen(&mut lesson, (80, 24)), &paper))?;

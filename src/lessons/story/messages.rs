@@ -191,7 +191,7 @@ impl Messages {
             Row { details: label.details, at, what, ..Row::new(0, Vec::new(), label.text) };
         match (&record.what, what) {
             (EventKind::Fired { timer }, _) if TimerPurpose::is_timeout(timer) => {
-                "timeout".clone_into(&mut row.label)
+                "timeout".clone_into(&mut row.label);
             }
             (_, What::Leads | What::Timeout) => return None,
             (

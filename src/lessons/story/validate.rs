@@ -127,22 +127,18 @@ fn check_offers(story: &Story) -> Checked {
     }
 }
 
+fn check_counts(step: &Step) -> Checked {
+    require(!step.beats.is_empty(), &[], "this step has no beats", "`beats` with at least one")?;
+    let expected = format!("at most {RUNS_MAX}");
+    require(step.runs.len() <= RUNS_MAX, &[Field("runs")], "there are too many runs", expected)?;
+    let message = format!("this chain has {}", format_count(step.chain.len(), "link"));
+    let expected = "a fault, an error and a failure";
+    require(matches!(step.chain.len(), 0 | 3), &[Field("chain")], message, expected)
+}
+
 /// Checks a step. `scenarios` are those of the runs before it, and become those of its own.
 fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
-    require(!step.beats.is_empty(), &[], "this step has no beats", "`beats` with at least one")?;
-    require(
-        step.runs.len() <= RUNS_MAX,
-        &[Field("runs")],
-        "there are too many runs",
-        format!("at most {RUNS_MAX}"),
-    )?;
-    let (links, expected) = (step.chain.len(), "a fault, an error and a failure");
-    require(
-        matches!(links, 0 | 3),
-        &[Field("chain")],
-        format!("this chain has {}", format_count(links, "link")),
-        expected,
-    )?;
+    check_counts(step)?;
     let is_new = step.setup.is_some() || scenarios.is_empty();
     let is_changed = step.scenario.is_some()
         || step.seed.is_some()

@@ -14,6 +14,15 @@ fn rounded(phi: f64) -> Option<String> {
     (level < 100.0).then(|| format!("{level:.1}"))
 }
 
+/// Describes the gap between heartbeats that the detector allows for.
+fn allowance(peer: &Peer, pause: Span) -> String {
+    let mean = format_duration(Span(peer.window.mean_us() as u64));
+    match pause {
+        Span::ZERO => mean,
+        pause => format!("{mean} plus a {} pause", format_duration(pause)),
+    }
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PhiAccrual>()?;
     let spec = &states.protocol().spec;
@@ -59,11 +68,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         [] => format!("No running node suspects n{subject}."),
         nodes => format!("{} n{subject}.", nodes_that(nodes, ["suspects", "suspect"])),
     };
-    let mean = format_duration(Span(peer.window.mean_us() as u64));
-    let expected = match spec.acceptable_pause {
-        Span::ZERO => mean,
-        pause => format!("{mean} plus a {} pause", format_duration(pause)),
-    };
+    let expected = allowance(peer, spec.acceptable_pause);
     let facts = |node: u16| {
         let suspects: Vec<_> = states.state(node).suspects().collect();
         let suspects = suspects.split_first().map(|(first, others)| match others.len() {

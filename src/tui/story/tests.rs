@@ -59,7 +59,8 @@ fn each_check_of_the_screen_can_fail() {
         assert!(found.iter().any(|it| it.contains(error)), "{error}: {found:?}");
     }
     let cast = "Node(\"n1\", [Role]), Messages([\"write\"])";
-    let crowded = START.replacen("All([Role, Memory])", cast, 1);
+    // A client with a result would name its messages itself.
+    let crowded = START.replacen("All([Role, Memory])", cast, 1).replacen("[Result]", "[]", 1);
     assert_eq!(warnings(&crowded), [""; 0]);
     let found = warnings(&crowded.replacen("\"client\"}", &format!("\"{}\"}}", "x".repeat(57)), 1));
     assert!(found.iter().any(|it| it.contains("no room for its label")), "{found:?}");
@@ -143,7 +144,7 @@ fn the_picture_grows_with_the_screen_and_the_question_is_directly_beneath_it() {
         let rows = rows(&mut state, size);
         let row = |text: &str| rows.iter().position(|it| it.contains(text)).expect(text);
         let bottom = rows.iter().rposition(|it| it.contains('└')).expect("n1 has crashed");
-        assert_eq!(row("Who will be"), bottom + 2, "{size:?}");
+        assert_eq!(row("first candidate?"), bottom + 2, "{size:?}");
         assert!(row("1 n2") <= bottom + 4, "{size:?}");
         bottom - row("╭")
     });
@@ -170,8 +171,7 @@ fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
         let mut state = finished();
         assert!(story.exercises.len() == 2 && page.contains(title), "{page}");
         app::input(&mut state, Code::Char(key));
-        assert!(state.app().top_as::<LessonScreen>().is_none(), "{key}");
-        let lab = state.lab.as_ref().expect("it has opened");
+        let lab = state.shown_lab().expect("it has opened");
         assert_eq!(lab.guide.is_some(), key == '1');
     }
 }

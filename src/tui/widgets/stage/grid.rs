@@ -41,7 +41,7 @@ pub(super) fn spread(area: Rect, sizes: &[Size], seats: &[Seat]) -> Option<Vec<R
     let span = (most.saturating_sub(area.width / 8).max(span_for(seats, columns, GAP_USUAL)))
         .min(span_for(seats, columns, GAP_MAX))
         .min(most);
-    let left = area.x + (most - span + first) / 2;
+    let left = area.x + (most - span).midpoint(first);
 
     let tallest = sizes.iter().map(|it| it.height).max()?;
     let travel = area.height.checked_sub(tallest)?.min(tallest + BAND_MAX);
