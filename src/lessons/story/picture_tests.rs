@@ -130,6 +130,8 @@ fn check_finds_what_the_seats_the_chain_and_the_marks_cannot_mean() {
         (r#"seats: ["n1 n2", "n3 n1"]"#, "", "two seats"),
         (r#"seats: ["n1 n2", "n3 c1"]"#, "", "`c1`"),
         (r#"chain: [("a", "cut")]"#, "", "1 link"),
+        (&format!(r#"seats: ["n1 n2 {}n3"]"#, ". ".repeat(14)), "", "too many rows or columns"),
+        (seats, &r#"Mark("m", "role = leader"),"#.repeat(3), "too many marks"),
         (&chain("no leeder"), "", "`no leeder`"),
         (&chain("n1.role = boss"), "", "can never be `boss`"),
         (&chain("n1.term = 2"), "", "no `n1.term`"),

@@ -31,6 +31,9 @@ const BEATS_MAX: usize = 100;
 /// Each has a number key.
 const OFFERS_MAX: usize = 9;
 const RUNS_MAX: usize = 3;
+const SEATS_MAX: usize = 16;
+/// Each has a look of its own.
+const MARKS_MAX: usize = 2;
 const NODES_MAX: u16 = 16;
 const WORDS_PER_MINUTE: usize = 180;
 /// The time that a decision takes, in words.
@@ -131,6 +134,17 @@ fn check_counts(step: &Step) -> Checked {
     require(!step.beats.is_empty(), &[], "this step has no beats", "`beats` with at least one")?;
     let expected = format!("at most {RUNS_MAX}");
     require(step.runs.len() <= RUNS_MAX, &[Field("runs")], "there are too many runs", expected)?;
+    let columns = step.seats.iter().map(|it| it.split_whitespace().count()).max().unwrap_or(0);
+    let (fits, expected) =
+        (columns.max(step.seats.len()) <= SEATS_MAX, format!("at most {SEATS_MAX} of each"));
+    require(fits, &[Field("seats")], "there are too many rows or columns", expected)?;
+    let marks = step.cast.iter().filter(|it| matches!(it, Member::Mark(..))).count();
+    require(
+        marks <= MARKS_MAX,
+        &[Field("cast")],
+        "there are too many marks",
+        format!("at most {MARKS_MAX}"),
+    )?;
     let message = format!("this chain has {}", format_count(step.chain.len(), "link"));
     let expected = "a fault, an error and a failure";
     require(matches!(step.chain.len(), 0 | 3), &[Field("chain")], message, expected)
