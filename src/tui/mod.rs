@@ -24,6 +24,7 @@ mod manual;
 pub(crate) mod oncall;
 pub mod overlays;
 pub mod overview;
+mod page;
 pub mod screen_context;
 mod slide;
 pub(crate) mod story;

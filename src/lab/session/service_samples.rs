@@ -303,7 +303,7 @@ impl Meter {
         while self.next_sample() < record.at {
             self.take_sample();
         }
-        self.calls.observe(&self.layout, record);
+        self.calls.observe(|it| self.layout.index_of(it), record);
         let member = |members| Meter::member(members, record.who);
         match &record.what {
             EventKind::Injected(fault) => _ = self.current.faults.insert(*fault),

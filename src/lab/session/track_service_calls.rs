@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::protocols::mesh::ServiceGraph;
 use crate::protocols::mesh::message::RESPONSE;
 use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::trace::CallLeg;
@@ -22,6 +21,8 @@ const WINDOW: Span = Span::secs(2);
 /// period has at most `RARE_MAX` calls.
 const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);
 const RARE_MAX: u32 = 30;
+/// Error rate, in percent, at or above which a service or an edge counts as failing.
+pub(crate) const FAILING_PERCENT: f64 = 10.0;
 /// Calls to a service count as stalled if one of them has been waiting this long, and no call has
 /// succeeded in that time.
 const STALL_THRESHOLD: Span = Span::secs(1);
@@ -48,6 +49,10 @@ impl Counts {
 
     pub(crate) fn failures(&self) -> u32 {
         self.failed.values().sum()
+    }
+
+    pub(crate) fn is_failing(&self) -> bool {
+        self.failed_percent().is_some_and(|percent| percent >= FAILING_PERCENT)
     }
 
     /// Returns the percentage of finished attempts that failed, or `None` if none has finished.
@@ -177,10 +182,14 @@ pub(crate) struct CallMeter {
 }
 
 impl CallMeter {
-    pub(super) fn observe(&mut self, layout: &ServiceGraph, record: &Record) -> Option<()> {
+    pub(crate) fn observe(
+        &mut self,
+        index_of: impl Fn(Address) -> Option<usize>,
+        record: &Record,
+    ) -> Option<()> {
         let (who, now) = (record.who?, record.at);
-        let service = layout.index_of(who)?;
-        let edge = |callee: Address| Some((service, layout.index_of(callee)?));
+        let service = index_of(who)?;
+        let edge = |callee: Address| Some((service, index_of(callee)?));
         match (&record.what, record.what.call_leg()) {
             (_, Some(CallLeg::Request(to, call))) => {
                 self.edges.entry(edge(to)?).or_default().sent((who, to, call), now);
@@ -195,7 +204,7 @@ impl CallMeter {
                 }
             }
             (EventKind::Call(CallEvent::Failed { service, instance, why }), _) => {
-                let history = self.edges.entry(edge(*service)?).or_default();
+                let history = self.edges.entry(edge(instance.unwrap_or(*service))?).or_default();
                 history.failed(*why, now);
                 if matches!(why, CallFailure::Timeout | CallFailure::Deadline) {
                     history.expire(who, (*instance)?);

@@ -8,7 +8,9 @@ use crate::lab::text::values::ValueNames;
 use crate::protocols::facts::{Leadership, TimerPurpose};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::script::Sentence;
-use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent, Record};
+use crate::sim::{
+    Address, EventId, EventKind, FaultId, FaultPrimitive, Lie, ProcessState, ProtocolEvent, Record,
+};
 
 /// The number of records that are read, which is more than any screen shows.
 const RECORDS_MAX: usize = 2_000;
@@ -74,13 +76,12 @@ impl Exchange {
 
 fn message(session: &Session, record: &Record, values: &ValueNames) -> Option<Exchange> {
     let cause = |place: usize| session.record(record.because.get(place)?.id());
-    let (from, detail, end) = match &record.what {
-        EventKind::Delivered { from, detail } => (*from, detail, End::Delivered),
-        EventKind::Withheld { from, detail, why } => {
-            (*from, detail, End::Lost(drop_location(*why, cause(1))))
-        }
-        _ => return None,
+    let (EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. }) =
+        &record.what
+    else {
+        return None;
     };
+    let (from, end) = (*from, end(session, record)?);
     let sent = record.because.first().map_or(record.id, |it| it.id());
     let usual = session.scenario().network.longest_latency();
     let is_slow = cause(0).is_none_or(|it| record.at.since(it.at).0 > 2 * usual.0);
@@ -176,4 +177,39 @@ pub(crate) fn read(session: &Session) -> Vec<Exchange> {
         all.splice(0..0, exchange(session, record, &values));
     }
     all
+}
+
+/// Lists the faults that have altered the message which the record `sent` sent to `to`.
+pub(crate) fn forgers(
+    session: &Session,
+    sent: EventId,
+    to: Address,
+) -> impl Iterator<Item = FaultId> {
+    let causes = session.record(sent).into_iter().flat_map(|it| it.because.iter().skip(1));
+    causes.filter_map(move |cause| {
+        let EventKind::Pulled { fault, lever } = &session.record(cause.id())?.what else {
+            return None;
+        };
+        let alters = match **lever {
+            FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
+            // An equivocating node tells each peer its own story, but its clients the truth.
+            FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } => to.is_node(),
+            FaultPrimitive::Lie { .. } | FaultPrimitive::Corrupt { .. } => true,
+            FaultPrimitive::Content { .. } => true,
+            _ => false,
+        };
+        alters.then_some(*fault)
+    })
+}
+
+/// Returns how a message's journey ended, if `record` ends one.
+pub(crate) fn end(session: &Session, record: &Record) -> Option<End> {
+    match record.what {
+        EventKind::Delivered { .. } => Some(End::Delivered),
+        EventKind::Withheld { why, .. } => {
+            let cause = record.because.get(1).and_then(|it| session.record(it.id()));
+            Some(End::Lost(drop_location(why, cause)))
+        }
+        _ => None,
+    }
 }

@@ -1,14 +1,15 @@
 //! Current traffic in a service graph: request, timeout and error rates between services.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[doc(hidden)]
 pub use crate::compat::types::lab_query_service_traffic::*;
 use crate::lab::session::Session;
-use crate::lab::session::track_service_calls::{CallStats, Instance};
+use crate::lab::session::track_service_calls::{CallStats, Instance, Phase};
+use crate::oracles::state::observed_health::Cell;
 use crate::protocols::mesh::{ResolvedService, ServiceGraph};
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, CallFailure};
+use crate::sim::{Address, CallFailure, ProcessState, WorldSnapshot};
 
 /// Traffic on one edge of the service graph, as rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -133,6 +134,37 @@ impl Flow {
         layers.retain(|layer| !layer.is_empty());
         layers
     }
+}
+
+/// Finds the instances that some caller has taken out of rotation after failed health checks.
+pub(crate) fn out_of_rotation(
+    session: &Session,
+    scene: &WorldSnapshot,
+    flow: &Flow,
+    index: usize,
+) -> BTreeSet<Address> {
+    let part = &flow.layout.parts[index];
+    let mut out = BTreeSet::new();
+    // Ignore callers that are not running, because their health check results are stale.
+    let is_running = |who: &&Address| {
+        let node = scene.nodes.get(who.index());
+        node.is_some_and(|node| node.life == ProcessState::Up)
+            && flow.instance(**who).phase == Phase::Running
+    };
+    for caller in part.callers.iter().filter(is_running) {
+        let needs = flow.part(*caller).map(|caller| &flow.layout.parts[caller].needs);
+        let need = needs.and_then(|needs| needs.iter().position(|need| *need == index));
+        let pool = need.and_then(|need| session.pressure(*caller)?.pools.get(need).cloned());
+        out.extend(pool.into_iter().flat_map(|pool| pool.out));
+    }
+    // An instance that clients call directly has no calling service to track its health. So also
+    // include every instance that a health monitor reports as unhealthy.
+    let views = session.panel().truth().observed_health();
+    let is_out = |address: &Address| {
+        views.of(*address).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))
+    };
+    out.extend(part.copies().filter(|address| address.is_node()).filter(is_out));
+    out
 }
 
 #[cfg(test)]

@@ -48,7 +48,7 @@ impl Sign {
 
 /// Reads the number that a value starts with. A duration is in milliseconds.
 pub(super) fn number(value: &str) -> Option<f64> {
-    let digits = value.split([' ', '%', '×', 'x']).next()?.replace(',', "");
+    let digits = value.split([' ', '%', '×', 'x', '/']).next()?.replace(',', "");
     let spaced = digits.parse::<f64>().ok().map(|it| match value.rsplit_once(' ') {
         Some((_, "s")) => it * 1e3,
         Some((_, "us")) => it / 1e3,

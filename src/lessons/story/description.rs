@@ -30,10 +30,13 @@ impl Scene {
         let mark = |it: &Mark| {
             (!it.nodes.is_empty()).then(|| format!("{}: {}.", it.label, self.marked(it)))
         };
+        // A changed part is told with its owner.
+        let is_told = |it: &&Row| it.is_new && (it.part.is_none() || !it.to.is_empty());
         let title = (!self.title.is_empty()).then(|| format!("Run \"{}\".", self.title));
         let all = title
             .into_iter()
-            .chain(self.rows.iter().flatten().filter(|it| it.is_new && it.part.is_none()).map(row))
+            .chain(self.models.iter().map(|(model, note)| format!("{}: {note}.", model.name())))
+            .chain(self.rows.iter().flatten().filter(is_told).map(row))
             .chain(self.actors.iter().filter_map(actor))
             .chain(self.marks.iter().filter_map(mark))
             .chain(self.chart.iter().flat_map(|it| &it.series).filter_map(rate))

@@ -110,6 +110,12 @@ pub(crate) enum Member {
         over: Span,
         top: u64,
     },
+    /// Services or instances of a service graph, with the traffic between them.
+    Services(Vec<String>, Vec<Part>),
+    /// The messages of the next request that these clients of a service graph make.
+    OneRequest(String),
+    /// A frame around the nodes of each zone.
+    Zones,
     /// The protocol's curve.
     Curve,
     /// A label on each node for which one of the conditions has held.
@@ -132,7 +138,21 @@ pub(crate) enum Member {
     Link(String, String),
     /// The whole map of an incident.
     Map,
+    /// The places and links of an incident's map that have these labels.
+    MapOf(Vec<String>),
+    /// The chart of an incident so far, beneath its map if there is room.
+    History,
     Hierarchy,
+    /// Failure models with a note on each, drawn inside those that include them.
+    Models(Vec<(Model, String)>),
+    /// The measured verdicts of protocols, each with what it assumes, against failure classes.
+    Tolerance {
+        of: Vec<(String, String)>,
+        against: Vec<String>,
+        /// Whether the experiment injected one fault more than the protocol's bound.
+        #[serde(default)]
+        beyond: bool,
+    },
     /// Panels of an on-call case, after a ping and real requests to the node `probed`.
     Dashboard {
         case: u32,
@@ -160,6 +180,8 @@ pub(crate) enum Part {
     Suspects,
     Health,
     Fault,
+    /// How many messages it has sent to other nodes.
+    Sent,
     /// A column of the protocol's table.
     Column(String),
     Columns,
@@ -201,6 +223,40 @@ pub(crate) enum Reading {
     Noticed,
     /// The names of the faults, at the times at which they were injected.
     Faults,
+}
+
+/// A failure model, or a class that describes failures in another way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+pub(crate) enum Model {
+    // Each of these five includes those after it.
+    Byzantine,
+    Timing,
+    Omission,
+    CrashRecovery,
+    CrashStop,
+    /// Only `Byzantine` includes this.
+    Amnesia,
+    Partition,
+    Gray,
+    Correlated,
+    Overload,
+}
+
+impl Model {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Model::Byzantine => "Byzantine",
+            Model::Timing => "timing",
+            Model::Omission => "omission",
+            Model::CrashRecovery => "crash-recovery",
+            Model::CrashStop => "crash-stop",
+            Model::Amnesia => "amnesia",
+            Model::Partition => "partition",
+            Model::Gray => "gray",
+            Model::Correlated => "correlated",
+            Model::Overload => "overload",
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -288,6 +344,7 @@ impl Member {
             | Member::Node(_, parts)
             | Member::Nodes(_, parts)
             | Member::All(parts)
+            | Member::Services(_, parts)
             | Member::Store(parts)
             | Member::Clients(parts) => parts,
             _ => &[],
@@ -295,8 +352,18 @@ impl Member {
     }
 
     /// Returns whether it draws only the gauges of an incident.
-    pub const fn is_of_incident(&self) -> bool {
-        matches!(self, Member::Place(..) | Member::Link(..) | Member::Map)
+    pub fn is_of_incident(&self) -> bool {
+        matches!(self, Member::Place(..) | Member::Link(..) | Member::History)
+            || self.map_labels().is_some()
+    }
+
+    /// Returns the chosen labels if this is a map. None is chosen for a whole map.
+    pub fn map_labels(&self) -> Option<&[String]> {
+        match self {
+            Member::Map => Some(&[]),
+            Member::MapOf(labels) => Some(labels),
+            _ => None,
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::format::{Member, Part, Step, View};
 use super::parts::Reader;
-use super::picture::{Actor, Row};
+use super::picture::{Actor, Row, Trouble};
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, message_label};
@@ -27,7 +27,7 @@ pub(super) struct Messages {
     /// The words that a `show` move has put in place of the cast's.
     pub words: Vec<String>,
     /// The requests that have been sent at least once.
-    sent: BTreeSet<(Address, u64)>,
+    sent: BTreeMap<(Address, u64), EventId>,
     /// The clients that one node of a store has sent on to another.
     redirected: BTreeSet<Address>,
     /// Why a voter refused a candidate, until its reply arrives.
@@ -98,7 +98,7 @@ impl Messages {
         if let Some(last) = self.rows.last_mut()
             && (last.from, &last.label, &last.details, &last.remark, last.is_new)
                 == (row.from, &row.label, &row.details, &row.remark, true)
-            && is_delayed(last) == is_delayed(&row)
+            && (is_delayed(last), last.trouble) == (is_delayed(&row), row.trouble)
             && row.to.first().is_some_and(|new| last.to.iter().all(|it| it.0 != new.0))
         {
             return last.to.append(&mut row.to);
@@ -198,7 +198,10 @@ impl Messages {
                 EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. },
                 What::Message(passage),
             ) => {
-                if detail.kind == &CALL && !self.sent.insert((who, detail.values[0])) {
+                // The first copy can arrive last.
+                let mut first =
+                    || *self.sent.entry((who, detail.values[0])).or_insert(passage.sent);
+                if detail.kind == &CALL && first() != passage.sent {
                     row.label.push_str(", again");
                 }
                 name = label_to_choose(detail, &row.label);
@@ -206,6 +209,9 @@ impl Messages {
                 let cause = session.message_and_cause(passage.sent).and_then(|it| it.1);
                 let facts = MessageFacts::of(detail, cause);
                 row.epoch = facts.epoch;
+                row.trouble = exchanges::forgers(session, passage.sent, passage.to)
+                    .next()
+                    .map(|_| Trouble::Forged);
                 // The details end with the message's own reason, which is only of use beside a log.
                 let mut own = facts.remark.filter(|_| !row.details.is_empty()).map(str::to_owned);
                 if let Some(reason) = own.take_if(|_| !source.step.has_part(&Part::Log))
@@ -226,6 +232,11 @@ impl Messages {
 
     /// Adds a row for a record, if the cast has its message or event and both of its ends.
     pub fn observe(&mut self, source: Source<'_>, record: &Record) -> Option<()> {
+        if let EventKind::Sent { detail, .. } = record.what
+            && detail.kind == &CALL
+        {
+            self.sent.entry((record.who?, detail.values[0])).or_insert(record.id);
+        }
         let (who, mut row, name) = self.read(source, record)?;
         if source.actors.iter().any(|it| it.id == "store") && self.is_sent_on(record) {
             return None;

@@ -15,6 +15,7 @@ pub(crate) mod heartbeats;
 pub(crate) mod markup;
 mod messages;
 mod moves;
+mod one_request;
 mod parts;
 pub(crate) mod picture;
 #[cfg(test)]
@@ -24,9 +25,11 @@ mod recorder;
 mod runs;
 pub(crate) mod script;
 mod series;
+mod services;
 mod tally;
 #[cfg(test)]
 mod tests;
+mod tolerance;
 pub(crate) mod usage;
 mod validate;
 mod values;

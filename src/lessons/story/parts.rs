@@ -35,7 +35,7 @@ pub(super) struct Reader<'a> {
     session: &'a Session,
     tally: &'a Tally,
     faults: &'a [(String, FaultId)],
-    scene: WorldSnapshot,
+    pub scene: WorldSnapshot,
     values: ValueNames,
     body: OnceCell<Option<Body>>,
 }
@@ -232,13 +232,11 @@ impl<'a> Reader<'a> {
             Part::Zone => return Some(labelled("zone", &place.zone, 1)),
             Part::Version => return Some(labelled("version", &place.version, NUMBER)),
             Part::Fault => return Some(self.fault(node)),
-            Part::Health => {
-                return Some(labelled(
-                    "check",
-                    if self.tally.unhealthy.contains(&node) { "ALARM" } else { "ok" },
-                    5,
-                ));
+            Part::Sent => {
+                let count = self.tally.counts.sent.get(&node).unwrap_or(&0);
+                return Some(labelled("sent", count, NUMBER));
             }
+            Part::Health => return Some(labelled("check", self.verdict(node), 5)),
             Part::Role => Line::new("role", "", Cell::plain(words.role(status.glance.role)), ROLE),
             Part::Term => Line::new("term", words.epoch, Cell::plain(status.glance.epoch), 2),
             Part::Log => labelled("log", letters(&storage()?.log), 5),
@@ -368,10 +366,21 @@ impl<'a> Reader<'a> {
             (Some(node), Part::Columns) if node.is_node() => self.columns(node, None),
             (Some(node), Part::State) if node.is_node() => self.main_columns(node),
             (Some(node), _) if node.is_node() => Vec::from_iter(self.of_node(node, part)),
+            (Some(Address::Monitor(_)), Part::Health) => self.verdicts(),
             (Some(client), Part::Result) => vec![self.result(client)],
             (Some(_), _) => Vec::new(),
             (None, _) => Vec::from_iter(self.of_all(part)),
         };
         parts.iter().flat_map(|part| lines(part).into_iter().map(|it| part.typed(it))).collect()
+    }
+
+    /// Lists what the monitors think of each node.
+    fn verdicts(&self) -> Vec<Line> {
+        let verdict = |node: Address| labelled(&node.to_string(), self.verdict(node), 5);
+        self.scene.nodes.iter().map(|it| verdict(it.address)).collect()
+    }
+
+    fn verdict(&self, node: Address) -> &'static str {
+        if self.tally.unhealthy.contains(&node) { "ALARM" } else { "ok" }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use std::sync::Arc;
 
-use super::format::View;
+use super::format::{Model, View};
 use super::heartbeats::Timeline;
 use super::values::{Values, Vocabulary};
 use crate::lab::incidents::IncidentRun;
@@ -16,6 +16,8 @@ use crate::lab::trace_queries::standing::Standing;
 use crate::sim::{Address, EventId, ProcessState};
 
 pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
+/// What the target of an incident's gauge starts with.
+pub(crate) const GAUGE: &str = "map.";
 pub(super) const STATES: [&str; 3] = [
     state_word(ProcessState::Up),
     state_word(ProcessState::Paused),
@@ -41,6 +43,8 @@ pub(crate) struct Scene {
     /// With this, the only actor is the failure detector.
     pub timeline: Option<Timeline>,
     pub marks: Vec<Mark>,
+    /// Failure models with their notes, the widest first.
+    pub models: Vec<(Model, String)>,
     /// Whether the cast has terms or leases, so that the messages show their term or epoch.
     pub shows_epochs: bool,
     /// What the lesson calls the wall of a partition.
@@ -75,6 +79,14 @@ impl Day {
     pub fn clock(&self) -> String {
         self.run.incident.clock.label_at(self.run.current_sample())
     }
+
+    /// Returns the reading of a gauge, with its total if it has one.
+    pub(super) fn gauge(&self, name: &str) -> Option<String> {
+        self.run.incident.gauges.get(name)?;
+        let [value, total] =
+            ["", ".total"].map(|it| self.run.fill_template(&format!("{{{name}{it}}}")));
+        Some(if total == "0" { value } else { format!("{value} of {total}") })
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -88,6 +100,8 @@ pub(crate) struct Actor {
     pub seat: Option<(u16, u16)>,
     /// Whether a partition separates it from the actor before it.
     pub is_walled: bool,
+    /// Its zone, if the cast has `Zones`.
+    pub zone: Option<String>,
     /// For a node, the first actor on its side of a partition.
     pub side: Option<usize>,
     /// What heads a node's lifeline. Only a sequence diagram has this and `states`.
@@ -125,7 +139,7 @@ pub(crate) struct Row {
     pub label: String,
     /// The label for a narrow space on the stage, if there is one.
     pub short: Option<String>,
-    /// The id of the part that changed.
+    /// The id of the part that changed, or of the traffic that it stands for.
     pub part: Option<String>,
     /// What decides a message's fate, such as `term 2`.
     pub details: String,
@@ -138,8 +152,17 @@ pub(crate) struct Row {
     /// Its record, or for a part, the last one before it was seen to have changed.
     pub at: EventId,
     pub what: What,
+    pub trouble: Option<Trouble>,
     /// Whether it belongs to the latest moves.
     pub is_new: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trouble {
+    /// A fault has changed what the message says.
+    Forged,
+    /// Many of the calls between two services fail.
+    Failing,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -159,6 +182,7 @@ impl Actor {
             was: None,
             seat: None,
             is_walled: false,
+            zone: None,
             side: None,
             standing: None,
             states: Vec::new(),
@@ -185,6 +209,7 @@ impl Row {
             stage: None,
             at: EventId(0),
             what: What::Other,
+            trouble: None,
             is_new: true,
         }
     }
@@ -244,6 +269,9 @@ impl Scene {
         if let Some(mark) = self.marks.iter().find(|it| it.label == id) {
             return Some(self.marked(mark));
         }
+        if let Some(measure) = self.measure(id) {
+            return Some(measure);
+        }
         if let Some(stage) = STAGES.iter().position(|it| *it == id) {
             return self.chain.as_ref()?[stage].clone();
         }
@@ -272,6 +300,9 @@ impl Scene {
         if self.marks.iter().any(|it| it.label == id) {
             return Some(Values::ListOf(&["n#"]));
         }
+        if self.measure(id).is_some() {
+            return Some(Values::Measure);
+        }
         if STAGES.contains(&id) {
             let values = if id == STAGES[0] { Values::Fault } else { Values::Fixed };
             return self.chain.as_ref().map(|_| values);
@@ -298,11 +329,25 @@ impl Scene {
         all.extend(self.chart.iter().flat_map(|it| &it.series).map(|it| format!("chart.{}", it.0)));
         all.extend(self.chain.iter().flat_map(|_| STAGES).map(str::to_owned));
         all.extend(self.marks.iter().map(|it| it.label.clone()));
+        all.extend(self.arrows().filter_map(|it| it.part.clone()));
         all.extend(self.day.iter().map(|_| "clock".to_owned()));
         all.extend(self.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
         let mut seen = BTreeSet::new();
         all.retain(|it| seen.insert(it.clone()));
         all
+    }
+
+    fn arrows(&self) -> impl Iterator<Item = &Row> {
+        self.rows.iter().flatten().filter(|it| !it.to.is_empty())
+    }
+
+    /// Returns the rate of `web to api`, or the reading of the incident's gauge `map.routes`.
+    fn measure(&self, id: &str) -> Option<String> {
+        let gauge = || self.day.as_ref()?.gauge(id.strip_prefix(GAUGE)?);
+        self.arrows()
+            .find(|it| it.part.as_deref() == Some(id))
+            .map(|it| it.label.clone())
+            .or_else(gauge)
     }
 }
 

@@ -1,12 +1,15 @@
-//! Tests of what a picture reads from a run: changes, marks, the chain and the heartbeats.
+//! Tests of what a picture reads from a run: changes, marks, the chain, heartbeats and traffic.
 
 use std::sync::Arc;
 
-use super::picture::Scene;
+use super::claim::number;
+use super::picture::{Scene, Trouble};
 use super::player::Player;
 use super::read;
+use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lessons::{LessonProgress, lint};
 use crate::oracles::Signal;
+use crate::sim::{ClientReport, EventKind};
 
 const RAFT: &str = "protocol: Raft(), nodes: 3";
 
@@ -140,5 +143,105 @@ fn check_finds_what_the_seats_the_chain_and_the_marks_cannot_mean() {
     ] {
         let found = problems(field, member);
         assert!(found.iter().any(|it| it.contains(error)), "{error}: {found:?}");
+    }
+}
+
+const SERVICES: &str = r#"protocol: Mesh({
+    "users": (rate: "30/s", depends_on: {"api": (timeout: "300ms", attempts: 3)}),
+    "api": (replicas: 2, service_time: "5ms", depends_on: {"db": (timeout: "100ms")}),
+    "db": (service_time: "2ms"),
+})"#;
+
+/// Plays a lesson on `SERVICES` in which `inject cut` starts `fault`.
+fn with_services(fault: &str, step: &str, moves: &str) -> Player {
+    let text = lesson(SERVICES, step, &[moves]);
+    player(&text.replace(r#"Partition(kind: Complete, isolate: Node("n1"))"#, fault))
+}
+
+#[test]
+fn the_traffic_of_instances_adds_up_and_only_the_broken_path_fails() {
+    let fault = r#"ChannelOmission(from: Node("api.2"), to: Node("db"), rate: 1.0)"#;
+    for seed in 1..=3 {
+        let cast = r#"cast: [Services(["users", "api.1", "api.2", "db"], [])]"#;
+        let player = with_services(
+            fault,
+            &format!("setup: [], seed: {seed}, {cast}"),
+            r#""inject cut", "run 3s""#,
+        );
+        let scene = &player.turn().picture().scenes[0];
+        let rate = |id| number(&scene.value(id).expect(id)).expect("a rate");
+        let whole = Flow::of(player.session()).expect("it has services").ways[&(0, 1)].calls;
+        let sum = rate("users to api.1") + rate("users to api.2");
+        assert!(whole > 20.0 && (sum - whole).abs() <= 1.0, "seed {seed}: {sum} of {whole}");
+        let arrows = scene.rows.iter().flatten();
+        let looks: Vec<_> = arrows
+            .map(|it| (it.from, it.to[0].0, it.trouble.is_some(), it.to[0].1.is_some()))
+            .collect();
+        let expected =
+            [(0, 1, false, false), (0, 2, true, false), (1, 3, false, false), (2, 3, true, true)];
+        assert_eq!(looks, expected, "seed {seed}");
+    }
+}
+
+#[test]
+fn one_request_has_the_attempts_that_its_client_reports_and_no_others() {
+    let step = r#"setup: ["run 1s", "inject cut"], view: Sequence,
+        cast: [Services(["users", "api"], []), OneRequest("users")]"#;
+    let player = with_services(r#"CrashStop(node: Node("db"))"#, step, r#""run 3s""#);
+    let rows = player.turn().picture().scenes[0].rows.clone().expect("it is a sequence");
+    let (session, end) = (player.session(), rows.last().expect("it has rows").at);
+    let Some(EventKind::Client(ClientReport::GaveUp { call, .. })) =
+        session.record(end).map(|it| &it.what)
+    else {
+        panic!("the request fails: {rows:?}");
+    };
+    let count = |from| rows.iter().filter(|it| it.from == from && !it.to.is_empty()).count();
+    assert_eq!((call.attempt, count(0), count(1)), (3, 3, 3));
+}
+
+#[test]
+fn only_the_messages_that_a_fault_changed_are_marked_as_forged() {
+    let step = r#"setup: ["inject cut"], cast: [All([]), Messages(["order", "relay"])]"#;
+    let text = lesson(
+        "protocol: Generals(depth: 1), nodes: 3",
+        step,
+        &[r#""c1 writes k1 at n1", "wait 200ms""#],
+    );
+    let lie = r#"Lie(nodes: Node("n1"), kind: Opposite, to: Node("n3"))"#;
+    let player = player(&text.replace(r#"Partition(kind: Complete, isolate: Node("n1"))"#, lie));
+    let rows = player.turn().picture().scenes[0].rows.clone().expect("it has messages");
+    let forged = rows.iter().filter(|it| it.trouble == Some(Trouble::Forged));
+    assert_eq!(
+        forged.map(|it| (it.from, it.to.clone())).collect::<Vec<_>>(),
+        [(0, vec![(2, None)])]
+    );
+    assert_eq!(rows.len(), 4);
+}
+
+#[test]
+fn the_retry_is_the_copy_that_was_sent_later_even_if_it_arrives_first() {
+    let step =
+        r#"setup: ["n1 times out"], cast: [Client("c1", []), Node("n1", []), Messages(["write"])]"#;
+    let moves =
+        [r#""c1 writes k1 at n1", "hold call c1 -> n1", "c1 times out", "deliver call c1 -> n1""#];
+    let player = player(&lesson("protocol: Raft(), nodes: 1", step, &moves));
+    let rows = player.turn().picture().scenes[0].rows.iter().flatten();
+    assert_eq!(rows.map(|it| &*it.label).collect::<Vec<_>>(), ["write A, again", "write A"]);
+}
+
+#[test]
+fn check_finds_services_protocols_and_classes_that_do_not_exist() {
+    for (scenario, member, error) in [
+        (SERVICES, r#"Services(["api.3"], [])"#, "`api.3`"),
+        (SERVICES, r#"Services(["api"], [Role])"#, "a service has no part `Role`"),
+        (SERVICES, r#"OneRequest("users")"#, "not drawn by itself"),
+        (RAFT, r#"Services(["api"], [])"#, "has no services"),
+        (RAFT, r#"MapOf(["USERS"])"#, "has no map"),
+        (RAFT, r#"Tolerance(of: [("rift", "")], against: ["gray"])"#, "`rift`"),
+        (RAFT, r#"Tolerance(of: [("raft", "")], against: ["grey"])"#, "`grey`"),
+        (RAFT, "Models([])", "is empty"),
+    ] {
+        let found = lint("mine.ron", &lesson(scenario, &format!("cast: [{member}]"), &[""]));
+        assert!(found.iter().any(|it| it.message.contains(error)), "{error}: {found:?}");
     }
 }

@@ -4,19 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::conditions::Conditions;
-use super::format::{Member, Part, Series, Step, View};
+use super::format::{Member, Model, Part, Series, Step, View};
 use super::heartbeats::{self, HeartbeatLog, Timeline};
 use super::messages::{Messages, Source};
+use super::one_request::OneRequest;
 use super::parts::{EMPTY, Reader};
 use super::picture::{Actor, Chart, Day, Line, Row, Scene};
+use super::services::{Graph, Traffic};
 use super::tally::Tally;
+use super::tolerance;
 use super::values::{Values, Vocabulary};
 use crate::lab::Session;
 use crate::lab::incidents::{self, IncidentRun};
-use crate::lab::session::diagram::{Body, Cell, Tone};
+use crate::lab::session::diagram::{Body, Cell, NONE, Tone};
 use crate::lab::trace_queries::exchanges::What;
 use crate::lab::trace_queries::node_states::{Lasting, StateHistory};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
+use crate::lab::trace_queries::service_traffic::Flow;
 use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Record};
 
 const GAUGE_WIDTH: usize = 4;
@@ -37,22 +41,21 @@ pub(super) struct Recorder {
     history: StateHistory,
     conditions: Conditions,
     heartbeats: HeartbeatLog,
+    traffic: Traffic,
+    request: OneRequest,
     /// What each part last showed.
     shown: BTreeMap<String, Line>,
     /// The value of each part before the latest moves.
     before: BTreeMap<String, String>,
 }
 
-fn gauge(run: &IncidentRun, (label, name): &(String, String)) -> Line {
-    let [value, total] = ["", ".total"].map(|it| run.fill_template(&format!("{{{name}{it}}}")));
-    let (text, width) = match &*total {
-        "0" => (value, GAUGE_WIDTH),
-        _ => (format!("{value} of {total}"), 2 * total.len() + " of ".len()),
-    };
+fn gauge(day: &Day, (label, name): &(String, String)) -> Line {
+    let text = day.gauge(name).unwrap_or_default();
+    let width = text.split_once(" of ").map_or(GAUGE_WIDTH, |it| 2 * it.1.len() + " of ".len());
     Line { values: Values::Measure, ..Line::new(label, label, Cell::plain(text), width) }
 }
 
-fn actors(source: Source<'_>, incident: Option<&IncidentRun>) -> Vec<Actor> {
+fn actors(source: Source<'_>, day: Option<&Day>, graph: Option<&Graph<'_>>) -> Vec<Actor> {
     let (Source { session, step, reader, .. }, mut actors) = (source, Vec::new());
     for member in &step.cast {
         let one = |id: &str, parts| {
@@ -69,11 +72,17 @@ fn actors(source: Source<'_>, incident: Option<&IncidentRun>) -> Vec<Actor> {
                 let ids = (1..=session.scenario().nodes).map(|it| Address::Node(it).to_string());
                 actors.extend(ids.filter_map(|id| one(&id, parts)));
             }
+            Member::Services(names, parts) => {
+                actors.extend(names.iter().filter_map(|it| Some(graph?.actor(it, parts))));
+            }
+            Member::Tolerance { of, against, beyond } => {
+                actors.extend(of.iter().filter_map(|it| tolerance::actor(it, against, *beyond)));
+            }
             Member::Unseen(id) => actors.push(Actor::new(id, Vec::new())),
             Member::Store(parts) => actors.push(Actor::new("store", reader.lines(None, parts))),
             Member::Clients(parts) => actors.push(Actor::new("clients", reader.lines(None, parts))),
             Member::Place(name, gauges) => {
-                let lines = incident.iter().flat_map(|run| gauges.iter().map(|it| gauge(run, it)));
+                let lines = day.iter().flat_map(|day| gauges.iter().map(|it| gauge(day, it)));
                 actors.push(Actor::new(name, lines.collect()));
             }
             _ => {}
@@ -87,6 +96,9 @@ fn actors(source: Source<'_>, incident: Option<&IncidentRun>) -> Vec<Actor> {
         actor.is_walled = before.zip(who).is_some_and(|(a, b)| reader.is_cut(a, b));
         before = who;
         actor.seat = step.seat(&actor.id);
+        let has_zones = step.cast.contains(&Member::Zones);
+        actor.zone =
+            who.filter(|_| has_zones).map(|it| reader.scene.places[it.index()].zone.clone());
         if let Some(name) = step.names.get(&actor.id) {
             actor.name.clone_from(name);
         }
@@ -95,7 +107,8 @@ fn actors(source: Source<'_>, incident: Option<&IncidentRun>) -> Vec<Actor> {
 }
 
 /// Adds a row for each link between two places of an incident.
-fn add_links(step: &Step, run: &IncidentRun, scene: &mut Scene) {
+fn add_links(step: &Step, scene: &mut Scene) {
+    let Some(Day { run }) = &scene.day else { return };
     let mut places = 0;
     for member in &step.cast {
         match member {
@@ -108,6 +121,22 @@ fn add_links(step: &Step, run: &IncidentRun, scene: &mut Scene) {
             _ => {}
         }
     }
+}
+
+fn models(step: &Step) -> Vec<(Model, String)> {
+    let lists = step
+        .cast
+        .iter()
+        .filter_map(|it| if let Member::Models(all) = it { Some(all) } else { None });
+    let sorted: BTreeMap<Model, String> = lists.flatten().cloned().collect();
+    sorted.into_iter().collect()
+}
+
+/// Returns the clients of which the step shows one request.
+fn followed(step: &Step) -> Option<&str> {
+    step.cast
+        .iter()
+        .find_map(|it| if let Member::OneRequest(name) = it { Some(&**name) } else { None })
 }
 
 impl Recorder {
@@ -137,6 +166,7 @@ impl Recorder {
     pub fn begin_step(&mut self, session: &Session) {
         self.count_from_here(session);
         self.shown.clear();
+        self.request = OneRequest::default();
         self.show(Vec::new());
     }
 
@@ -168,8 +198,9 @@ impl Recorder {
                     continue;
                 }
                 let before = self.before.entry(id.clone()).or_insert_with(|| value.clone());
-                line.before = (line.is_state && !before.is_empty() && *before != value)
-                    .then(|| before.clone());
+                line.before =
+                    (line.is_state && !["", NONE].contains(&&**before) && *before != value)
+                        .then(|| before.clone());
                 let last = self.shown.insert(id.clone(), line.clone());
                 let is_idle = matches!(line.cell, Cell::Text(Tone::Muted, _))
                     || actor.state == ProcessState::Down;
@@ -261,6 +292,9 @@ impl Recorder {
         for record in records.clone() {
             self.tally.observe(record);
             self.history.observe(record);
+            if session.scenario().services().is_some() {
+                self.traffic.observe(session, record);
+            }
         }
         let has = |is_meant: fn(&Member) -> bool| step.cast.iter().any(is_meant);
         let incident = stored.or_else(|| {
@@ -268,36 +302,48 @@ impl Recorder {
                 has(Member::is_of_incident).then(|| incidents::of(session.scenario()))??;
             Some(IncidentRun::from_session(incident, session))
         });
+        let day = incident.map(|run| Day { run });
         let reader = Reader::new(session, &self.tally, &self.faults);
+        let flow =
+            has(|it| matches!(it, Member::Services(..))).then(|| Flow::of(session)).flatten();
+        let graph = flow.map(|flow| Graph { session, scene: &reader.scene, flow });
         let source = Source { session, step, reader: &reader, actors: &[] };
         let mut scene = Scene {
             title: self.title.clone(),
-            actors: actors(source, incident.as_ref()),
+            actors: actors(source, day.as_ref(), graph.as_ref()),
+            models: models(step),
             wall: step.names.get(WALL).cloned(),
             shows_epochs: step.has_part(&Part::Term) || step.has_part(&Part::Lease),
             vocabulary: self.vocabulary.clone(),
+            day,
             ..Scene::default()
         };
         let has_rows = step.view == View::Sequence || has(|it| matches!(it, Member::Messages(_)));
         for record in records.clone().filter(|_| has_rows) {
             self.messages.observe(Source { actors: &scene.actors, ..source }, record);
+            if let Some((graph, clients)) = graph.as_ref().zip(followed(step)) {
+                let (run, cast) = ((session, &graph.flow.layout), (clients, &scene.actors[..]));
+                self.messages.rows.extend(self.request.observe(run, cast, record));
+            }
         }
+        let traffic = graph.filter(|_| step.view == View::Boxes);
+        let traffic = traffic.map(|it| self.traffic.arrows(&it, &scene.actors));
         let is_sequence = step.view == View::Sequence;
         let held =
             is_sequence.then(|| self.messages.held(Source { actors: &scene.actors, ..source }));
         self.add_charts(session, step, &records, &mut scene);
+        // The chain's conditions may be about the traffic.
+        scene.rows = traffic;
         self.conditions.add_chain(session, step, &self.faults, &mut scene);
         self.note_changes(step.view, first, &mut scene.actors);
-        scene.rows =
-            has_rows.then(|| [self.messages.rows.clone(), held.unwrap_or_default()].concat());
+        if has_rows {
+            scene.rows = Some([self.messages.rows.clone(), held.unwrap_or_default()].concat());
+        }
         self.conditions.add_marks(step, &mut scene);
         if matches!(step.view, View::Sequence | View::SequenceAndTable) {
             self.add_lifelines(session, step, &mut scene.actors);
         }
-        if let Some(run) = incident {
-            add_links(step, &run, &mut scene);
-            scene.day = Some(Day { run });
-        }
+        add_links(step, &mut scene);
         scene
     }
 }

@@ -13,6 +13,7 @@ use super::values::Vocabulary;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::incidents::{self, IncidentRun};
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
+use crate::lab::scenario::resolve_service_graph::resolve_targets;
 use crate::lab::scenario::validate::{Checked, check_fault_spec, require};
 use crate::lab::scenario::{PlannedFault, overrides};
 use crate::lab::session::service_samples::PERIOD;
@@ -154,7 +155,7 @@ impl Run {
                 self.running = from_now(self.clock(), span);
             }
             Move::Inject(name, heal_after) => {
-                let fault = story.faults[&name].clone();
+                let fault = resolve_targets(self.session.scenario(), &story.faults[&name]);
                 let planned = PlannedFault {
                     id: name.clone(),
                     at: Span::ZERO,

@@ -22,6 +22,8 @@ pub(super) struct Counts {
     pub since: (Instant, EventId),
     pub elections: u64,
     pub alarms: u64,
+    /// The number of messages that each node has sent to other nodes.
+    pub sent: BTreeMap<Address, u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -75,6 +77,9 @@ impl Tally {
             }
             EventKind::Client(C::Judged { node, .. }) => {
                 self.counts.alarms += u64::from(self.unhealthy.insert(node));
+            }
+            EventKind::Sent { to, .. } if to.is_node() => {
+                *self.counts.sent.entry(who).or_default() += 1
             }
             EventKind::Noted(P::Suspects(node)) => _ = self.suspicions.insert((who, node)),
             EventKind::Noted(P::Trusts(node)) => _ = self.suspicions.remove(&(who, node)),

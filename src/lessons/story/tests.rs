@@ -139,8 +139,18 @@ fn each_lesson_is_short_has_a_task_and_uses_at_most_two_protocols() {
             std::ptr::from_ref(scenario.expect("it is valid").protocol.entry())
         };
         let protocols: BTreeSet<_> = it.steps.iter().map(protocol).collect();
-        assert!(it.minutes <= 10 && protocols.len() <= 2, "{}", it.title);
+        // The subject of these two is how different protocols meet the same fault.
+        let compares = ["Byzantine failures", "Choosing a protocol"].contains(&&*it.title);
+        assert!(it.minutes <= 10 && (compares || protocols.len() <= 2), "{}", it.title);
         assert!(it.beats().any(|it| matches!(it.1, Beat::Try { .. })), "{}", it.title);
+    }
+}
+
+#[test]
+fn no_term_is_introduced_twice() {
+    let mut seen = BTreeSet::new();
+    for term in course().iter().flat_map(|it| it.terms()) {
+        assert!(seen.insert(term.to_lowercase()), "{term}");
     }
 }
 

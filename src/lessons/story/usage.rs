@@ -22,7 +22,8 @@ use crate::lab::scenario::validate::{Checked, require};
 use crate::sim::Address;
 
 const NODE_PARTS: &str = "`Role`, `Term`, `Log`, `Memory`, `Disk`, `Vote`, `Voted`, `Queue`, `Lease`, \
-    `Timer`, `Zone`, `Version`, `Suspects`, `Health`, `Fault`, `Column`, `Columns` or `State`";
+    `Timer`, `Zone`, `Version`, `Suspects`, `Health`, `Fault`, `Sent`, `Column`, `Columns` or \
+    `State`";
 const GROUP_PARTS: &str = "`Memory`, `Queue`, `Applied`, `Ids`, `Leader`, `Elections`, `Served`, \
     `Failed`, `Slow`, `Slowest`, `Alarms` or `Count`";
 
@@ -81,6 +82,15 @@ fn check_owner(member: &Member, part: &Part) -> Checked {
             | P::Count(..)
     );
     let (fits, owner, expected) = match member {
+        Member::Client(id, _)
+            if matches!(id.parse(), Ok(Address::Monitor(_))) && *part != P::Result =>
+        {
+            (*part == P::Health, "a monitor", "`Health`")
+        }
+        Member::Services(..) => {
+            let fits = matches!(part, P::Served | P::Failed | P::Queue | P::Health);
+            (fits, "a service", "`Served` or `Failed` for clients, or `Queue` or `Health`")
+        }
         Member::Client(..) => (*part == P::Result, "a client", "`Result`"),
         Member::Store(_) | Member::Clients(_) => {
             (is_of_group || matches!(part, P::Memory | P::Queue), "a group", GROUP_PARTS)
@@ -94,14 +104,25 @@ fn check_owner(member: &Member, part: &Part) -> Checked {
 fn check_place(cast: &[Member], index: usize) -> Checked {
     let (before, member, after) = (&cast[..index], &cast[index], &cast[index + 1..]);
     let is_empty = match member {
-        Member::Nodes(names, _) | Member::Messages(names) => names.is_empty(),
+        Member::Nodes(names, _)
+        | Member::Services(names, _)
+        | Member::Messages(names)
+        | Member::MapOf(names) => names.is_empty(),
+        Member::Models(models) => models.is_empty(),
+        Member::Tolerance { of, .. } => of.is_empty(),
         Member::Chart { of, .. } => of.is_empty(),
         Member::Dashboard { shows, .. } => shows.is_empty(),
         _ => false,
     };
     require(!is_empty, &[], "this list is empty, so nothing is drawn", "at least one item")?;
-    let is_single =
-        matches!(member, Member::Chart { .. } | Member::Chain { .. } | Member::Dashboard { .. });
+    let is_single = matches!(
+        member,
+        Member::Chart { .. }
+            | Member::Chain { .. }
+            | Member::Dashboard { .. }
+            | Member::MapOf(_)
+            | Member::OneRequest(_)
+    );
     let is_alike = |it: &Member| std::mem::discriminant(it) == std::mem::discriminant(member);
     require(
         !is_single || !before.iter().any(is_alike),
@@ -116,6 +137,15 @@ fn check_place(cast: &[Member], index: usize) -> Checked {
         "the heartbeats take the whole picture",
         "no other member in this cast",
     )?;
+    let has = |is_meant: fn(&Member) -> bool| cast.iter().any(is_meant);
+    let (is_based, expected) = match member {
+        Member::History => (has(|it| it.map_labels().is_some()), "`Map` or `MapOf` in the cast"),
+        Member::OneRequest(_) => {
+            (has(|it| matches!(it, Member::Services(..))), "`Services` in the cast")
+        }
+        _ => (true, ""),
+    };
+    require(is_based, &[], "this is not drawn by itself", expected)?;
     let has_place = |side: &[Member]| side.iter().any(|it| matches!(it, Member::Place(..)));
     let is_loose = matches!(member, Member::Link(..)) && !(has_place(before) && has_place(after));
     require(!is_loose, &[], "this link connects nothing", "a `Place` before it and one after it")

@@ -10,8 +10,10 @@ use super::markup::{self, Phrase};
 use super::moves::Move;
 use super::picture::Picture;
 use super::player::Player;
+use super::services;
 use super::usage::Usage;
 use super::{Story, runs};
+use crate::experiments::tolerance::{classes, protocols};
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lab::scenario::script::moments::MOMENTS;
@@ -49,6 +51,27 @@ fn resolve(scenario: Option<&mut ScenarioRef>, outer: &[PathStep]) -> Checked {
 
 fn words(text: &str) -> usize {
     markup::plain(text).split_whitespace().count()
+}
+
+fn check_names<'a>(
+    names: impl IntoIterator<Item = &'a String>,
+    what: &str,
+    known: Vec<&str>,
+) -> Checked {
+    let unknown = names.into_iter().find(|it| !known.contains(&it.as_str()));
+    unknown.map_or(Ok(()), |name| Err(unknown_name_error(&[], name, what, known)))
+}
+
+fn check_map(labels: &[String], scenario: &Scenario) -> Checked {
+    let wrong = || Problem::at(&[], "this scenario has no map", "a built-in incident");
+    let known = incidents::of(scenario).ok_or_else(wrong)?.map.iter().map(|it| it.label());
+    check_names(labels, "a label of this map", known.filter(|it| !it.is_empty()).collect())
+}
+
+fn check_services(names: &[String], scenario: &Scenario) -> Checked {
+    let wrong = || Problem::at(&[], "this scenario has no services", "the protocol `Mesh`");
+    let known = services::names(&scenario.service_graph().ok_or_else(wrong)?);
+    check_names(names, "a service or an instance", known.iter().map(String::as_str).collect())
 }
 
 fn check_member(member: &Member, scenario: &Scenario) -> Checked {
@@ -96,12 +119,15 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
         }
         Member::Place(_, gauges) => gauges.iter().try_for_each(|it| gauge(&it.1)),
         Member::Link(_, name) => gauge(name),
-        Member::Map => require(
-            incidents::of(scenario).is_some(),
-            &[],
-            "this scenario has no map",
-            "a built-in incident",
-        ),
+        Member::Map | Member::History => check_map(&[], scenario),
+        Member::MapOf(labels) => check_map(labels, scenario),
+        Member::Services(names, _) => check_services(names, scenario),
+        Member::OneRequest(name) => check_services(std::slice::from_ref(name), scenario),
+        Member::Tolerance { of, against, .. } => {
+            let names = protocols().map(|it| it.name).collect();
+            check_names(of.iter().map(|it| &it.0), "a protocol of the tolerance table", names)?;
+            check_names(against, "a failure class", classes().map(|it| it.name).collect())
+        }
         Member::Chain { error, failure } => property(error).and(property(failure)),
         _ => Ok(()),
     }

@@ -66,37 +66,35 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
             draw_footer(state, bottom, buf);
         }
         (_, OpenScreen::Lab, None) if state.screen().is_some() => {}
-        (_, OpenScreen::Lab, Some(lab)) => match lab
-            .guide
-            .as_deref()
-            .filter(|lesson| lesson.leads())
-        {
-            Some(lesson) => {
-                _ = lesson::screen::draw(&state.context(), lab, lesson, area, buf, &mut drawn.hits);
-            }
-            None if slide::shown(&state.context()).is_some() => {
-                _ = slide::draw(&state.context(), area, buf);
-            }
-            None if lab.shows_manual() => {
-                manual::draw(&state.context(), lab, area, buf, &mut drawn);
-            }
-            None if draw_incident(state, lab, area, buf) => {}
-            None if shows_overview(lab, area) => draw_lab(state, lab, area, buf, &mut drawn),
-            None => {
-                let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
-                let bar =
-                    u16::from(has_bar) * failure_class_keys::height(&state.keymap, area.width - 2);
-                let panes = split_top(area, area.height - status_rows - bar).0;
-                draw_lab(state, lab, panes, buf, &mut drawn);
-                let covered = Rect { y: bottom.y - bar, height: rows + bar, ..area };
-                clear_area(&state.theme, covered, buf);
-                draw_status_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
-                draw_footer(state, bottom, buf);
-                if has_bar {
-                    add_buttons(state, draw_class_bar(state, area, buf), &mut drawn);
+        (_, OpenScreen::Lab, Some(lab)) => {
+            match lab.guide.as_deref().filter(|lesson| lesson.leads()) {
+                Some(lesson) => {
+                    _ = lesson::screen::draw(&state.context(), lab, lesson, area, buf, &mut drawn);
+                }
+                None if slide::shown(&state.context()).is_some() => {
+                    _ = slide::draw(&state.context(), area, buf);
+                }
+                None if lab.shows_manual() => {
+                    manual::draw(&state.context(), lab, area, buf, &mut drawn);
+                }
+                None if draw_incident(state, lab, area, buf) => {}
+                None if shows_overview(lab, area) => draw_lab(state, lab, area, buf, &mut drawn),
+                None => {
+                    let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
+                    let bar = u16::from(has_bar)
+                        * failure_class_keys::height(&state.keymap, area.width - 2);
+                    let panes = split_top(area, area.height - status_rows - bar).0;
+                    draw_lab(state, lab, panes, buf, &mut drawn);
+                    let covered = Rect { y: bottom.y - bar, height: rows + bar, ..area };
+                    clear_area(&state.theme, covered, buf);
+                    draw_status_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
+                    draw_footer(state, bottom, buf);
+                    if has_bar {
+                        add_buttons(state, draw_class_bar(state, area, buf), &mut drawn);
+                    }
                 }
             }
-        },
+        }
         _ => {
             home::draw(&state.home, &state.context(), page, buf, &mut drawn);
             draw_status_message(state, bottom, buf);

@@ -15,6 +15,7 @@ use crate::tui::lesson::screen;
 use crate::tui::lesson::screen::Fit;
 use crate::tui::screen_context::startup_options::{Options, Start};
 use crate::tui::story;
+use crate::tui::views::view_inputs::Drawn;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
@@ -58,7 +59,7 @@ fn check_layout(
     let lesson = lab.guide.as_deref()?;
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
     let Fit { hidden_rows, figure } =
-        screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Vec::new());
+        screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Drawn::default());
     let size = format!("at {width}x{height}");
     // Text that runs off the screen is allowed only on the lesson's last page, which lists the
     // sources and may scroll.

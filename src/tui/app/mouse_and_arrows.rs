@@ -51,6 +51,8 @@ fn handle_click(state: &mut State, at: Position) {
     {
         return state.serve(requests);
     }
+    let has_page =
+        state.shown_lab().and_then(|lab| lab.guide.as_ref()).is_some_and(|it| it.leads());
     match (&state.over, row) {
         (Some(Overlay::Palette(_)), Some(row)) => controllers::palette_keys::choose(state, row),
         (Some(Overlay::Prompt(_)), Some(row)) => controllers::prompt_keys::choose(state, row),
@@ -62,6 +64,7 @@ fn handle_click(state: &mut State, at: Position) {
             controllers::open_home_selection::choose(state, row);
         }
         (None, Some(row)) if state.shows_manual() => controllers::manual::click(state, row),
+        (None, Some(row)) if has_page => controllers::drive_lesson::choose(state, row),
         (None, Some(_)) => click_keys(state, at),
         (None, None) => click_run_screen(state, at),
     }

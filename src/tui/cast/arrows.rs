@@ -1,8 +1,8 @@
 //! The messages of the latest moves, as the arrows of a stage.
 
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lessons::story::picture::{Row, Scene};
-use crate::tui::widgets::stage::{Fate, Ink, Loss, Packet};
+use crate::lessons::story::picture::{Row, Scene, Trouble};
+use crate::tui::widgets::stage::{Fate, Ink, LIE_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const fn loss(point: DropPoint) -> Loss {
@@ -18,7 +18,25 @@ fn labels(scene: &Scene, row: &Row) -> Vec<String> {
     let details = Some(&row.details).filter(|_| scene.shows_epochs);
     let extras = details.into_iter().chain([&row.remark]).filter(|it| !it.is_empty());
     let longer = extras.map(|it| format!("{}, {it}", row.label));
-    longer.chain([row.label.clone()]).chain(row.short.clone()).collect()
+    let all = longer.chain([row.label.clone()]).chain(row.short.clone());
+    all.map(|it| marked(row, &it)).collect()
+}
+
+/// Marks the label of a forged message, since colour alone must not tell a lie.
+fn marked(row: &Row, label: &str) -> String {
+    match row.trouble {
+        Some(Trouble::Forged) => format!("{LIE_MARK} {label}"),
+        _ => label.to_owned(),
+    }
+}
+
+const fn ink(trouble: Option<Trouble>) -> Ink {
+    let (line, label) = match trouble {
+        Some(Trouble::Forged) => (StyleRole::Active, StyleRole::Active),
+        Some(Trouble::Failing) => (StyleRole::Failure, StyleRole::Failure),
+        None => (StyleRole::Muted, StyleRole::Title),
+    };
+    Ink { line, label }
 }
 
 /// Lists the latest messages, of which the newest has covered `percent` of its way. Only the last
@@ -38,8 +56,9 @@ pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> 
                 Some(point) => Fate::Dies(loss(point)),
             };
             let labels = labels(scene, row);
-            packets
-                .retain(|it| (it.from, it.to) != (row.from, to) || !it.labels.contains(&row.label));
+            packets.retain(|it| {
+                (it.from, it.to) != (row.from, to) || !it.labels.contains(&marked(row, &row.label))
+            });
             let is_beside =
                 |it: &Packet| [(row.from, to), (to, row.from)].contains(&(it.from, it.to));
             if packets.iter().filter(|it| is_beside(it)).count() >= lanes
@@ -53,7 +72,7 @@ pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> 
                 labels,
                 names: Vec::new(),
                 mark: '●',
-                ink: Ink { line: StyleRole::Muted, label: StyleRole::Title },
+                ink: ink(row.trouble),
                 fate,
                 progress,
                 is_whole: progress >= 1.0,

@@ -2,12 +2,12 @@
 
 use ratatui::layout::{Constraint, Rect, Size};
 
-use super::{Painter, arrows, drawn_value, value_width, width};
+use super::{Painter, arrows, drawn_value, value_width, width, zones};
 use crate::lessons::story::picture::{Actor, Line, Mark, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::stage::{
-    self, Card, CardPlaces, Fence, FenceKind, Seat, Seating, Spans, Stage,
+    self, Card, CardPlaces, Fence, FenceKind, Packet, Seat, Seating, Spans, Stage,
 };
 use crate::tui::widgets::theme::StyleRole;
 
@@ -363,5 +363,15 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     for (index, places) in drawing.cards.iter().enumerate() {
         add_anchors(painter, cards, index, places);
     }
+    // The text points at traffic by its label, which is the only wide handle of an arrow.
+    for &(packet, at) in &drawing.handles {
+        let Packet { from, to, .. } = stage.packets[packet];
+        let mut rows = cards.scene.rows.iter().flatten();
+        let row = rows.find(|it| it.from == from && it.to.iter().any(|end| end.0 == to));
+        if let Some(id) = row.and_then(|it| it.part.clone()).filter(|_| at.width > 1) {
+            painter.anchors.add(painter.index, id, at);
+        }
+    }
+    zones::draw(painter, &drawing.cards);
     seating.height() + passes
 }

@@ -4,10 +4,12 @@ mod arrows;
 mod cards;
 mod chain;
 mod heartbeats;
+mod models;
 pub(crate) mod motion;
 mod pointer;
 mod sequence;
 mod table;
+mod zones;
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -30,6 +32,10 @@ const GUTTER: u16 = 3;
 /// The free columns to the left of a picture that has room to spare.
 const INDENT: u16 = 6;
 const CURVE_ROWS: u16 = 7;
+/// The most rows for one series of a chart.
+const CHART_ROWS: u16 = 4;
+/// The rows that a chart leaves for one row of cards, and a gap.
+const CARD_ROWS: u16 = 6;
 
 /// A table is left out if fewer rows than this would remain for the messages above it.
 const SEQUENCE_ROWS_MIN: u16 = 8;
@@ -41,6 +47,8 @@ pub(crate) struct Motion<'a> {
     pub last: &'a Picture,
     /// The part of the newest message's way that it has covered, in percent.
     pub percent: u16,
+    /// The rows to leave free beneath an incident's clock, for its map.
+    pub map_rows: u16,
     /// Whether to leave blank rows between the parts.
     pub is_roomy: bool,
     pub is_centred: bool,
@@ -59,6 +67,7 @@ struct Painter<'a, 'b> {
     is_centred: bool,
     /// Whether several runs share the height, which leaves none of them room for a ring.
     is_stacked: bool,
+    map_rows: u16,
     /// The rows for the chain, which are the same for runs that are side by side.
     chain_rows: u16,
     chain_from: u16,
@@ -108,9 +117,15 @@ impl Painter<'_, '_> {
 
     /// Returns the number of rows used.
     fn draw_chart(&mut self, chart: &Chart, area: Rect) -> u16 {
-        let is_tall = chart.series.len() == 1 && area.height >= 12;
-        let height =
-            if is_tall { 4 } else { chart.series.len() as u16 * (2 + u16::from(self.is_roomy)) };
+        let count = (chart.series.len() as u16).max(1);
+        let is_one_row = self.scene.actors.iter().all(|it| it.seat.is_some_and(|it| it.1 == 0));
+        let free = area.height.saturating_sub(CARD_ROWS + self.chain_rows);
+        let each = match count {
+            _ if is_one_row => (free / count).clamp(2, CHART_ROWS),
+            1 if area.height >= 3 * CHART_ROWS => CHART_ROWS,
+            _ => 2 + u16::from(self.is_roomy),
+        };
+        let height = count * each;
         self.anchors.overflows |= height > area.height;
         let bands = rate_chart::draw(chart, Rect { height, ..area }, self.canvas);
         for ((name, _), band) in chart.series.iter().zip(bands) {
@@ -119,7 +134,7 @@ impl Painter<'_, '_> {
             self.anchors.tinted.push((self.index, id.clone(), band.bars));
             self.anchors.add(self.index, id, band.rate);
         }
-        height + u16::from(self.is_roomy || is_tall)
+        height + u16::from(each > 2)
     }
 
     /// Returns the number of rows used.
@@ -139,7 +154,7 @@ impl Painter<'_, '_> {
             let at =
                 self.put((area.x, y), &format!("{} UTC, simulated", day.clock()), StyleRole::Text);
             self.anchors.add(self.index, "clock".to_owned(), at);
-            y += 1;
+            y += 1 + self.map_rows;
         }
         let below = |y: u16| split_top(area, y - area.y).1;
         if let Some(chart) = &scene.chart {
@@ -150,10 +165,16 @@ impl Painter<'_, '_> {
             curve::draw(curve, at, self.canvas);
             y += CURVE_ROWS;
         }
+        if !scene.models.is_empty() {
+            y += models::draw(self, below(y));
+        }
         let chain = self.chain_rows;
         let room = Rect { height: below(y).height.saturating_sub(chain), ..below(y) };
         y += match view {
             _ if scene.actors.is_empty() => 0,
+            View::Boxes if scene.actors.iter().any(|it| it.zone.is_some()) => {
+                cards::draw(self, room.inner(zones::MARGIN)) + 2 * zones::MARGIN.vertical
+            }
             View::Boxes => cards::draw(self, room),
             View::Sequence => {
                 sequence::draw(self, rows_max, room);
@@ -187,6 +208,11 @@ fn rows_besides_actors(scene: &Scene, width: u16) -> u16 {
         + scene.chart.as_ref().map_or(0, |chart| chart.series.len() as u16 * 2)
         + if scene.curve.is_some() { CURVE_ROWS } else { 0 }
         + chain::height(scene, width)
+        + if scene.actors.iter().any(|it| it.zone.is_some()) {
+            2 * zones::MARGIN.vertical
+        } else {
+            0
+        }
 }
 
 /// Draws the picture into the canvas's area. Several runs go side by side if they fit.
@@ -233,6 +259,7 @@ pub(crate) fn draw(picture: &Picture, motion: Motion<'_>, canvas: &mut Canvas<'_
             chain_from,
             index,
             percent: motion.percent,
+            map_rows: motion.map_rows,
             is_roomy,
             is_centred: motion.is_centred,
             is_stacked: !is_beside && count > 1,

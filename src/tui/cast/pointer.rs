@@ -6,7 +6,7 @@ use ratatui::style::{Modifier, Style};
 
 use super::STAGE_INKS;
 use crate::lessons::story::claim::Claim;
-use crate::lessons::story::picture::{Picture, STAGES, Scene};
+use crate::lessons::story::picture::{GAUGE, Picture, STAGES, Scene};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -116,6 +116,10 @@ impl Anchors {
                 let runs = picture.scenes.iter().enumerate().take(self.scenes.len());
                 let runs: Vec<_> =
                     runs.filter_map(|it| Some((it, it.1.own(&claim.target)?))).collect();
+                // A gauge has no place of its own on the map, so it only backs the other targets.
+                if claim.target.starts_with(GAUGE) {
+                    continue;
+                }
                 let mut is_shown = !runs.is_empty();
                 for (run, id) in runs {
                     let places = self.places(run, id, canvas);

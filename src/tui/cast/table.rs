@@ -65,8 +65,11 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
         places.push((&line.id, end));
         end += wide;
     }
+    // A table that is the whole picture spreads out if it can.
+    let is_alone = !painter.is_stacked && !painter.is_centred;
+    let is_roomy = painter.is_roomy || is_alone && 2 * height(scene) <= area.height;
     for actor in rows(scene) {
-        y += 1 + u16::from(painter.is_roomy && !actor.is_walled);
+        y += 1 + u16::from(is_roomy && !actor.is_walled);
         if actor.is_walled {
             painter.put((left, y), &"╳ ".repeat(usize::from(end - left) / 2), StyleRole::Active);
 

@@ -17,6 +17,32 @@ const SCALE_WIDTH: u16 = 8;
 
 const WAIT_SAMPLES: f64 = 12.0;
 
+/// What the chart draws.
+pub(super) struct Curves<'a> {
+    measurements: &'a IncidentRun,
+    /// The real incident, if the measurements are those of a what-if.
+    baseline: Option<&'a IncidentRun>,
+    /// The samples around which the time axis is stretched.
+    stops: &'a [usize],
+}
+
+impl View<'_> {
+    pub(super) fn curves(&self) -> Curves<'_> {
+        let baseline = self.baseline.as_ref().map(|it| &it.1);
+        Curves { measurements: &self.measurements, baseline, stops: &self.stops }
+    }
+}
+
+/// Draws the chart of one run on an even time axis, and returns the number of rows used.
+pub(in crate::tui) fn draw_history(
+    day: &IncidentRun,
+    theme: &Theme,
+    area: Rect,
+    buf: &mut Buffer,
+) -> u16 {
+    draw(&Curves { measurements: day, baseline: None, stops: &[] }, theme, area, buf)
+}
+
 /// One curve of the chart: an indicator's values over time, in the real incident or in an altered
 /// rerun.
 struct Series<'a> {
@@ -26,33 +52,33 @@ struct Series<'a> {
     is_real: bool,
 }
 
-fn chart_series<'a>(view: &'a View<'_>) -> Vec<Series<'a>> {
+fn chart_series<'a>(curves: &'a Curves<'_>) -> Vec<Series<'a>> {
     let band = |indicator: &'a Indicator, day, which: &str, is_real| Series {
         label: format!("{}{which}", indicator.short),
         day,
         indicator,
         is_real,
     };
-    let of = |indicator| match &view.baseline {
-        None => vec![band(indicator, &view.measurements, "", true)],
-        Some((_, real)) => {
+    let of = |indicator| match curves.baseline {
+        None => vec![band(indicator, curves.measurements, "", true)],
+        Some(real) => {
             vec![
                 band(indicator, real, ", baseline", true),
-                band(indicator, &view.measurements, ", what if", false),
+                band(indicator, curves.measurements, ", what if", false),
             ]
         }
     };
-    view.incident.indicators.iter().flat_map(of).collect()
+    curves.measurements.incident.indicators.iter().flat_map(of).collect()
 }
 
 /// Returns the height of the smallest chart: one row for each curve, and the axis.
-pub(super) fn min_height(view: &View<'_>) -> u16 {
-    chart_series(view).len() as u16 + 1
+pub(super) fn min_height(curves: &Curves<'_>) -> u16 {
+    chart_series(curves).len() as u16 + 1
 }
 
 /// Draws the chart if it fits. Returns the rows that it used.
-pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer) -> u16 {
-    let (bands, least) = (chart_series(view), min_height(view));
+pub(super) fn draw(curves: &Curves<'_>, theme: &Theme, area: Rect, buf: &mut Buffer) -> u16 {
+    let (bands, least) = (chart_series(curves), min_height(curves));
     let count = bands.len() as u16;
     let margin =
         bands.iter().map(|band| band.label.width() as u16).max().unwrap_or(0) + SCALE_WIDTH;
@@ -60,17 +86,17 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer)
         return 0;
     }
     let (title, mut rest) = split_top(area, u16::from(area.height > least));
-    let is_uneven = !view.stops.is_empty() || !view.incident.clock.then.is_empty();
+    let is_uneven = !curves.stops.is_empty() || !curves.measurements.incident.clock.then.is_empty();
     let has_marks = bands.iter().any(|band| marks(band).next().is_some());
     let legend = [has_marks.then_some("● published"), is_uneven.then_some("uneven time axis")];
     let legend = legend.into_iter().flatten().collect::<Vec<_>>().join("  ");
     let notes = Vec::from_iter(Some(&*legend).filter(|it| !it.is_empty()));
-    let heading = view.incident.chart.as_deref().unwrap_or("requests that succeed");
+    let heading = curves.measurements.incident.chart.as_deref().unwrap_or("requests that succeed");
     section_heading(&heading.to_uppercase(), &notes, theme, area.width).draw(title, buf);
     let height = (rest.height - 1) / count;
     // Separate the curves with a blank row if each is at least three rows tall.
     let gap = u16::from(height >= 3);
-    let scale = Scale::new(view, area.x + margin, area.width - margin);
+    let scale = Scale::new(curves, area.x + margin, area.width - margin);
     for band in &bands {
         let (place, below) = split_top(rest, height);
         let place = split_top(place, gap).1;
@@ -95,7 +121,7 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer)
         }
         rest = below;
     }
-    draw_time_axis(view, &scale, theme, split_top(rest, 1).0, buf);
+    draw_time_axis(curves, &scale, theme, split_top(rest, 1).0, buf);
     title.height + height * count + 1
 }
 
@@ -110,8 +136,8 @@ struct Scale {
 
 impl Scale {
     /// Gives a long wait between two steps no more room than `WAIT_SAMPLES` samples get elsewhere.
-    fn new(view: &View<'_>, x: u16, width: u16) -> Scale {
-        let (last, stops) = (view.incident.last_sample(), &view.stops);
+    fn new(curves: &Curves<'_>, x: u16, width: u16) -> Scale {
+        let (last, stops) = (curves.measurements.incident.last_sample(), curves.stops);
         let weight = |at: usize| {
             let next = stops.partition_point(|it| *it <= at);
             let gap = stops.get(next).unwrap_or(&(last + 1)) - stops[..next].last().unwrap_or(&0);
@@ -172,19 +198,19 @@ fn marks<'a>(band: &'a Series<'_>) -> impl Iterator<Item = (usize, f64)> + 'a {
 
 /// Draws the chart's time axis. Labels the current time, both ends and the steps, skipping labels
 /// that would overlap.
-fn draw_time_axis(view: &View<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let clock = &view.incident.clock;
+fn draw_time_axis(curves: &Curves<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let clock = &curves.measurements.incident.clock;
     let time = |at: usize| (at, StyleRole::Muted, clock.label_at(at));
     let hours =
-        (1..scale.last).filter(|at| view.stops.is_empty() && clock.time(*at).is_full_hour());
-    let hours = view
+        (1..scale.last).filter(|at| curves.stops.is_empty() && clock.time(*at).is_full_hour());
+    let hours = curves
         .stops
         .iter()
         .copied()
         .chain(clock.scale_changes().filter(|at| *at < scale.last))
         .chain(hours);
-    let now = (!view.measurements.is_over())
-        .then(|| (view.measurements.current_sample(), StyleRole::Accent, "▲ now".to_owned()));
+    let now = (!curves.measurements.is_over())
+        .then(|| (curves.measurements.current_sample(), StyleRole::Accent, "▲ now".to_owned()));
     let mut used: Vec<(u16, u16)> = Vec::new();
     for (at, style, label) in
         now.into_iter().chain([time(0), time(scale.last)]).chain(hours.map(time))

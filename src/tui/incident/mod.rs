@@ -15,6 +15,7 @@ mod system_diagram;
 mod text_pages;
 mod user_faults;
 
+pub(super) use chart::draw_history;
 pub(super) use input::{Handled, footer_actions, go_to, handle_action};
 pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown};
 #[cfg(feature = "terminal")]

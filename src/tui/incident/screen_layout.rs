@@ -154,7 +154,14 @@ pub(crate) fn draw_still(
 pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
     let trip = player.trip_us.filter(|_| lab.user_controls_time());
-    story_page::draw_map(&View::of(player, lab).measurements, (trip, None), theme, buf.area, buf);
+    story_page::draw_map(
+        &View::of(player, lab).measurements,
+        &[],
+        (trip, None),
+        theme,
+        buf.area,
+        buf,
+    );
 }
 
 /// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
@@ -298,7 +305,7 @@ impl<'a> Layout<'a> {
         let most = if view.player.page == Page::Chart { room } else { CHART_ROWS_MAX };
         let rest = split_top(rest, gap).1;
         let height = if view.hides_status { 0 } else { room.min(most) };
-        let used = chart::draw(view, theme, split_top(rest, height).0, buf);
+        let used = chart::draw(&view.curves(), theme, split_top(rest, height).0, buf);
         draw_rows(&below, split_top(rest, used).1, buf);
     }
 
@@ -307,7 +314,7 @@ impl<'a> Layout<'a> {
     fn texts(&self, height: u16, gap: u16, width: u16) -> (Vec<Row<'a>>, Vec<Row<'a>>) {
         let (view, theme, page) = (self.view, self.theme, self.view.player.page);
         let mut budget = RowBudget { theme, left: height.into(), gap: gap.into() };
-        let chart = vec![Row::new(theme); usize::from(chart::min_height(view))];
+        let chart = vec![Row::new(theme); usize::from(chart::min_height(&view.curves()))];
         let cascade = |room| failure_cascade::rows(view, theme, width, room);
         let figures = || text_pages::metrics_table(view, theme, width);
         if page == Page::Chart {

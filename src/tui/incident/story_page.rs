@@ -45,7 +45,7 @@ fn draw_request(
 ) -> Option<()> {
     let (incident, Rect { x, y, .. }) = (day.incident, canvas.area);
     let fate = incident.request.iter().find(|it| day.holds_now(&it.when))?;
-    let end = incident.map.iter().position(|it| it.label() == fate.ends_at)?;
+    let end = map.elements.iter().position(|it| it.label() == fate.ends_at)?;
     let (from, to) = (x + map.middle(0)?, x + map.middle(end)?);
     let (style, mark) =
         if fate.succeeds { (StyleRole::Contained, "✓") } else { (StyleRole::Failure, "╳") };
@@ -74,19 +74,25 @@ fn request_rows(day: &IncidentRun) -> u16 {
     if day.incident.request.is_empty() { 0 } else { 2 }
 }
 
-pub(in crate::tui) fn map_height(day: &IncidentRun, theme: &Theme, width: u16) -> u16 {
-    SystemDiagram::new(day, (&[], false), theme, width).height() + request_rows(day)
+pub(in crate::tui) fn map_height(
+    day: &IncidentRun,
+    labels: &[String],
+    theme: &Theme,
+    width: u16,
+) -> u16 {
+    SystemDiagram::of(day, labels, (&[], false), theme, width).height() + request_rows(day)
 }
 
 /// Draws the map and the request at the top of `area`.
 pub(in crate::tui) fn draw_map(
     day: &IncidentRun,
+    labels: &[String],
     (trip_us, subjects): (Option<u64>, Option<&[&str]>),
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) {
-    let mut map = SystemDiagram::new(day, (&[], false), theme, area.width);
+    let mut map = SystemDiagram::of(day, labels, (&[], false), theme, area.width);
     // A slide shows only what its sentence is about.
     subjects.inspect(|it| map.keep_below_for(it));
     let area = split_top(area, map.height() + request_rows(day)).0;
@@ -208,11 +214,11 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
         let longest =
             all.map(|it| paragraph(theme, StyleRole::Text, it, width).len()).max().unwrap_or(0);
         text.resize(text.len().max(1 + longest.max(2)), Row::new(theme));
-        let needed = text.len() as u16 + map_height(day, theme, width);
+        let needed = text.len() as u16 + map_height(day, &[], theme, width);
         (vec![text], needed)
     };
     let has_chart = !is_over || view.baseline.is_some() || height >= needed + ROWS_FOR_CHART;
-    let chart_rows = if has_chart { chart::min_height(view) + 1 } else { 0 };
+    let chart_rows = if has_chart { chart::min_height(&view.curves()) + 1 } else { 0 };
     let mut spare = height.saturating_sub(needed + chart_rows);
     let banner = Banner::new(view, theme, width, spare.saturating_sub(2)).without_indicators(view);
     let banner_rows = if banner.height() <= spare { banner.height() } else { 0 };
@@ -232,10 +238,10 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
         draw_rows(&parts[1], take(parts[1].len() as u16), buf);
     } else {
         let trip = view.player.trip_us;
-        draw_map(day, (trip, None), theme, take(map_height(day, theme, width)), buf);
+        draw_map(day, &[], (trip, None), theme, take(map_height(day, &[], theme, width)), buf);
     }
     if has_chart {
         let rows = (chart_rows + spare.saturating_sub(3 * gap + 1)).min(CHART_ROWS_MAX);
-        chart::draw(view, theme, take(rows), buf);
+        chart::draw(&view.curves(), theme, take(rows), buf);
     }
 }

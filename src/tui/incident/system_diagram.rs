@@ -25,6 +25,8 @@ const BOX_ROWS: u16 = 6;
 const STRETCH_MAX: u16 = 16;
 
 pub(super) struct SystemDiagram<'a> {
+    /// The places and links that are drawn.
+    pub elements: Vec<&'a Element>,
     user_faults: &'a [UserFault],
     /// Whether a talk's question is open, whose answer the status could give away.
     hides_status: bool,
@@ -61,6 +63,20 @@ fn width(day: &IncidentRun, element: &Element, is_short: bool) -> u16 {
     columns as u16
 }
 
+/// Picks the elements with these labels. A plain link joins places whose own link is left out.
+fn chosen<'a>(map: &'a [Element], labels: &[String]) -> Vec<&'a Element> {
+    if labels.is_empty() {
+        return map.iter().collect();
+    }
+    let is_place = |it: &Element| matches!(it, Element::Place { .. });
+    let (mut kept, plain) = (Vec::new(), map.iter().find(|it| it.label().is_empty()));
+    for element in map.iter().filter(|it| labels.iter().any(|label| label == it.label())) {
+        let needs_link = is_place(element) && kept.last().copied().is_some_and(is_place);
+        kept.extend(plain.filter(|_| needs_link).into_iter().chain([element]));
+    }
+    kept
+}
+
 impl<'a> SystemDiagram<'a> {
     pub fn new(
         day: &'a IncidentRun,
@@ -68,7 +84,18 @@ impl<'a> SystemDiagram<'a> {
         theme: &'a Theme,
         columns: u16,
     ) -> SystemDiagram<'a> {
-        let elements = &day.incident.map;
+        SystemDiagram::of(day, &[], (user_faults, hides_status), theme, columns)
+    }
+
+    /// Lays out only the places and links with these `labels`, or all if none is given.
+    pub fn of(
+        day: &'a IncidentRun,
+        labels: &[String],
+        (user_faults, hides_status): (&'a [UserFault], bool),
+        theme: &'a Theme,
+        columns: u16,
+    ) -> SystemDiagram<'a> {
+        let elements = chosen(&day.incident.map, labels);
         let lay_out = |is_short| {
             let widths = elements.iter().map(|element| width(day, element, is_short));
             let spare = columns.checked_sub(widths.clone().fold(0, u16::saturating_add))?;
@@ -84,6 +111,7 @@ impl<'a> SystemDiagram<'a> {
         let long = lay_out(false).filter(|_| padded <= columns);
         let (is_short, widths) = (long.is_none(), long.or_else(|| lay_out(true)));
         let mut map = SystemDiagram {
+            elements,
             user_faults,
             hides_status,
             day,
@@ -176,7 +204,7 @@ impl<'a> SystemDiagram<'a> {
         draw_rows(&self.below, below, buf);
         let Some(widths) = &self.widths else { return draw_rows(&self.list(), top, buf) };
         let mut x = top.x;
-        for (element, width) in self.day.incident.map.iter().zip(widths) {
+        for (element, width) in self.elements.iter().zip(widths) {
             let (label, body) = split_top(Rect { x, width: *width, ..top }, 1);
             x += width;
             match element {
@@ -276,6 +304,6 @@ impl<'a> SystemDiagram<'a> {
             }
             Some(row)
         };
-        self.day.incident.map.iter().filter_map(row).collect()
+        self.elements.iter().copied().filter_map(row).collect()
     }
 }

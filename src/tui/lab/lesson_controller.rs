@@ -47,6 +47,8 @@ pub struct LessonController {
     next: Option<(String, String)>,
     /// Scroll offset of the lesson page, in rows.
     pub(crate) scroll: usize,
+    /// The index of the choice that the arrow keys have selected.
+    pub(crate) selected: Option<usize>,
 }
 
 /// Returns the command for a lesson's input. Answers and trials have none: the page labels them.
@@ -81,6 +83,7 @@ impl LessonController {
             review,
             next,
             scroll: 0,
+            selected: None,
         }
     }
 
@@ -325,7 +328,7 @@ impl Lab {
         // can denote a different event in the new run.
         (self.chains, self.inquiry, self.helps) = (Vec::new(), None, None);
         (self.details, self.picture) = (false, crate::tui::overview::Picture::Cluster);
-        self.guide.iter_mut().for_each(|lesson| lesson.scroll = 0);
+        self.guide.iter_mut().for_each(|lesson| (lesson.scroll, lesson.selected) = (0, None));
         self.mark_all_logged();
         self.refresh();
     }

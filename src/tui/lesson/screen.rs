@@ -1,32 +1,29 @@
-//! The lesson screen: the text above the diagram, or beside it on a wide terminal.
+//! One step of an exercise, a review or the exam: its introduction, the picture, and directly beneath
+//! that the question, the choices and the reply.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Margin, Rect};
+use ratatui::layout::Rect;
 
-use super::{PageBuilder, body, draw_header};
+use super::blocks::{Sheet, Style};
 use crate::lessons::format::diagrams_and_metrics::Picture;
+use crate::lessons::page_content::Block;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::page::{self, KeyHint};
 use crate::tui::screen_context::{Context, with_run_view};
-use crate::tui::views::view_inputs::Hit;
+use crate::tui::views::view_inputs::{Drawn, Hit};
+use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
-use crate::tui::widgets::paragraphs::{split_top, wrapped};
-use crate::tui::widgets::styled_row::{Row, rows};
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::stage::Spans;
+
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident};
 
-/// Widths for drawing the lesson text beside its diagram, in columns: (minimum screen width, width
-/// of the text).
-const SIDE_BY_SIDE_WIDTHS: (u16, u16) = (150, 62);
-/// Maximum width of a line of text. Longer lines are hard to read.
-const TEXT_MAX: u16 = 100;
-/// Minimum height of the lesson text on a tall screen, as (screen rows required, text rows). It
-/// keeps the diagram below the text from jumping up and down between lesson steps.
-const TEXT_ROWS_MIN: (u16, u16) = (30, 9);
 /// Preferred minimum height of the lesson's diagram, in rows. If the diagram would be shorter, the
 /// blank lines between the text's paragraphs are dropped.
 const FIGURE_ROWS_PREFERRED: u16 = 11;
@@ -40,6 +37,47 @@ pub(in crate::tui) struct Fit {
     pub figure: Rect,
 }
 
+/// Splits a page into the blocks above its picture and those beneath it. If `is_airy`, the sentences
+/// that lead up to a question go above, as the paragraphs before a task always do.
+fn split(blocks: &[Block], is_airy: bool) -> [Vec<Block>; 2] {
+    let is_request = |it: &Block| matches!(it, Block::Question(_) | Block::Task { .. });
+    let (above, beneath) =
+        blocks.split_at(blocks.iter().position(is_request).unwrap_or(blocks.len()));
+    let (mut above, mut beneath) = (above.to_vec(), beneath.to_vec());
+    if let Some(Block::Question(text)) = beneath.first_mut().filter(|_| is_airy)
+        && let Some((intro, question)) = text.clone().rsplit_once(". ")
+        && question.starts_with(char::is_uppercase)
+        && !intro.contains(['*', '`'])
+    {
+        above.push(Block::Text(format!("{intro}.")));
+        question.clone_into(text);
+    }
+    if let Some(Block::Task { text, done }) = beneath.first_mut()
+        && let Some((intro, task)) = text.clone().rsplit_once("\n\n")
+    {
+        above.extend((!*done).then(|| Block::Text(intro.to_owned())));
+        task.clone_into(text);
+    }
+    [above, beneath]
+}
+
+/// Lays out the text above the picture and the text beneath it.
+fn lay_out(lesson: &LessonController, style: Style<'_>) -> [Sheet; 2] {
+    let [mut above, beneath] =
+        split(&lesson.page.blocks, style.is_spaced).map(|it| style.lay_out(&it));
+    if let Some(puzzle) = lesson.subtitle().filter(|_| lesson.page.beat == 1 && style.is_spaced) {
+        let puzzle = page::text::wrap(&[(StyleRole::Accent, puzzle.to_owned())], 0, style.width);
+        above.rows.splice(0..0, puzzle);
+    }
+    [above, beneath]
+}
+
+/// Returns the number of rows of `area` down to the last one that has anything in it.
+fn used_rows(area: Rect, canvas: &Canvas<'_>) -> u16 {
+    let is_used = |row: &Rect| row.positions().any(|at| !canvas.is_blank(at.x, at.y));
+    area.rows().rfind(is_used).map_or(0, |row| row.bottom() - area.y)
+}
+
 /// Draws a lesson's current step over the whole screen.
 pub(in crate::tui) fn draw(
     context: &Context<'_>,
@@ -47,71 +85,55 @@ pub(in crate::tui) fn draw(
     lesson: &LessonController,
     screen: Rect,
     buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
+    drawn: &mut Drawn,
 ) -> Fit {
-    let (theme, area) = (context.theme, screen.inner(Margin::new(1, 0)));
-    let (top, rest) = split_top(area, 1);
-    let has_subtitle = draw_header(&lesson.page, lesson.subtitle(), theme, top, buf);
-    let rest = draw_keys(context, lab, lesson, rest, buf);
-    let is_beside = screen.width >= SIDE_BY_SIDE_WIDTHS.0;
-    let width = if is_beside { SIDE_BY_SIDE_WIDTHS.1 } else { area.width.min(TEXT_MAX) };
-    let beside =
-        Rect { x: rest.x + width + 3, width: rest.width.saturating_sub(width + 3), ..rest };
-    let least =
-        min_figure_height(context, lab, lesson, if is_beside { beside.width } else { rest.width });
-    let subtitle = lesson.subtitle().filter(|_| !has_subtitle && lesson.page.beat == 1);
-    let text = |is_spaced| body(&lesson.page, subtitle, is_spaced, theme, width.into());
-    let leaves = |text: &[Row<'_>], rows: u16| text.len() + usize::from(rows) <= rest.height.into();
-    let below = if is_beside || least == 0 { 0 } else { least.max(FIGURE_ROWS_PREFERRED) };
-    let text = Some(text(true)).filter(|text| leaves(text, below)).unwrap_or_else(|| text(false));
-    let (page, figure) = if is_beside {
-        (Rect { width, ..rest }, split_top(beside, 1).1)
-    } else if least > 0 && leaves(&text, least) {
-        let steady = if screen.height >= TEXT_ROWS_MIN.0 { TEXT_ROWS_MIN.1 } else { 0 };
-        let gap = u16::from(leaves(&text, below + 1));
-        split_top(rest, (text.len() as u16 + gap).max(steady).min(rest.height - least))
-    } else {
-        (rest, Rect::default())
+    let (theme, area) = (context.theme, page::area(screen));
+    let mut canvas = Canvas { buf, theme, area };
+    page::draw_header(&lesson.page.title, (lesson.page.beat, lesson.page.of), area, &mut canvas);
+    let rest = draw_keys(context, lab, lesson, split_top(area, 1).1, &mut canvas);
+    let notice = page::notice_rows(context.toast.map(|it| theme.tell(it)).as_deref(), area.width);
+    let least = min_figure_height(context, lab, lesson, area.width);
+    let style = |is_spaced| Style {
+        theme,
+        width: page::text_width(area),
+        is_spaced,
+        selected: lesson.selected,
     };
-    let figure = if least > 0 && figure.height >= least { figure } else { Rect::default() };
-    let hidden_rows = draw_page(context, &text, lesson.scroll, page, buf);
-    let notice = context.toast.map(|toast| wrapped(&theme.tell(toast), area.width.into()));
-    if !figure.is_empty() {
-        // Shrink the figure if it can be, so that a notice does not cover its last rows.
-        let covered = notice.as_ref().map_or(0, |lines| lines.len() as u16);
-        let height = figure.height.saturating_sub(covered).max(least);
-        draw_figure(context, lab, lesson, Rect { height, ..figure }, buf, hits);
+    let room = |[above, beneath]: &[Sheet; 2]| {
+        usize::from(rest.height).checked_sub(above.rows.len() + beneath.rows.len())
+    };
+    // Besides the picture, an airy page has a blank row around each part.
+    let wanted = if least == 0 { 2 } else { least.max(FIGURE_ROWS_PREFERRED) + 4 };
+    let airy = Some(lay_out(lesson, style(true))).filter(|it| room(it) >= Some(wanted.into()));
+    let gap = u16::from(airy.is_some());
+    let sheets = airy.unwrap_or_else(|| lay_out(lesson, style(false)));
+    let has_figure = least > 0 && room(&sheets) >= Some(least.into());
+    let ([above, beneath], mut body, mut fit) = (sheets, split_top(rest, gap).1, Fit::default());
+    let mut rows = above.rows;
+    rows.extend((gap > 0 && !rows.is_empty()).then(Spans::new));
+    if has_figure {
+        body = page::draw_rows(&std::mem::take(&mut rows), body, &mut canvas);
+        let kept = beneath.rows.len() as u16 + gap + gap.max(notice.len() as u16);
+        fit.figure = split_top(body, body.height.saturating_sub(kept).max(least)).0;
+        draw_figure(context, lab, lesson, fit.figure, canvas.buf, &mut drawn.hits);
+        // A moving picture changes its height, and the text must not jump with it.
+        let used = if lab.running { fit.figure.height } else { used_rows(fit.figure, &canvas) };
+        body = split_top(body, used + gap).1;
     }
-    if let Some(lines) = notice {
-        // The notice goes above the keys, which say how to go on.
-        let at = split_top(rest, rest.height.saturating_sub(lines.len() as u16)).1;
-        clear_area(context.theme, at, buf);
-        let lines = lines.into_iter().map(|line| Row::new(theme).say(StyleRole::Accent, line));
-        lines.zip(rows(at)).for_each(|(row, at)| row.draw(at, buf));
+    let first = rows.len();
+    rows.extend(beneath.rows);
+    let keys = context.hints().hint(&[Command::PAGE_UP, Command::PAGE_DOWN]);
+    fit.hidden_rows = page::draw_scrolled(&rows, (lesson.scroll, &keys), body, &mut canvas);
+    if let Some((row, choices)) = beneath.choices.filter(|_| fit.hidden_rows == 0) {
+        drawn.rows.extend(choices.places(split_top(body, (first + row) as u16).1));
     }
-    Fit { hidden_rows, figure }
-}
-
-/// Draws the lesson page's text, scrolled if it is too long. Returns how many rows do not fit.
-fn draw_page(
-    context: &Context<'_>,
-    text: &[Row<'_>],
-    scroll: usize,
-    area: Rect,
-    buf: &mut Buffer,
-) -> usize {
-    let fits = text.len() <= usize::from(area.height);
-    let (area, last) = split_top(area, area.height.saturating_sub(u16::from(!fits)));
-    let hidden = text.len().saturating_sub(area.height.into());
-    let first = scroll.min(hidden);
-    text[first..].iter().zip(rows(area)).for_each(|(row, at)| row.draw(at, buf));
-    if !fits {
-        let more = crate::tui::widgets::paragraphs::scroll_hint(first, hidden - first);
-        Row::new(context.theme)
-            .say(StyleRole::Accent, format!("{more}  (PgUp, PgDn)"))
-            .draw(last, buf);
-    }
-    hidden
+    clear_area(
+        theme,
+        split_top(rest, rest.height.saturating_sub(notice.len() as u16)).1,
+        canvas.buf,
+    );
+    page::draw_last_rows(&notice, rest, &mut canvas);
+    fit
 }
 
 /// Returns the minimum height of the current lesson step's diagram, or 0 if it has none.
@@ -184,22 +206,18 @@ fn draw_keys(
     lab: &Lab,
     lesson: &LessonController,
     area: Rect,
-    buf: &mut Buffer,
+    canvas: &mut Canvas<'_>,
 ) -> Rect {
-    let mut sheet = PageBuilder::new(context.theme, area.width.into());
     let (needed, optional) = step_key_hints(context, lab, lesson);
-    sheet.key_hints(&needed, &optional);
+    let rest = page::draw_last_rows(&page::key_rows(&needed, &optional, area.width), area, canvas);
     let is_task = lesson.locked().is_none();
     let bar = if is_task { failure_class_keys::height(context.keymap, area.width) } else { 0 };
-    let (rest, bottom) = split_top(area, area.height.saturating_sub(bar + sheet.rows.len() as u16));
-    let (bar, bottom) = split_top(bottom, bar);
-    failure_class_keys::draw(context.keymap, &lab.faults, context.theme, bar, buf);
-    sheet.rows.iter().zip(rows(bottom)).for_each(|(row, at)| row.draw(at, buf));
+    let (rest, bar) = split_top(rest, rest.height.saturating_sub(bar));
+    failure_class_keys::draw(context.keymap, &lab.faults, context.theme, bar, canvas.buf);
     rest
 }
 
-/// Key names with their labels.
-type Keys = Vec<(String, String)>;
+type Keys = Vec<KeyHint>;
 
 /// Returns the key hints for the current lesson step: those that are always shown, and those that
 /// are shown only if there is room.
@@ -240,7 +258,7 @@ pub(in crate::tui) fn step_key_hints(
         _ if incident::is_shown(lab) => &[(Action::Why, "why")],
         _ => &[(Action::Why, "why"), (Action::Observe, "observe"), (Action::Compare, "compare")],
     };
-    let optional = tools.iter().copied().chain([(Action::Help, "help"), (Action::Back, "home")]);
+    let optional = tools.iter().copied().chain([(Action::Help, "help"), (Action::Back, "leave")]);
     let is_new = |(key, _): &(String, String)| needed.iter().all(|(known, _)| known != key);
     let optional = optional.filter_map(named).filter(is_new).collect();
     (needed, optional)

@@ -74,20 +74,34 @@ fn draw_panels(frame: &mut Frame<'_, '_>, seen: &Dashboard, top: usize, room: us
     let (whole, width) = (frame.area, frame.width());
     if width < TWO_PANELS {
         let has_steps = !seen.readings.is_empty() || !seen.actions.is_empty();
-        let mut rows = if has_steps { steps(frame, seen, room) } else { Vec::new() };
-        rows.extend(logs(frame, seen, room.saturating_sub(rows.len())));
+        let mut rows = if has_steps {
+            steps(frame, seen, room, &frame.hints.name(Command::Logs))
+        } else {
+            Vec::new()
+        };
+        rows.extend(logs(
+            frame,
+            seen,
+            room.saturating_sub(rows.len()),
+            &frame.hints.name(Command::Logs),
+        ));
         return frame.draw_rows(top, &rows);
     }
     let left = (whole.width * 11 / 20).min(80);
     frame.area = Rect { width: left - 2, ..whole };
-    frame.draw_rows(top, &logs(frame, seen, room));
+    frame.draw_rows(top, &logs(frame, seen, room, &frame.hints.name(Command::Logs)));
     frame.area = Rect { x: whole.x + left, width: whole.width - left, ..whole };
-    frame.draw_rows(top, &steps(frame, seen, room));
+    frame.draw_rows(top, &steps(frame, seen, room, &frame.hints.name(Command::Logs)));
     frame.area = whole;
 }
 
 /// Returns the newest distinct log lines, oldest first, under a heading.
-pub(super) fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>> {
+pub(super) fn logs<'a>(
+    frame: &Frame<'a, '_>,
+    seen: &Dashboard,
+    room: usize,
+    key: &str,
+) -> Vec<Row<'a>> {
     if room < 2 {
         return Vec::new();
     }
@@ -96,7 +110,6 @@ pub(super) fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> 
         let is_new = lines.iter().all(|it| (it.source, it.event) != (line.source, line.event));
         lines.extend((is_new && lines.len() + 1 < room).then_some(line));
     }
-    let key = frame.hints.name(Command::Logs);
     let (more, both) =
         (format!("{key} shows all"), format!("seconds since the page; {key} shows all"));
     let notes: &[&str] = if key.is_empty() { &["seconds since the page"] } else { &[&both, &more] };
@@ -104,8 +117,14 @@ pub(super) fn logs<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> 
     [frame.heading("LOGS", notes, frame.width())].into_iter().chain(rows).collect()
 }
 
-/// Returns the newest probes and actions that fit, oldest first, under a heading.
-pub(super) fn steps<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) -> Vec<Row<'a>> {
+/// Returns the newest probes and actions that fit, oldest first, under a heading. It names the
+/// `key` that shows all, unless that is empty.
+pub(super) fn steps<'a>(
+    frame: &Frame<'a, '_>,
+    seen: &Dashboard,
+    room: usize,
+    key: &str,
+) -> Vec<Row<'a>> {
     let (all, mut rows, mut shown) = (text::steps(seen), Vec::new(), 0);
     for (_, title, result) in all.iter().rev() {
         let lines = wrapped(&format!("{title}: {result}"), frame.width() - 2);
@@ -126,7 +145,6 @@ pub(super) fn steps<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, room: usize) ->
         rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.hints.hint(&UP_DOWN)));
     }
     let is_cut = shown < all.len() || frame.width() + 2 >= usize::from(frame.buf.area.width);
-    let key = frame.hints.name(Command::Logs);
     let note = format!("{key} shows all, and the logs");
     let notes: &[&str] = if is_cut && !key.is_empty() { &[&note] } else { &[] };
     rows.insert(0, frame.heading("YOUR STEPS", notes, frame.width()));

@@ -16,6 +16,8 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The rows of the logs and of the probes, with their headings.
 const LIST_ROWS: usize = 5;
+/// From this height, the charts are twice as high.
+const TALL: u16 = 15;
 
 /// Deals the case of a cast's `Dashboard`, and probes it.
 pub(crate) fn deal(member: &Member) -> Option<Dashboard> {
@@ -39,12 +41,22 @@ pub(crate) fn draw(
 ) -> u16 {
     let mut frame = Frame::new("", context, area, buf);
     frame.area = area;
+    let chart_rows = match panels {
+        [Panel::Clients] | [Panel::Page, Panel::Clients] if area.height >= TALL => 6,
+        [Panel::Clients] | [Panel::Page, Panel::Clients] => 3,
+        _ => 2,
+    };
     let rows = |panel: &Panel| match panel {
         Panel::Page => frame.paragraph(StyleRole::Text, &format!("PAGED {}", text::paged(seen))),
-        Panel::Clients => charts::clients(&frame, seen, 2),
+        Panel::Clients => {
+            let mut rows = charts::clients(&frame, seen, chart_rows);
+            // Its last row is the heading of the nodes.
+            rows.truncate(rows.len() - usize::from(!panels.contains(&Panel::Nodes)));
+            rows
+        }
         Panel::Nodes => node_table::rows(&frame, &seen.telemetry, Node(usize::MAX)),
-        Panel::Logs => dashboard::logs(&frame, seen, LIST_ROWS),
-        Panel::Probes => dashboard::steps(&frame, seen, LIST_ROWS),
+        Panel::Logs => dashboard::logs(&frame, seen, LIST_ROWS, ""),
+        Panel::Probes => dashboard::steps(&frame, seen, LIST_ROWS, ""),
     };
     let rows: Vec<_> = panels.iter().flat_map(rows).collect();
     frame.draw_rows(0, &rows);

@@ -3,19 +3,21 @@
 //! It shows each observer's own state and the last message it received from every other node.
 //! Nothing else is drawn, so a crash appears only as silence.
 
+use std::collections::BTreeMap;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::client_status;
+use super::client_status::{self, ClientStatus};
 use super::footer::next_step_hint::Next;
 use super::side_by_side::{Lane, put_fitting};
 use super::summary::RunSummary;
 use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_observer_view::*;
-use crate::lab::trace_queries::received_messages;
+use crate::lab::trace_queries::received_messages::{self, LatestMessage};
 use crate::lab::{Kind, Session};
-use crate::sim::{Address, NodeSnapshot, ProcessState, Span};
+use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{ago, instant, span};
@@ -109,10 +111,7 @@ pub(super) fn draw(
     hits: &mut Vec<Hit>,
 ) {
     let (session, scene) = (run.session, run.scene);
-    let words = received_messages::last_words(session, members);
-    let monitor = members.iter().copied().find(|who| matches!(who, Address::Monitor(_)));
-    let reports =
-        monitor.map(|monitor| received_messages::reports(session, monitor)).unwrap_or_default();
+    let seen = Seen::new(run, members);
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let mut y = area.y;
     for node in &scene.nodes {
@@ -123,40 +122,13 @@ pub(super) fn draw(
         let target = Selection::Member(who);
         hits.push(Hit { area: Rect { y, height: 1, ..area }, pane: Pane::Grid, target });
         canvas.put(area.x, y, &who.to_string(), StyleRole::Title);
-        let (style, text) = if members.contains(&who) {
-            let (style, text) = own_state(session, node);
-            (style, vec![text])
-        } else if let Some((healthy, at)) = reports.get(&who).filter(|_| members.len() == 1) {
-            let (style, word) = if *healthy {
-                (StyleRole::Healthy, "healthy")
-            } else {
-                (StyleRole::Failure, "unhealthy")
-            };
-            (style, vec![format!("{word} for {}", span(scene.now.since(*at)))])
-        } else if let Some(word) = words.get(&who) {
-            let silent = scene.now.since(word.at);
-            let style = if silent > SILENCE_THRESHOLD { StyleRole::Error } else { StyleRole::Text };
-            let (says, ago) = (&word.says, ago(scene.now, word.at));
-            let wordings = [
-                format!("last message: {says}, {ago}"),
-                format!("{says}, {ago}"),
-                format!("last heard {ago}"),
-            ];
-            (style, wordings.map(|form| format!("?  {form}")).to_vec())
-        } else {
-            (StyleRole::Muted, silence_text(session))
-        };
+        let (style, text) = seen.of(node);
         put_fitting(&mut canvas, (area.x + NAME_COLUMN_WIDTH.min(area.width / 6), y), text, style);
         y += 1;
     }
     // Add a status row for each observer that is a client or a monitor. If the only observer is a
     // monitor, add no row: its reports already appear beside each node.
-    let is_listed = |status: &client_status::ClientStatus| {
-        members.contains(&status.client) && !(monitor.is_some() && members.len() == 1)
-    };
-    for status in
-        client_status::clients_and_monitors(&RunSummary::read(run)).into_iter().filter(is_listed)
-    {
+    for status in seen.clients() {
         if y < area.bottom() {
             canvas.put(area.x, y, &status.client.to_string(), StyleRole::Title);
             put_fitting(
@@ -193,7 +165,12 @@ fn own_state(session: &Session, node: &NodeSnapshot) -> (StyleRole, String) {
 }
 
 /// Lists the most recent election and suspicion events at `members`, oldest first.
-fn draw_recent_events(session: &Session, members: &[Address], canvas: &mut Canvas<'_>, area: Rect) {
+pub(super) fn draw_recent_events(
+    session: &Session,
+    members: &[Address],
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+) {
     let next = session.next_record();
     let room = usize::from(canvas.area.bottom().saturating_sub(area.y));
     let is_local_event = |milestone: &&crate::lab::Milestone| {
@@ -208,5 +185,61 @@ fn draw_recent_events(session: &Session, members: &[Address], canvas: &mut Canva
     for (y, milestone) in (area.y..).zip(newest.into_iter().rev()) {
         let x = canvas.put(area.x, y, &instant(milestone.at), StyleRole::Muted) + 2;
         put_fitting(canvas, (x, y), [milestone.to_string()], StyleRole::Text);
+    }
+}
+
+/// What some members of a run know about its nodes.
+pub(super) struct Seen<'a> {
+    pub run: &'a RunView<'a>,
+    pub members: &'a [Address],
+    /// The latest message from each node that is not a member.
+    pub words: BTreeMap<Address, LatestMessage>,
+    monitor: Option<Address>,
+    reports: BTreeMap<Address, (bool, Instant)>,
+}
+
+impl<'a> Seen<'a> {
+    pub fn new(run: &'a RunView<'a>, members: &'a [Address]) -> Seen<'a> {
+        let monitor = members.iter().copied().find(|who| matches!(who, Address::Monitor(_)));
+        let reports = monitor.map(|it| received_messages::reports(run.session, it));
+        let words = received_messages::last_words(run.session, members);
+        Seen { run, members, words, monitor, reports: reports.unwrap_or_default() }
+    }
+
+    /// Describes a node, in wordings from the longest to the shortest.
+    pub fn of(&self, node: &NodeSnapshot) -> (StyleRole, Vec<String>) {
+        let (session, scene, members, who) =
+            (self.run.session, self.run.scene, self.members, node.address);
+        if members.contains(&who) {
+            let (style, text) = own_state(session, node);
+            (style, vec![text])
+        } else if let Some((healthy, at)) = self.reports.get(&who).filter(|_| members.len() == 1) {
+            let (style, word) = if *healthy {
+                (StyleRole::Healthy, "healthy")
+            } else {
+                (StyleRole::Failure, "unhealthy")
+            };
+            (style, vec![format!("{word} for {}", span(scene.now.since(*at)))])
+        } else if let Some(word) = self.words.get(&who) {
+            let silent = scene.now.since(word.at);
+            let style = if silent > SILENCE_THRESHOLD { StyleRole::Error } else { StyleRole::Text };
+            let (says, ago) = (&word.says, ago(scene.now, word.at));
+            let wordings = [
+                format!("last message: {says}, {ago}"),
+                format!("{says}, {ago}"),
+                format!("last heard {ago}"),
+            ];
+            (style, wordings.map(|form| format!("?  {form}")).to_vec())
+        } else {
+            (StyleRole::Muted, silence_text(session))
+        }
+    }
+
+    /// Lists the clients and monitors among the members.
+    pub fn clients(&self) -> Vec<ClientStatus> {
+        let is_lone_monitor = self.monitor.is_some() && self.members.len() == 1;
+        let mut all = client_status::clients_and_monitors(&RunSummary::read(self.run));
+        all.retain(|status| self.members.contains(&status.client) && !is_lone_monitor);
+        all
     }
 }

@@ -1,61 +1,38 @@
-//! The options of a question, or the actions of a task.
-
-use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
+//! The choices of a question or a task, as far as they have been tried.
 
 use super::LessonScreen;
 use crate::lessons::story::format::Beat;
-use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::theme::StyleRole;
+use crate::tui::page::choices::{Choice, Choices, Look};
 
-/// The room that a choice takes besides its text: its number, its mark and a gap.
-const EXTRA: u16 = 7;
-
-/// Returns the column and the row of each choice. They are side by side if they all fit.
-fn places(beat: &Beat, width: u16) -> Vec<(u16, u16)> {
-    let widths: Vec<u16> =
-        beat.choices().iter().map(|it| it.0.width().min(500) as u16 + EXTRA).collect();
-    let is_one_row = widths.iter().sum::<u16>() <= width + 3;
-    let place = |index: usize| {
-        if is_one_row { (widths[..index].iter().sum(), 0) } else { (0, index as u16) }
-    };
-    (0..widths.len()).map(place).collect()
-}
-
-pub(super) fn height(beat: &Beat, width: u16) -> u16 {
-    places(beat, width).last().map_or(0, |it| it.1 + 1)
-}
-
-fn look(screen: &LessonScreen, index: usize) -> (StyleRole, &'static str) {
+fn look(screen: &LessonScreen, index: usize) -> Look {
     let (beat, is_moving) = (screen.player.beat(), screen.played_us.is_some());
     let chosen = &screen.player.turn().chosen;
     let is_latest = chosen.last().is_some_and(|it| it.0 == index);
     match (beat, chosen.iter().find(|it| it.0 == index).map(|it| it.1)) {
-        _ if screen.selected == Some(index) || is_latest && is_moving => (StyleRole::Selection, ""),
-        (_, Some(true)) => (StyleRole::Title, " ✓"),
-        (_, Some(false)) => (StyleRole::Muted, " ✖"),
+        _ if screen.selected == Some(index) || is_latest && is_moving => Look::Selected,
+        (_, Some(true)) => Look::Right,
+        (_, Some(false)) => Look::Wrong,
         (Beat::Ask { options, .. }, None) if !chosen.is_empty() => {
-            if options[index].is_right() && !is_moving {
-                (StyleRole::Title, " ✓")
-            } else {
-                (StyleRole::Muted, "")
-            }
+            if options[index].is_right() && !is_moving { Look::Right } else { Look::Other }
         }
-        _ => (StyleRole::Text, ""),
+        _ => Look::Open,
     }
 }
 
-pub(super) fn draw(screen: &LessonScreen, area: Rect, canvas: &mut Canvas<'_>, drawn: &mut Drawn) {
-    let beat = screen.player.beat();
-    for (index, (choice, (x, y))) in
-        beat.choices().into_iter().zip(places(beat, area.width)).enumerate()
-    {
-        let ((style, mark), x, y) = (look(screen, index), area.x + x, area.y + y);
-        let end = canvas.put(x, y, &format!("{} {}{mark}", index + 1, choice.0), style);
-        if style != StyleRole::Selection {
-            canvas.put(x, y, &(index + 1).to_string(), StyleRole::Accent);
-        }
-        drawn.rows.push((Rect::new(x, y, end.saturating_sub(x), 1), index));
-    }
+fn lay_out(beat: &Beat, look: impl Fn(usize) -> Look, width: u16) -> Choices {
+    let choice = |(index, (text, _)): (usize, (&str, &str))| Choice {
+        number: index + 1,
+        text: text.to_owned(),
+        look: look(index),
+    };
+    Choices::new(&beat.choices().into_iter().enumerate().map(choice).collect::<Vec<_>>(), width)
+}
+
+/// Returns the most rows that the choices of a beat can take.
+pub(super) fn height(beat: &Beat, width: u16) -> u16 {
+    lay_out(beat, |_| Look::Wrong, width).rows.len() as u16
+}
+
+pub(super) fn current(screen: &LessonScreen, width: u16) -> Choices {
+    lay_out(screen.player.beat(), |index| look(screen, index), width)
 }

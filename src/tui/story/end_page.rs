@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::LessonScreen;
-use super::page::{draw_footer, draw_title, page_area};
+use super::page::{draw_footer, title};
 use crate::lab::incidents;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
@@ -12,9 +12,10 @@ use crate::lessons::story::format::Beat;
 use crate::lessons::story::markup;
 use crate::lessons::{self, Exercise, LESSONS};
 use crate::tui::input::command::Command;
+use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
+use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
 const LABEL: u16 = 12;
@@ -90,9 +91,9 @@ pub(super) fn draw(
     area: Rect,
     buf: &mut Buffer,
 ) -> usize {
-    let page = page_area(area);
+    let page = page::area(area);
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
-    draw_title(screen, page, &mut canvas);
+    canvas.put(page.x, page.y, &title(screen), StyleRole::Title);
     let (body, mut rows) =
         (draw_footer(screen, context, split_top(page, 2).1, &mut canvas), Vec::new());
     for (label, text) in paragraphs(screen) {
@@ -101,30 +102,11 @@ pub(super) fn draw(
             .lines()
             .flat_map(|it| wrapped(it, page.width.saturating_sub(LABEL + 1).max(1).into()));
         let labels = std::iter::once(label).chain(std::iter::repeat(String::new()));
-        rows.extend(
-            labels.zip(lines.chain([String::new()])).map(|(label, line)| (label, style, line)),
-        );
+        rows.extend(labels.zip(lines.chain([String::new()])).map(|(label, line)| {
+            vec![(StyleRole::Title, format!("{label:0$}", usize::from(LABEL) + 1)), (style, line)]
+        }));
     }
     rows.pop();
-    let room =
-        usize::from(body.height) - usize::from(rows.len() > body.height.into() && body.height > 0);
-    let hidden = rows.len().saturating_sub(room);
-    let first = screen.scroll.min(hidden);
-    for (at, (label, style, line)) in body.rows().zip(&rows[first..]).take(room) {
-        canvas.put(at.x, at.y, label, StyleRole::Title);
-        canvas.put(at.x + LABEL + 1, at.y, line, *style);
-    }
-    if hidden > 0 {
-        canvas.put(
-            body.x,
-            body.bottom().saturating_sub(1),
-            &format!(
-                "{}  ({} to scroll)",
-                scroll_hint(first, hidden - first),
-                context.hints().hint(&[Command::UP, Command::DOWN])
-            ),
-            StyleRole::Accent,
-        );
-    }
-    hidden
+    let keys = context.hints().hint(&[Command::UP, Command::DOWN]);
+    page::draw_scrolled(&rows, (screen.scroll, &keys), body, &mut canvas)
 }

@@ -1,12 +1,11 @@
 //! What a lesson and a slide share: a sentence, and the picture that it points at.
 
-use crate::tui::widgets::stage;
+use crate::tui::page::text;
 use ratatui::layout::Rect;
 
-use crate::lab::text::typography::is_unit;
 use crate::lessons::story::format::Member;
 use crate::lessons::story::markup::{Phrase, Piece};
-use crate::lessons::story::picture::Picture;
+use crate::lessons::story::picture::{Day, Picture};
 use crate::oncall::investigation::Dashboard;
 use crate::tui::boards::lesson_figures;
 use crate::tui::cast::{self, Motion, motion};
@@ -14,8 +13,13 @@ use crate::tui::incident;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{split_top, wrap_pieces};
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::StyleRole;
+
+/// The fewest and the most rows for the chart of an incident.
+const HISTORY_ROWS: (u16, u16) = (4, 10);
+/// The most rows that a chain takes.
+const CHAIN_ROWS: u16 = 4;
 
 pub(crate) type Spans = Vec<(StyleRole, String)>;
 
@@ -34,22 +38,11 @@ pub(crate) struct Shortfall {
 
 /// Wraps pieces of a phrase. Words that point have their pointer's colour, if `inks` has one.
 pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16) -> Vec<Spans> {
-    let mut words = vec![lead];
-    for piece in pieces {
+    let span = |piece: &Piece| {
         let plain = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
-        let style = piece.pointer.and_then(|it| inks.get(it).copied()).unwrap_or(plain);
-        for (index, word) in piece.text.split([' ', '\n']).enumerate() {
-            // A unit stays with its number.
-            let is_unit = is_unit(word);
-            words.extend((index > 0 && !is_unit).then(Vec::new));
-            let word = if index > 0 && is_unit { format!(" {word}") } else { word.to_owned() };
-            words.last_mut().expect("it starts with one").push((style, word));
-        }
-    }
-    words.retain(|word| stage::width(word) > 0);
-    let measure = |word: &Spans| (1, stage::width(word));
-    let rows = wrap_pieces(words.into_iter(), measure, width.into(), (0, 0));
-    rows.into_iter().map(|words| words.join(&(StyleRole::Text, " ".to_owned()))).collect()
+        (piece.pointer.and_then(|it| inks.get(it).copied()).unwrap_or(plain), piece.text.clone())
+    };
+    text::wrap(&lead.into_iter().chain(pieces.iter().map(span)).collect::<Vec<_>>(), 0, width)
 }
 
 #[derive(Clone, Copy)]
@@ -65,40 +58,59 @@ pub(crate) struct Figure<'a> {
 }
 
 impl Figure<'_> {
+    /// Draws the cast's map beneath the clock's row, and returns the number of rows used.
+    fn draw_map(
+        &self,
+        picture: &Picture,
+        day: &Day,
+        context: &Context<'_>,
+        canvas: &mut Canvas<'_>,
+    ) -> u16 {
+        let Some(labels) = self.cast.iter().find_map(Member::map_labels) else { return 0 };
+        // The request sets out once the clock has stopped.
+        let trip = self.played_us.and_then(|it| it.checked_sub(motion::end_us(self.frames)));
+        let claims = self.pointing.pointers.iter().flatten();
+        let subjects: Vec<&str> = claims.map(|it| it.target.trim_matches('\'')).collect();
+        let (gap, scene) = (u16::from(self.is_roomy), &picture.scenes[0]);
+        let area = split_top(canvas.area, 1 + u16::from(!scene.title.is_empty()) + gap).1;
+        incident::draw_map(
+            &day.run,
+            labels,
+            (trip, Some(&subjects)),
+            context.theme,
+            area,
+            canvas.buf,
+        );
+        let rows = incident::map_height(&day.run, labels, context.theme, area.width);
+        let free =
+            area.height.saturating_sub(rows + if scene.chain.is_some() { CHAIN_ROWS } else { 0 });
+        if !self.cast.contains(&Member::History) || free < HISTORY_ROWS.0 {
+            return gap + rows;
+        }
+        let below = split_top(split_top(area, rows).1, free.min(HISTORY_ROWS.1)).0;
+        gap + rows + incident::draw_history(&day.run, context.theme, below, canvas.buf)
+    }
+
     pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> Shortfall {
         let ((picture, percent), area) = (motion::frame(self.frames, self.played_us), canvas.area);
         let (last, Figure { is_roomy, is_centred, .. }) =
             (&self.frames[self.frames.len() - 1], *self);
-        let mut anchors =
-            cast::draw(&picture, Motion { last, percent, is_roomy, is_centred }, canvas);
+        let day = picture.scenes.first().and_then(|it| it.day.as_ref());
+        let map_rows = day.map_or(0, |day| self.draw_map(&picture, day, context, canvas));
+        let motion = Motion { last, percent, map_rows, is_roomy, is_centred };
+        let mut anchors = cast::draw(&picture, motion, canvas);
         let mut height =
             anchors.scenes.iter().map(|it| it.bottom().saturating_sub(area.y)).max().unwrap_or(0);
         for member in self.cast {
-            height = match (member, self.dashboard, &picture.scenes[0].day) {
+            height = match (member, self.dashboard) {
                 (Member::Hierarchy, ..) => {
                     lesson_figures::draw_hierarchy(context.theme, area, canvas.buf);
                     lesson_figures::HIERARCHY_HEIGHT
                 }
-                (Member::Dashboard { shows, .. }, Some(seen), _) => {
+                (Member::Dashboard { shows, .. }, Some(seen)) => {
                     excerpt::draw(context, seen, shows, area, canvas.buf)
                 }
-                (Member::Map, _, Some(day)) => {
-                    // The request sets out once the clock has stopped.
-                    let trip =
-                        self.played_us.and_then(|it| it.checked_sub(motion::end_us(self.frames)));
-                    let above = 1 + u16::from(is_roomy);
-                    let claims = self.pointing.pointers.iter().flatten();
-                    let subjects: Vec<&str> =
-                        claims.map(|it| it.target.trim_matches('\'')).collect();
-                    incident::draw_map(
-                        &day.run,
-                        (trip, Some(&subjects)),
-                        context.theme,
-                        split_top(area, above).1,
-                        canvas.buf,
-                    );
-                    above + incident::map_height(&day.run, context.theme, area.width)
-                }
+                (map, _) if map.map_labels().is_some() => height,
                 _ => continue,
             };
             anchors.overflows |= height > area.height;

@@ -4,59 +4,28 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use unicode_width::UnicodeWidthStr;
-
 use super::figure::{Figure, Shortfall, Spans, rows};
 use super::{LessonScreen, choices};
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::markup::{Phrase, Piece};
 use crate::lessons::{COURSE, LESSONS};
+use crate::tui::page::{self, draw_last_rows, draw_rows, key_rows, notice_rows};
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::Commands;
+use crate::tui::screen_context::screen::{Commands, Offer};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
-/// A larger screen centres a page of this size, so that the words stay close to their picture.
-const PAGE: (u16, u16) = (148, 48);
-/// Longer lines are hard to read.
-const TEXT_WIDTH_MAX: u16 = 110;
-/// A lower page does without most of its blank rows.
-const AIRY_FROM: u16 = 28;
 /// On a lower page, a question that has been answered moves up, and leaves its rows to the reply.
 const TALL_FROM: u16 = 34;
 /// From this height of a picture, tables and charts have blank rows.
 const ROOMY_FROM: u16 = 20;
 
-pub(super) fn page_area(screen: Rect) -> Rect {
-    let (width, height) = (screen.width.saturating_sub(2).min(PAGE.0), screen.height.min(PAGE.1));
-    Rect::new(
-        screen.x + (screen.width - width) / 2,
-        screen.y + (screen.height - height) / 2,
-        width,
-        height,
-    )
-}
-
-pub(super) fn draw_title(screen: &LessonScreen, page: Rect, canvas: &mut Canvas<'_>) -> u16 {
+pub(super) fn title(screen: &LessonScreen) -> String {
     let index = LESSONS[..COURSE].iter().position(|it| it.0 == screen.name);
     let number = index.map(|it| format!("{}  ", it + 1)).unwrap_or_default();
-    canvas.put(page.x, page.y, &(number + &screen.player.story.title), StyleRole::Title)
-}
-
-fn draw_header(screen: &LessonScreen, page: Rect, canvas: &mut Canvas<'_>) {
-    let (number, count) = screen.player.position();
-    let end = draw_title(screen, page, canvas);
-    let mut progress = vec![
-        (StyleRole::Accent, "●".repeat(number)),
-        (StyleRole::Border, "○".repeat(count - number)),
-    ];
-    if usize::from(end) + 2 + count > page.right().into() {
-        progress = vec![(StyleRole::Muted, format!("{number}/{count}"))];
-    }
-    let width = progress.iter().map(|it| it.1.width() as u16).sum();
-    canvas.line(Rect::new(page.right().saturating_sub(width), page.y, width, 1), &progress);
+    number + &screen.player.story.title
 }
 
 /// Draws the keys that fit into the last row, or a notice instead. Returns what is left above.
@@ -76,27 +45,13 @@ pub(super) fn draw_footer(
         .file_error
         .as_ref()
         .map(|it| format!("The file has an error, so this is its last valid version. {it}"));
-    let (rest, last) = split_top(page, page.height.saturating_sub(1));
-    let mut spans = Spans::new();
-    for offer in screen.offers(context) {
-        let key = context.hints().hint(&offer.commands);
-        let used: usize = spans.iter().map(|it| it.1.width()).sum();
-        if !key.is_empty() && used + key.width() + 1 + offer.label.len() <= last.width.into() {
-            spans.extend([
-                (StyleRole::Title, key),
-                (StyleRole::Muted, format!(" {}  ", offer.label)),
-            ]);
-        }
-    }
-    spans.last_mut().into_iter().for_each(|it| it.1.truncate(it.1.trim_end().len()));
-    canvas.line(last, &spans);
+    let hint = |it: Offer| (context.hints().hint(&it.commands), it.label.to_owned());
+    let keys = screen.offers(context).into_iter().map(hint).filter(|it| !it.0.is_empty());
+    let rest = draw_last_rows(&key_rows(&[], &keys.collect::<Vec<_>>(), page.width), page, canvas);
     let notice = context.toast.map(str::to_owned).or(error).or(problem);
-    let lines = notice.map(|it| wrapped(&it, page.width.into())).unwrap_or_default();
-    let (rest, own) = split_top(rest, rest.height.saturating_sub(lines.len().clamp(1, 3) as u16));
-    own.rows()
-        .zip(lines)
-        .for_each(|(at, line)| _ = canvas.put(at.x, at.y, &line, StyleRole::Accent));
-    rest
+    let mut rows = notice_rows(notice.as_deref(), page.width);
+    rows.resize(rows.len().max(1), Spans::new());
+    draw_last_rows(&rows, rest, canvas)
 }
 
 /// Wraps the texts of a lesson for one page.
@@ -107,11 +62,11 @@ struct Layout<'a> {
 
 impl Layout<'_> {
     fn width(&self) -> u16 {
-        self.page.width.min(TEXT_WIDTH_MAX)
+        page::text_width(self.page)
     }
 
     fn gap(&self) -> u16 {
-        u16::from(self.page.height >= AIRY_FROM)
+        page::gap(self.page)
     }
 
     fn is_tall(&self) -> bool {
@@ -172,12 +127,6 @@ impl Layout<'_> {
     }
 }
 
-/// Draws rows from the top of `area`, and returns what is left.
-fn draw_rows(text: &[Spans], area: Rect, canvas: &mut Canvas<'_>) -> Rect {
-    area.rows().zip(text).for_each(|(at, spans)| canvas.line(at, spans));
-    split_top(area, text.len() as u16).1
-}
-
 pub(super) fn draw(
     screen: &LessonScreen,
     context: &Context<'_>,
@@ -185,10 +134,10 @@ pub(super) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Shortfall {
-    let (page, player) = (page_area(area), &screen.player);
+    let (page, player) = (page::area(area), &screen.player);
     let (layout, mut canvas) =
         (Layout { screen, page }, Canvas { buf, theme: context.theme, area: page });
-    draw_header(screen, page, &mut canvas);
+    page::draw_header(&title(screen), player.position(), page, &mut canvas);
     let body = draw_footer(screen, context, split_top(page, 1 + layout.gap()).1, &mut canvas);
     let (text, split) = Phrase::of_two(player.beat().texts(), &player.turn().subject);
     let (reply, (above, beneath)) = (player.reply(), layout.kept());
@@ -222,9 +171,11 @@ pub(super) fn draw(
         bottom = draw_rows(&layout.question(question, inks), bottom, &mut canvas);
         bottom = split_top(bottom, layout.gap()).1;
     }
-    choices::draw(screen, bottom, &mut canvas, drawn);
+    let choices = choices::current(screen, page.width);
+    drawn.rows.extend(choices.places(bottom));
+    bottom = draw_rows(&choices.rows, bottom, &mut canvas);
     if let Some((reply, is_right)) = reply.filter(|_| screen.played_us.is_none()) {
-        let below = split_top(bottom, choices::height(player.beat(), page.width) + layout.gap()).1;
+        let below = split_top(bottom, layout.gap()).1;
         draw_rows(&layout.reply(&reply, is_right, &shown.inks), below, &mut canvas);
     }
     shown

@@ -1,7 +1,7 @@
 //! Tests of what a learner sees in a lesson, and of the checks on it.
 
 use ratatui::buffer::{Buffer, Cell};
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 use ratatui::style::Modifier;
 
 use super::check::text_in;
@@ -9,7 +9,7 @@ use super::figure::Figure;
 use super::{LEAD_US, LessonScreen};
 use crate::lessons::story::markup::Phrase;
 use crate::lessons::{COURSE, LESSONS, START};
-use crate::tui::input::Code;
+use crate::tui::input::{Code, Event, Mouse};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::Theme;
 use crate::tui::{Options, Start, State, app};
@@ -209,4 +209,33 @@ fn the_keys_finish_every_lesson_and_the_median_screen_has_at_most_70_words() {
         println!("median {} of {} screens", counts[counts.len() / 2], counts.len());
         assert!(counts[counts.len() / 2] <= 70);
     }
+}
+
+#[test]
+fn an_exercise_has_its_question_beneath_the_picture_and_the_keys_of_a_lesson() {
+    let answered = |answer: &dyn Fn(&mut State, Position)| {
+        let mut state = begin("name-silence");
+        let mut buf = Buffer::empty(Rect::new(0, 0, 100, 30));
+        state.size = (100, 30);
+        state.drawn = app::draw::draw(&state, buf.area, &mut buf);
+        let rows = text_in(&buf, buf.area);
+        let row = |text: &str| rows.iter().position(|it| it.contains(text)).expect(text);
+        let order =
+            ["has sent nothing", "n1 hidden", "Which failure class", "1 Crash-stop", "choose"];
+        assert!(order.map(row).is_sorted(), "{rows:#?}");
+        answer(&mut state, Position::new(5, row("2 Timing failure") as u16));
+        self::rows(&mut state, (100, 30))
+    };
+    let press =
+        |state: &mut State, keys: &[Code]| keys.iter().for_each(|it| _ = app::input(state, *it));
+    let by_digit = answered(&|state, _| press(state, &[Code::Char('2')]));
+    assert_ne!(by_digit, answered(&|state, _| press(state, &[Code::Char('1')])));
+    assert_eq!(
+        by_digit,
+        answered(&|state, _| press(state, &[Code::Down, Code::Down, Code::Enter]))
+    );
+    assert_eq!(
+        by_digit,
+        answered(&|state, at| _ = app::input(state, Event::Mouse(Mouse::Press, at)))
+    );
 }

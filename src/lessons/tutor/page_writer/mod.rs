@@ -118,28 +118,28 @@ impl Tutor {
             (_, StepState::AwaitingReason) => offer(Input::Reason(String::new()), "enter", "done"),
             (_, StepState::PlayingOutcome) => offer(Input::Skip, "x", "skip ahead"),
             _ if self.is_finished => {}
-            (_, StepState::Complete) => offer(Input::Next, "enter", "continue"),
+            (_, StepState::Complete) => offer(Input::Next, "enter", "next"),
             (_, StepState::EventMissed) => {
-                offer(Input::Next, "enter", "continue");
+                offer(Input::Next, "enter", "next");
                 offer(Input::Restart, "r", "restart this step");
             }
             (step, _) if step.asked().is_some() && !self.is_comparison_running() => {
                 let last = step.asked().map_or(0, |asked| asked.options.len() as u8);
-                offer(Input::Digit(last), &format!("1-{last}"), "answer");
+                offer(Input::Digit(last), &format!("1-{last}"), "choose");
                 if let Some(last) = step.probes().len().checked_sub(1) {
                     offer(Input::Probe(last), &format!("a-{}", letter(last)), "try it");
                 }
-                offer(Input::Skip, "x", "skip");
+                offer(Input::Skip, "x", "show me");
             }
             (LessonStep::Label(_), _) => {
-                offer(Input::Digit(3), "1-3", "name it");
-                offer(Input::Skip, "x", "show the answer");
+                offer(Input::Digit(3), "1-3", "choose");
+                offer(Input::Skip, "x", "show me");
             }
             (LessonStep::Do(task), _) => {
                 if self.hints_shown < task.hints.len() {
                     offer(Input::Hint, "i", "hint");
                 }
-                offer(Input::Skip, "x", "show how");
+                offer(Input::Skip, "x", "show me");
                 offer(Input::Restart, "r", "restart");
             }
             (LessonStep::Watch(_) | LessonStep::Compare(_), _) => {
@@ -157,7 +157,7 @@ impl Tutor {
             offer(Input::Back, "backspace", "back");
         }
         if self.step_state != StepState::AwaitingReason && !self.withholds_feedback() {
-            offer(Input::FreePlay, "F", "free play");
+            offer(Input::FreePlay, "F", "full lab");
         }
         offers
     }

@@ -17,6 +17,7 @@ use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::screen::PAGE_ROWS;
 use crate::tui::story::LessonScreen;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::{home, lesson};
 use crate::{design, lessons};
 
@@ -93,7 +94,9 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// had.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    let count = lesson::blocks::open_choices(&lesson.page.blocks).len();
     match command {
+        Command::OPEN if let Some(index) = lesson.selected => choose(state, index),
         _ if let Some(input) = lesson.input_for(command) => step(state, input),
         _ if !lesson.leads() => return false,
         Command::OpenIncident if let Some(name) = lesson.incident() => {
@@ -106,6 +109,12 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         }
         Command::Glossary => {
             state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
+        }
+        Command::UP | Command::LEFT if count > 0 && hidden_rows(state) == 0 => {
+            select(state, -1, count)
+        }
+        Command::DOWN | Command::RIGHT if count > 0 && hidden_rows(state) == 0 => {
+            select(state, 1, count)
         }
         Command::UP => return scroll(state, -1),
         Command::DOWN => return scroll(state, 1),
@@ -140,7 +149,7 @@ pub(crate) fn hidden_rows(state: &State) -> usize {
     let Some(lab) = state.lab.as_deref() else { return 0 };
     let Some(lesson) = lab.guide.as_deref().filter(|lesson| lesson.leads()) else { return 0 };
     let mut buf = Buffer::empty(Rect::new(0, 0, state.size.0, state.size.1));
-    lesson::screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Vec::new())
+    lesson::screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Drawn::default())
         .hidden_rows
 }
 
@@ -231,4 +240,17 @@ pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
     {
         state.over = None;
     }
+}
+
+/// Moves the selection among `count` choices.
+fn select(state: &mut State, by: isize, count: usize) {
+    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) {
+        let moved = |index: usize| index.saturating_add_signed(by).min(count - 1);
+        lesson.selected = Some(lesson.selected.map_or(0, moved));
+    }
+}
+
+/// Answers with the choice at `index`, as its digit does.
+pub(crate) fn choose(state: &mut State, index: usize) {
+    step(state, Input::Digit(index as u8 + 1));
 }

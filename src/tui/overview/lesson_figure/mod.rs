@@ -4,6 +4,7 @@
 
 mod measured_values;
 mod monitor_vs_clients;
+mod observers;
 mod queue_length_bars;
 
 use ratatui::buffer::Buffer;
@@ -276,7 +277,11 @@ impl Figure<'_> {
     ) {
         let (run, slo) = (&panel.run, summary.assessment.current.requests.slo);
         if let Some(observers) = &self.observers {
-            return observer_view::draw(run, observers, options, rows.remaining, buf, hits);
+            let mut canvas = Canvas { buf, theme: options.theme, area: rows.remaining };
+            if observers::draw(&observer_view::Seen::new(run, observers), &mut canvas).is_none() {
+                observer_view::draw(run, observers, options, rows.remaining, buf, hits);
+            }
+            return;
         }
         let nodes = cluster::min_height(run.scene.nodes.len());
         let has_chain = self.has_chain();

@@ -1,18 +1,13 @@
 //! The current health of each service and call edge in a service graph, and which services are the
 //! root cause of failures.
 
-use std::collections::BTreeSet;
-
 use crate::lab::session::track_service_calls::{CallStats, Counts, Phase};
 use crate::lab::text::fault_descriptions;
-use crate::lab::trace_queries::service_traffic::Flow;
+use crate::lab::trace_queries::service_traffic::{Flow, out_of_rotation};
 use crate::lab::{Fault, FaultStatus};
-use crate::oracles::state::observed_health::Cell;
+
 use crate::sim::{Address, CallFailure, ProcessState, Utilisation};
 use crate::tui::overview::summary::RunSummary;
-
-/// Error rate, in percent, at or above which a service or an edge counts as failing.
-pub(super) const FAILING_PERCENT: f64 = 10.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InstanceStatus {
@@ -49,7 +44,7 @@ pub(super) struct Edge {
 
 impl Edge {
     pub fn is_failing(&self) -> bool {
-        is_failing(&self.calls.counts)
+        self.calls.counts.is_failing()
     }
 
     /// Returns whether calls on this edge are failing, waiting for a connection, or stalled at a
@@ -75,10 +70,6 @@ impl Edge {
         }
         counts
     }
-}
-
-fn is_failing(counts: &Counts) -> bool {
-    counts.failed_percent().is_some_and(|percent| percent >= FAILING_PERCENT)
 }
 
 /// The current state of one node of the service graph: a service or a traffic source.
@@ -110,7 +101,7 @@ pub(super) struct Service {
 impl Service {
     fn read(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> Service {
         let (part, session) = (&flow.layout.parts[index], summary.moment.session);
-        let out = out_of_rotation(summary, flow, index);
+        let out = out_of_rotation(session, summary.moment.scene, flow, index);
         let instance = |address: Address| {
             let node =
                 summary.moment.scene.nodes.get(address.index()).filter(|_| address.is_node());
@@ -169,7 +160,7 @@ impl Service {
     }
 
     pub fn is_failing(&self) -> bool {
-        is_failing(&self.counts)
+        self.counts.is_failing()
     }
 
     /// Returns whether the service is failing requests, is saturated, or has an unhealthy or
@@ -256,31 +247,4 @@ impl GraphState {
         }
         GraphState { services, edges }
     }
-}
-
-/// Finds the instances that some caller has taken out of rotation after failed health checks.
-fn out_of_rotation(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> BTreeSet<Address> {
-    let session = summary.moment.session;
-    let part = &flow.layout.parts[index];
-    let mut out = BTreeSet::new();
-    // Ignore callers that are not running, because their health check results are stale.
-    let is_running = |who: &&Address| {
-        let node = summary.moment.scene.nodes.get(who.index());
-        node.is_some_and(|node| node.life == ProcessState::Up)
-            && flow.instance(**who).phase == Phase::Running
-    };
-    for caller in part.callers.iter().filter(is_running) {
-        let needs = flow.part(*caller).map(|caller| &flow.layout.parts[caller].needs);
-        let need = needs.and_then(|needs| needs.iter().position(|need| *need == index));
-        let pool = need.and_then(|need| session.pressure(*caller)?.pools.get(need).cloned());
-        out.extend(pool.into_iter().flat_map(|pool| pool.out));
-    }
-    // An instance that clients call directly has no calling service to track its health. So also
-    // include every instance that a health monitor reports as unhealthy.
-    let views = session.panel().truth().observed_health();
-    let is_out = |address: &Address| {
-        views.of(*address).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))
-    };
-    out.extend(part.copies().filter(|address| address.is_node()).filter(is_out));
-    out
 }

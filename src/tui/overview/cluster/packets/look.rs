@@ -4,8 +4,9 @@ use super::super::Frame;
 use crate::faults::FaultSpec;
 use crate::lab::FaultStatus;
 use crate::lab::text::message_label::with_value;
+use crate::lab::trace_queries::exchanges;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
-use crate::sim::{Address, EventKind, FaultPrimitive, Lie, MessageClass};
+use crate::sim::{Address, MessageClass};
 use crate::tui::widgets::stage::{Fate, Ink, LIE_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -36,19 +37,8 @@ pub(super) struct Look {
 /// Returns whether a fault that the screen may name has altered a message.
 fn is_forged(frame: &Frame<'_>, path: &MessagePath) -> bool {
     let run = frame.summary.moment;
-    let causes = run.session.record(path.sent).into_iter().flat_map(|it| it.because.iter().skip(1));
-    causes.filter_map(|cause| run.session.record(cause.id())).any(|cause| {
-        let EventKind::Pulled { fault, lever } = &cause.what else { return false };
-        let alters = match **lever {
-            FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
-            // An equivocating node tells each peer its own story, but its clients the truth.
-            FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } => path.to.is_node(),
-            FaultPrimitive::Lie { .. } | FaultPrimitive::Corrupt { .. } => true,
-            FaultPrimitive::Content { .. } => true,
-            _ => false,
-        };
-        alters && run.faults.iter().any(|(known, _)| known.id == *fault)
-    })
+    let mut forgers = exchanges::forgers(run.session, path.sent, path.to);
+    forgers.any(|fault| run.faults.iter().any(|(known, _)| known.id == fault))
 }
 
 impl Look {
