@@ -172,7 +172,7 @@ impl<'a> Nodes<'a> {
         (border, style, wordings)
     }
 
-    /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
+    /// Returns a progress bar for a node's main timer, which drains as the timer nears expiry.
     fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let timers = self.summary.moment.session.timers(node.address);
         let detecting = timers
@@ -186,11 +186,8 @@ impl<'a> Nodes<'a> {
         let name = name.or_else(|| Some(label).filter(|label| label.width() + 4 <= room))?;
         let cells = (room - name.width() - 1) as u64;
         let (elapsed, whole) = (self.summary.ago(timer.started), timer.due.since(timer.started));
-        let full = (elapsed.0 * cells / whole.0.max(1)).min(cells);
-        // A lease runs down, as it does in the protocol's diagram.
-        let is_lease = TimerPurpose::of(timer.name) == Some(TimerPurpose::Lease);
-        let full = if is_lease { cells - full } else { full };
-        let is_close = rank == TIMEOUT_RANK && full * 3 >= cells * 2;
+        let full = cells - (elapsed.0 * cells / whole.0.max(1)).min(cells);
+        let is_close = rank == TIMEOUT_RANK && full * 3 <= cells;
         Some(vec![
             (StyleRole::Muted, format!("{name} ")),
             (if is_close { StyleRole::Error } else { StyleRole::Text }, "━".repeat(full as usize)),
