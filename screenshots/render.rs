@@ -95,12 +95,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     play(&mut moment, &format!("{}j", ".".repeat(18)), 0);
     write("manual", svg(&screen(&mut moment, (120, 30)), &paper))?;
 
-    let mut lesson = open(Start::Lesson("fault-error-failure".to_owned()));
-    // On to the failure. In a beat with motion, the first Enter finishes that.
-    for key in "....2...3...".chars() {
-        app::input(&mut lesson, if key == '.' { Code::Enter } else { Code::Char(key) });
-    }
-    write("lesson", svg(&screen(&mut lesson, (80, 24)), &paper))?;
+    write("lesson", svg(&two_liars()?, &paper))?;
     let mut case = open(Start::Home);
     on_call::open_link(&mut case, ON_CALL.0).ok_or("not a link to a case")??;
     play(&mut case, "", 0);
@@ -109,4 +104,22 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     write("design", svg(&screen(&mut defeated_design()?, (120, 36)), &paper))?;
 
     Ok(())
+}
+
+/// Plays the lesson on Byzantine failures up to the end of the beat in which two quorums overlap.
+fn two_liars() -> Result<Buffer, &'static str> {
+    const KEYS_MAX: usize = 80;
+    const SIZE: (u16, u16) = (100, 30);
+    let mut lesson = open(Start::Lesson("what-if-it-lies".to_owned()));
+    for _ in 0..KEYS_MAX {
+        let shown = screen(&mut lesson, SIZE);
+        let text: String = shown.content.iter().map(|it| it.symbol()).collect();
+        let key = if text.contains("show me") { Code::Char('x') } else { Code::Enter };
+        app::input(&mut lesson, key);
+        // In a beat with motion, the first Enter finishes that.
+        if text.contains("Two liars among four") {
+            return Ok(screen(&mut lesson, SIZE));
+        }
+    }
+    Err("the lesson has no such beat")
 }
