@@ -8,7 +8,7 @@ use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::exchanges::{self, End, What};
 use crate::protocols::mesh::ServiceGraph;
 use crate::sim::client::{ANSWER, CALL};
-use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Record};
+use crate::sim::{Address, CallId, ClientReport, EventId, EventKind, Instant, Record};
 
 /// Follows the first request that begins after it was created.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +16,13 @@ pub(super) struct OneRequest {
     /// The request's first attempt, and when it began.
     followed: Option<(CallId, Instant)>,
     attempts: usize,
+}
+
+/// Returns whether a response reached a client that no longer waited for it, and so did nothing.
+fn is_ignored(session: &Session, response: &Record) -> bool {
+    let next = session.record(EventId(response.id.0 + 1));
+    matches!(response.what, EventKind::Delivered { .. })
+        && next.is_none_or(|it| it.because.iter().all(|cause| cause.id() != response.id))
 }
 
 impl OneRequest {
@@ -59,6 +66,9 @@ impl OneRequest {
         self.attempts += usize::from(is_attempt);
         let label = match (is_attempt, self.attempts) {
             (true, 2..) => format!("retry {}", self.attempts - 1),
+            (false, _) if is_ignored(session, record) => {
+                format!("{}, too late", exchange.label.text)
+            }
             _ => exchange.label.text,
         };
         let loss = if let End::Lost(point) = passage.end { Some(point) } else { None };

@@ -197,6 +197,7 @@ fn one_request_has_the_attempts_that_its_client_reports_and_no_others() {
     };
     let count = |from| rows.iter().filter(|it| it.from == from && !it.to.is_empty()).count();
     assert_eq!((call.attempt, count(0), count(1)), (3, 3, 3));
+    assert!(rows.iter().all(|it| !it.label.contains("late")), "every error came in time");
 }
 
 #[test]

@@ -76,7 +76,9 @@ fn actors(source: Source<'_>, day: Option<&Day>, graph: Option<&Graph<'_>>) -> V
                 actors.extend(names.iter().filter_map(|it| Some(graph?.actor(it, parts))));
             }
             Member::Tolerance { of, against, beyond } => {
-                actors.extend(of.iter().filter_map(|it| tolerance::actor(it, against, *beyond)));
+                actors.extend(
+                    of.iter().filter_map(|it| tolerance::actor(it, against, *beyond, &step.names)),
+                );
             }
             Member::Unseen(id) => actors.push(Actor::new(id, Vec::new())),
             Member::Store(parts) => actors.push(Actor::new("store", reader.lines(None, parts))),
@@ -173,7 +175,8 @@ impl Recorder {
     pub fn begin_moves(&mut self) {
         self.messages.age();
         self.first_new = self.next;
-        self.before = self.shown.iter().map(|(id, line)| (id.clone(), line.value())).collect();
+        let states = self.shown.iter().filter(|it| it.1.is_state);
+        self.before = states.map(|(id, line)| (id.clone(), line.value())).collect();
     }
 
     /// Passes over the records so far, and forgets the rows.

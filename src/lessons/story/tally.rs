@@ -79,7 +79,7 @@ impl Tally {
                 self.counts.alarms += u64::from(self.unhealthy.insert(node));
             }
             EventKind::Sent { to, .. } if to.is_node() => {
-                *self.counts.sent.entry(who).or_default() += 1
+                *self.counts.sent.entry(who).or_default() += 1;
             }
             EventKind::Noted(P::Suspects(node)) => _ = self.suspicions.insert((who, node)),
             EventKind::Noted(P::Trusts(node)) => _ = self.suspicions.remove(&(who, node)),

@@ -1,5 +1,7 @@
 //! Rows and columns of the measured tolerance table as members of a cast.
 
+use std::collections::BTreeMap;
+
 use super::picture::{Actor, Line};
 use super::values::Values;
 use crate::experiments::tolerance::{Strength, Verdict, classes, protocols, row};
@@ -19,6 +21,7 @@ pub(super) fn actor(
     (protocol, assumes): &(String, String),
     against: &[String],
     is_beyond: bool,
+    names: &BTreeMap<String, String>,
 ) -> Option<Actor> {
     let strength = if is_beyond { Strength::BeyondBound } else { Strength::OneFault };
     let verdict = |name: &String| {
@@ -31,7 +34,8 @@ pub(super) fn actor(
             Verdict::Unsafe => (Tone::Plain, Some(2)),
             Verdict::NotApplicable | Verdict::NoBound => (Tone::Muted, None),
         };
-        let line = Line::new(name, class.title(), Cell::of(tone, verdict.word()), 0);
+        let heading = names.get(name).map_or(class.title(), String::as_str);
+        let line = Line::new(name, heading, Cell::of(tone, verdict.word()), 0);
         Some(Line { values: Values::OneOf(&WORDS), stage, ..line })
     };
     let note = Line::new("assumes", "assumes", Cell::plain(assumes), 0);

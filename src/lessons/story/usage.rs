@@ -343,8 +343,14 @@ impl Usage {
         for (first, step, mut seen) in self.series(|a, b| a.names == b.names) {
             let steps = self.story.steps[first..].iter().take_while(|it| it.names == step.names);
             for member in steps.flat_map(|it| &it.cast) {
-                if let Member::Chain { error, failure } = member {
-                    seen.actors.extend([error.clone(), failure.clone()]);
+                match member {
+                    Member::Chain { error, failure } => {
+                        seen.actors.extend([error.clone(), failure.clone()]);
+                    }
+                    Member::Tolerance { against, .. } => {
+                        seen.actors.extend(against.iter().cloned());
+                    }
+                    _ => {}
                 }
             }
             for key in step.names.keys().filter(|it| !seen.actors.contains(*it) && *it != WALL) {

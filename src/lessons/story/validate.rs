@@ -14,6 +14,7 @@ use super::services;
 use super::usage::Usage;
 use super::{Story, runs};
 use crate::experiments::tolerance::{classes, protocols};
+use crate::lab::incidents::Element;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lab::scenario::script::moments::MOMENTS;
@@ -64,7 +65,7 @@ fn check_names<'a>(
 
 fn check_map(labels: &[String], scenario: &Scenario) -> Checked {
     let wrong = || Problem::at(&[], "this scenario has no map", "a built-in incident");
-    let known = incidents::of(scenario).ok_or_else(wrong)?.map.iter().map(|it| it.label());
+    let known = incidents::of(scenario).ok_or_else(wrong)?.map.iter().map(Element::label);
     check_names(labels, "a label of this map", known.filter(|it| !it.is_empty()).collect())
 }
 

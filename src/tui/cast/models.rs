@@ -9,7 +9,7 @@ use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
 const WIDTH_MAX: u16 = 96;
-/// The width of the box of amnesia, which stands beside the others.
+/// The width of the box of amnesia, which is beside the others.
 const SIDE: u16 = 20;
 
 fn draw_box(painter: &mut Painter<'_, '_>, model: Model, at: Rect) -> Rect {

@@ -13,8 +13,7 @@ pub(super) fn complete(page: &mut Page, name: &str, tutor: &Tutor, next: &str) {
         page.blocks.splice(1..1, (!cases.is_empty()).then(|| Block::Text(cases.join("\n"))));
     }
     if !next.is_empty() {
-        page.offers
-            .insert(0, Offer { input: Input::Next, key: "enter".into(), does: "next lesson" });
+        page.offers.insert(0, Offer { input: Input::Next, key: "enter".into(), does: "next" });
     }
     if !tutor.passes() {
         page.offers.insert(0, Offer { input: Input::Restart, key: "r".into(), does: "try again" });

@@ -198,7 +198,8 @@ impl Commands for LessonScreen {
             let replay = Offer::new(&[REPLAY], "replay", "Plays this beat's motion again.");
             vec![
                 player.may_go_on().then(|| {
-                    Offer::new(&[Command::OPEN], "next", "Finishes the motion, or goes on.")
+                    let label = if self.selected.is_some() { "try it" } else { "next" };
+                    Offer::new(&[Command::OPEN], label, "Finishes the motion, or goes on.")
                 }),
                 self.has_choices().then_some(choose),
                 Some(back),

@@ -69,7 +69,10 @@ fn learner() -> Options {
 fn review_asks_due_questions_once_per_day() {
     let mut state = State::new(Start::Review, learner()).expect("the standard keys");
     let shown = text(&mut state, 160, 48);
-    assert!(shown.trim_start().starts_with("Review") && shown.matches(['●', '○']).eq(["●"]), "{shown}");
+    assert!(
+        shown.trim_start().starts_with("Review") && shown.matches(['●', '○']).eq(["●"]),
+        "{shown}"
+    );
     for key in [KeyCode::Char('1'), KeyCode::Char('3'), KeyCode::Char('x'), KeyCode::Enter] {
         press(&mut state, key);
     }

@@ -111,10 +111,10 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
         }
         Command::UP | Command::LEFT if count > 0 && hidden_rows(state) == 0 => {
-            select(state, -1, count)
+            select(state, -1, count);
         }
         Command::DOWN | Command::RIGHT if count > 0 && hidden_rows(state) == 0 => {
-            select(state, 1, count)
+            select(state, 1, count);
         }
         Command::UP => return scroll(state, -1),
         Command::DOWN => return scroll(state, 1),

@@ -6,7 +6,7 @@ use crate::sim::NodeSnapshot;
 use crate::tui::overview::observer_view::{Seen, draw_recent_events};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
-use crate::tui::widgets::stage::{self, Card, Fate, Ink, Packet, Spans, Stage};
+use crate::tui::widgets::stage::{self, Card, Fate, Ink, Packet, Seating, Spans, Stage};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The columns of text in a node's card.
@@ -60,7 +60,7 @@ pub(super) fn draw(seen: &Seen<'_>, canvas: &mut Canvas<'_>) -> Option<()> {
     let stage = Stage { cards, outsiders, packets, ..Stage::default() };
     // The latest events are evidence too, so two of them always have room.
     let room = Rect { height: area.height.saturating_sub(2).min(STAGE_ROWS_MAX), ..area };
-    let seating = stage.ring(room).filter(|it| it.fits())?;
+    let seating = stage.ring(room).filter(Seating::fits)?;
     stage.draw(&seating, canvas);
     draw_recent_events(seen.run.session, seen.members, canvas, split_top(area, seating.height()).1);
     Some(())
