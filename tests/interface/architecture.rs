@@ -22,9 +22,20 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
         "experiments",
         &["lab", "causes", "protocols", "faults", "mechanisms", "workloads", "oracles", "sim"],
     ),
+    // A lesson can show rows of the measured tolerance table.
     (
         "lessons",
-        &["lab", "causes", "protocols", "faults", "mechanisms", "workloads", "oracles", "sim"],
+        &[
+            "experiments",
+            "lab",
+            "causes",
+            "protocols",
+            "faults",
+            "mechanisms",
+            "workloads",
+            "oracles",
+            "sim",
+        ],
     ),
     ("talks", &["lessons", "lab", "faults", "oracles", "sim"]),
     // In these two, only the long sweeps use `experiments`, for the thread pool.
