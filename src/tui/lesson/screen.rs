@@ -113,6 +113,7 @@ pub(in crate::tui) fn draw(
     rows.extend((gap > 0 && !rows.is_empty()).then(Spans::new));
     if has_figure {
         body = page::draw_rows(&std::mem::take(&mut rows), body, &mut canvas);
+        let gap = if beneath.rows.is_empty() { 0 } else { gap };
         let kept = beneath.rows.len() as u16 + gap + gap.max(notice.len() as u16);
         fit.figure = split_top(body, body.height.saturating_sub(kept).max(least)).0;
         draw_figure(context, lab, lesson, fit.figure, canvas.buf, &mut drawn.hits);

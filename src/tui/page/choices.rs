@@ -9,6 +9,8 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The room that a choice takes besides its text: its number, its mark and a gap.
 const EXTRA: usize = 7;
+/// More choices than this share their rows, or they would leave no room for the picture.
+const COLUMN_MAX: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Look {
@@ -51,15 +53,21 @@ impl Choices {
     pub fn new(choices: &[Choice], width: u16) -> Choices {
         let room = |it: &Choice| it.text.width() + EXTRA;
         let is_one_row = choices.iter().map(room).sum::<usize>() <= usize::from(width) + 3;
+        let are_short = choices.iter().all(|it| 2 * room(it) <= width.into());
+        let shares_rows = is_one_row || are_short && choices.len() > COLUMN_MAX;
         let (mut all, mut x) = (Choices::default(), 0);
         for choice in choices {
             let spans = choice.spans();
             let used = stage::width(&spans);
-            if is_one_row {
-                all.rows.resize(1, Spans::new());
-                let space = " ".repeat(x - stage::width(&all.rows[0]));
-                all.rows[0].extend([(StyleRole::Text, space)].into_iter().chain(spans));
-                all.places.push(Rect::new(x as u16, 0, used as u16, 1));
+            if shares_rows {
+                if all.rows.is_empty() || x + used > width.into() {
+                    all.rows.push(Spans::new());
+                    x = 0;
+                }
+                let y = all.rows.len() - 1;
+                let space = " ".repeat(x - stage::width(&all.rows[y]));
+                all.rows[y].extend([(StyleRole::Text, space)].into_iter().chain(spans));
+                all.places.push(Rect::new(x as u16, y as u16, used as u16, 1));
                 x += room(choice);
             } else {
                 let rows = if used <= width.into() { vec![spans] } else { wrap(&spans, 2, width) };

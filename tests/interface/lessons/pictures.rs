@@ -64,7 +64,8 @@ fn the_picture_stops_at_the_alarm_that_an_experiment_reports() {
     for (key, has_alarm) in [('a', false), ('b', true)] {
         press(&mut state, KeyCode::Char(key));
         let screen = text(&mut state, 80, 24);
-        assert_eq!(row(&screen, "m1")[0].contains(&"unhealthy"), has_alarm, "{screen}");
+        let monitor = screen.split(['│', '\n']).find(|it| it.starts_with(" m1 ")).expect(&screen);
+        assert_eq!(monitor.contains("unhealthy"), has_alarm, "{screen}");
     }
 }
 

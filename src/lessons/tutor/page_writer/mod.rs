@@ -139,10 +139,7 @@ impl Tutor {
                 if self.hints_shown < task.hints.len() {
                     offer(Input::Hint, "i", "hint");
                 }
-                // Showing a solution would replace the learner's own, which is about to succeed.
-                if self.completes_at.is_none() {
-                    offer(Input::Skip, "x", "show me");
-                }
+                offer(Input::Skip, "x", "show me");
                 offer(Input::Restart, "r", "restart");
             }
             (LessonStep::Watch(_) | LessonStep::Compare(_), _) => {
