@@ -16,7 +16,7 @@ use faultlab::tui::input::Code;
 use faultlab::tui::screen_context::builtin_content;
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 /// Stills of built-in scenarios: file name, scenario, simulated milliseconds and terminal size.
@@ -113,7 +113,7 @@ fn two_liars() -> Result<Buffer, &'static str> {
     let mut lesson = open(Start::Lesson("what-if-it-lies".to_owned()));
     for _ in 0..KEYS_MAX {
         let shown = screen(&mut lesson, SIZE);
-        let text: String = shown.content.iter().map(|it| it.symbol()).collect();
+        let text: String = shown.content.iter().map(Cell::symbol).collect();
         let key = if text.contains("show me") { Code::Char('x') } else { Code::Enter };
         app::input(&mut lesson, key);
         // In a beat with motion, the first Enter finishes that.
