@@ -109,10 +109,13 @@ fn the_longest_glossary_name_in_a_text_wins() {
     assert_eq!(names, ["gray failure", "health check", "split-brain"]);
 }
 
-/// Counts the requests that succeed within 400 ms, from 3 s to 12 s.
+/// Counts the requests that succeed within 400 ms, from 3 s to 12 s. An unsafe run has none.
 fn goodput(scenario: Scenario, seed: u64) -> usize {
     let mut run = Session::new(scenario, seed);
     run.advance_to(Instant::ZERO + Span::secs(12), u64::MAX);
+    if run.active_findings().iter().any(|it| it.is_safety()) {
+        return 0;
+    }
     let mut answered = BTreeMap::new();
     let records = run.newest_records().take_while(|it| it.at >= Instant::ZERO + Span::secs(3));
     let timely = records.filter(|record| match &record.what {
@@ -149,10 +152,16 @@ fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
                 "Spreading the nodes over three zones" => {
                     r#"topology = Spread(zones: ["a", "b", "c"])"#.into()
                 }
-                "Upgrading two nodes at a time" => {
+                "Upgrading two nodes first, and checking them" => {
                     r#"versions = Staggered(old: "1.0", new: "1.1", updated: 2)"#.into()
                 }
                 "Adding two nodes, in different zones" => format!("nodes = {}", scenario.nodes + 2),
+                "Running PBFT on the same nodes" => "protocol = Pbft()".into(),
+                "Running Raft on the same nodes" => r#"protocol = Raft(first_leader: "n1")"#.into(),
+                "Going to seven nodes" => "nodes = 7".into(),
+                "Adding a checksum to each message" => {
+                    "mechanisms = [Retry, Idempotency, Checksum]".into()
+                }
                 "Making a leader check its quorum" => "check_quorum = true".into(),
                 "A longer election timeout" => format!("election_timeout = {longer}"),
                 "A shorter election timeout" => format!("election_timeout = {shorter}"),
@@ -169,6 +178,7 @@ fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
             ((1..=3).map(|seed| goodput(changed.clone(), seed)).sum::<usize>(), !option.is_right())
         };
         let results: Vec<_> = asked.options.iter().map(rerun).collect();
+        println!("{}: {results:?}", asked.name);
         if results.iter().max().is_some_and(|(_, is_wrong)| *is_wrong) {
             wrong.push((asked.name, results));
         }

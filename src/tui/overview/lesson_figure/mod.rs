@@ -14,8 +14,7 @@ use unicode_width::UnicodeWidthStr;
 use super::headline::Headline;
 use super::summary::RunSummary;
 use super::{
-    RowAllocator, cluster, draw_headline, draw_topology, lane_chart, latency_chart, observer_view,
-    rate_chart,
+    RowAllocator, cluster, draw_topology, lane_chart, latency_chart, observer_view, rate_chart,
 };
 use crate::lab::assessment::{Assessment, BACKLOG_MIN, State};
 use crate::lessons::format::diagrams_and_metrics::Picture;
@@ -24,7 +23,7 @@ use crate::lessons::tutor::diagrams_and_metrics::MetricReading;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::views::{cluster_title, sequence_diagram};
-use crate::tui::widgets::big_text::Size;
+
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::theme::StyleRole;
@@ -176,9 +175,9 @@ impl Figure<'_> {
                 canvas.glyph(at.x - 2, y, '│', StyleRole::Border);
             }
             let mut rows = RowAllocator { remaining: at };
-            let summary = RunSummary::read(&panel.run);
+            let summary = RunSummary::read(&panel.run).with_conflicting_values();
             if self.has_title(options) {
-                self.draw_title(panel, &summary, spare, options, &mut rows, buf);
+                self.draw_title(panel, &summary, options, &mut rows, buf);
             }
             measured_values::draw(&panel.readings, big, options.theme, rows.top(readings), buf);
             self.draw_body(panel, &summary, options, rows, buf, hits);
@@ -226,7 +225,6 @@ impl Figure<'_> {
         &self,
         panel: &Panel<'_>,
         summary: &RunSummary<'_>,
-        spare: u16,
         options: &ViewOptions<'_>,
         rows: &mut RowAllocator,
         buf: &mut Buffer,
@@ -234,13 +232,6 @@ impl Figure<'_> {
         let verdict = self.has_headline(options).then(|| Headline::read(summary));
         let verdict = verdict.filter(|_| !self.is_before_any_failure());
         let is_alone = self.panels.len() == 1 && self.observers.is_none();
-        let is_roomy = is_alone
-            && spare >= CLUSTER_HEIGHTS.0
-            && panel.readings.is_empty()
-            && !self.shows_several(&panel.run);
-        if let Some(verdict) = verdict.as_ref().filter(|_| is_roomy) {
-            return draw_headline(verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
-        }
         let at = rows.top(1);
         let mut canvas = Canvas { buf, theme: options.theme, area: at };
         let x =

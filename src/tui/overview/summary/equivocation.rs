@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use super::ShownFault;
 use crate::faults::FaultSpec;
-use crate::lab::Session;
+use crate::lab::{Fault, Session};
 use crate::sim::{Address, EventId, EventKind, Op, ProtocolEvent, Record};
 use crate::tui::views::RECORDS_READ_MAX;
 
@@ -29,10 +28,10 @@ type Received<'a> = (u64, &'a Record);
 impl Equivocation {
     /// Finds the first write for which two correct nodes received different values. Returns `None`
     /// if there is none yet, or the fault is not an equivocation.
-    pub fn find_first(session: &Session, broken: &ShownFault<'_>) -> Option<Equivocation> {
-        let FaultSpec::Equivocate { .. } = broken.fault.spec else { return None };
-        let byzantine_nodes = session.targets_of(broken.fault.id)?;
-        let (from, next) = (session.activation_of(broken.fault.id)?, session.next_record());
+    pub fn find_first(session: &Session, fault: &Fault) -> Option<Equivocation> {
+        let FaultSpec::Equivocate { .. } = fault.spec else { return None };
+        let byzantine_nodes = session.targets_of(fault.id)?;
+        let (from, next) = (session.activation_of(fault.id)?, session.next_record());
         let mut received: BTreeMap<u64, BTreeMap<Address, Received<'_>>> = BTreeMap::new();
         let mut first_conflict: Option<u64> = None;
         for id in (from.0..next.0).take(RECORDS_READ_MAX) {

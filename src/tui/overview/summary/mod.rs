@@ -123,7 +123,9 @@ impl<'a> RunSummary<'a> {
             }),
             calls: Calls::of(&assessment),
             flow: assessment.flow.clone(),
-            stories: fault.as_ref().and_then(|fault| Equivocation::find_first(run.session, fault)),
+            stories: fault
+                .as_ref()
+                .and_then(|fault| Equivocation::find_first(run.session, fault.fault)),
             playback: None,
             fault,
             moment: run,
@@ -134,6 +136,15 @@ impl<'a> RunSummary<'a> {
     /// Adds the results of reruns.
     pub(crate) fn with_blames(self, blames: Blames) -> RunSummary<'a> {
         RunSummary { blames, ..self }
+    }
+
+    /// Adds the different values that nodes hold for one entry, even if the fault is not shown.
+    /// Anyone who compared their logs would see them.
+    pub(crate) fn with_conflicting_values(self) -> RunSummary<'a> {
+        let session = self.moment.session;
+        let find = |(fault, _): (Fault, _)| Equivocation::find_first(session, &fault);
+        let stories = self.stories.or_else(|| session.faults().into_iter().find_map(find));
+        RunSummary { stories, ..self }
     }
 
     /// Returns the nodes that have not crashed and consider themselves leader, highest epoch first.
