@@ -21,6 +21,7 @@ mod step_snapshots;
 use std::collections::BTreeMap;
 
 use comparison::Beside;
+pub(crate) use page_writer::end_page::{Section, blocks as ending_blocks};
 pub(crate) use score::Score;
 
 use super::conditions::predicate::Predicate;
@@ -318,21 +319,11 @@ impl Tutor {
                 }
                 self.step_state = StepState::AwaitingConfidence(place);
             }
-            (Some(asked), StepState::AwaitingConfidence(choice)) => {
+            (Some(_), StepState::AwaitingConfidence(choice)) => {
                 if !(1..=CONFIDENCE_MAX).contains(&digit) {
                     return Err("how sure: 1 a guess, 2 fairly sure, 3 certain");
                 }
-                let chosen = &asked.options[choice];
-                let answer = Answer {
-                    choice: Some(choice),
-                    confidence: Some(digit),
-                    right: chosen.is_right(),
-                    misconception: chosen.misconception().map(str::to_owned),
-                    reason: None,
-                };
-                let reason = asked.reason;
-                self.record_answer(answer);
-                self.close_question(session, reason);
+                self.answer(session, choice, Some(digit));
             }
             (None, StepState::Open) => {
                 let LessonStep::Label(label) = self.current_step() else {
@@ -347,6 +338,31 @@ impl Tutor {
             _ => return Err("there is nothing to choose here"),
         }
         Ok(())
+    }
+
+    /// Records the chosen answer to a quiz without a confidence, so that one key answers it as in
+    /// a lesson of the course.
+    pub(crate) fn confirm_quiz(&mut self, session: &mut Session) {
+        if let (LessonStep::Quiz(quiz), StepState::AwaitingConfidence(choice)) =
+            (self.current_step(), self.step_state)
+            && !quiz.reason
+        {
+            self.answer(session, choice, None);
+            self.simulate_ahead(session);
+        }
+    }
+
+    fn answer(&mut self, session: &mut Session, choice: usize, confidence: Option<u8>) {
+        let Some(asked) = self.current_step().asked() else { return };
+        let (chosen, asks_reason) = (&asked.options[choice], asked.reason);
+        self.record_answer(Answer {
+            choice: Some(choice),
+            confidence,
+            right: chosen.is_right(),
+            misconception: chosen.misconception().map(str::to_owned),
+            reason: None,
+        });
+        self.close_question(session, asks_reason);
     }
 
     /// Returns whether an exam is in progress, whose feedback comes at the end.
@@ -426,7 +442,7 @@ impl Tutor {
             (LessonStep::Do(_), _) => "complete the task first; i gives a hint, x shows how",
             _ if self.runs() => "wait for the outcome, or press x to skip ahead",
             (LessonStep::Label(_), _) => "first name it: press 1, 2 or 3",
-            _ => "first press the number of an answer; x skips the question",
+            _ => "press the number of a choice; x shows the answer",
         }
     }
 
@@ -450,6 +466,10 @@ impl Tutor {
         match (self.current_step(), self.step_state) {
             (_, StepState::Complete | StepState::EventMissed) => {
                 return Err("there is nothing to skip");
+            }
+            // Showing a solution would replace the learner's own, which is about to succeed.
+            (LessonStep::Do(_), _) if let Some(end) = self.completes_at => {
+                self.advance(session, end, u64::MAX);
             }
             (LessonStep::Do(_), _) => {
                 self.show(session, 0)?;

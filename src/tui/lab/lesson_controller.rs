@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 
+use super::lesson_ending;
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
 use crate::lessons::format::LessonStep;
@@ -14,12 +15,14 @@ use crate::lessons::page_content::{Block, FREE_PLAY};
 use crate::lessons::progress::Answer;
 use crate::lessons::review_plan::Topic;
 use crate::lessons::tutor::comparison::Beside;
+use crate::lessons::tutor::{self, Section};
 use crate::lessons::{Exercise, Input, Lesson, Page, Tutor};
 use crate::sim::{Instant, Span};
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::views::view_inputs::Selection;
+use crate::tui::widgets::styled_row::capitalised;
 
 /// The longest that a learner should wait for a lesson step to play, in wall-clock microseconds.
 /// Playback speeds up to stay within it.
@@ -49,6 +52,8 @@ pub struct LessonController {
     pub(crate) scroll: usize,
     /// The index of the choice that the arrow keys have selected.
     pub(crate) selected: Option<usize>,
+    /// The sections of the last page, while that is shown.
+    pub(crate) ending: Vec<Section>,
 }
 
 /// Returns the command for a lesson's input. Answers and trials have none: the page labels them.
@@ -84,6 +89,7 @@ impl LessonController {
             next,
             scroll: 0,
             selected: None,
+            ending: Vec::new(),
         }
     }
 
@@ -109,16 +115,18 @@ impl LessonController {
             let (number, of) = (review.number, review.of);
             self.page = Page { title: "Review".to_owned(), beat: number, of, ..self.page.clone() };
         }
-        self.offer_next();
+        self.ending.clear();
+        self.offer_next(session);
         if let Some(wrong) = &self.file_error {
             let text =
                 format!("**The file has an error.** This is its last valid version. {wrong}");
+            self.ending.clear();
             self.page.blocks.push(Block::Text(text));
         }
     }
 
     /// Completes the last page once the lesson has ended.
-    fn offer_next(&mut self) {
+    fn offer_next(&mut self, session: &Session) {
         if !self.tutor.is_over() {
             return;
         }
@@ -127,13 +135,15 @@ impl LessonController {
             let name = named.unwrap_or_default().to_owned();
             let lesson = lessons::find(&name).and_then(Result::ok);
             let announcement = lesson.map_or_else(String::new, |lesson| {
-                format!("**Next:** {} ({} min)", lesson.title, lesson.minutes)
+                format!("{} ({} min)", lesson.title, lesson.minutes)
             });
             self.next = Some((name, announcement));
         }
         let next = self.next.as_ref().map_or("", |(_, announcement)| announcement);
         if self.leads() {
-            super::lesson_ending::complete(&mut self.page, &self.name, &self.tutor, next);
+            lesson_ending::add_offers(&mut self.page, &self.tutor, next);
+            self.ending = lesson_ending::sections(&self.name, &self.tutor, session, next);
+            self.page.blocks = tutor::ending_blocks(&self.ending);
         }
     }
 
@@ -300,12 +310,13 @@ impl Lab {
     pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {
         let lesson = self.guide.as_mut()?;
         let refused = lesson.tutor.step(&mut self.session, input).err();
+        lesson.tutor.confirm_quiz(&mut self.session);
         let refused = refused.or(lesson.tutor.take_notice());
         let (step, steps) = (lesson.tutor.step_index() + 1, lesson.tutor.lesson().beats.len());
         let name = lesson.name.clone();
         self.reset_view();
         log::info!(target: "lesson", "{name}: step {step} of {steps}");
-        refused.map(Into::into)
+        refused.map(|it| capitalised(it) + ".")
     }
 
     /// Replaces the open lesson with an edited version of it, keeping the learner's position.

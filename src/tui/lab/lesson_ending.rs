@@ -1,41 +1,38 @@
 //! What a lesson's last page offers beyond the lesson itself: practice, review and the next lesson.
 
-use crate::lessons::page_content::{Block, Offer};
-use crate::lessons::{self, EXAM, Exercise, Input, Page, Tutor};
+use crate::lab::Session;
+use crate::lessons::page_content::Offer;
+use crate::lessons::tutor::Section;
+use crate::lessons::{self, EXAM, Input, Page, Tutor};
 use crate::oncall::Class;
 use crate::oncall::course::exam_case;
+use crate::tui::page::ending::practice;
 
-/// Adds the offers to the last page of the lesson `name`. `next` announces the next lesson.
-pub(super) fn complete(page: &mut Page, name: &str, tutor: &Tutor, next: &str) {
-    let mut texts = Vec::new();
-    if name == EXAM {
-        let cases = case_results(tutor);
-        page.blocks.splice(1..1, (!cases.is_empty()).then(|| Block::Text(cases.join("\n"))));
-    }
+/// Adds keys to the last page of the lesson `name`. `next` announces the next lesson.
+pub(super) fn add_offers(page: &mut Page, tutor: &Tutor, next: &str) {
     if !next.is_empty() {
         page.offers.insert(0, Offer { input: Input::Next, key: "enter".into(), does: "next" });
     }
     if !tutor.passes() {
         page.offers.insert(0, Offer { input: Input::Restart, key: "r".into(), does: "try again" });
     }
-    texts.extend(lessons::exercise_after(name).map(|exercise| {
-        let what = match exercise {
-            Exercise::OnCall => "an on-call case of a class that you have met".to_owned(),
-            Exercise::Brief(name) => {
-                let title = crate::design::find(name).map_or("", |brief| &brief.title);
-                format!("a design challenge: {title}")
-            }
-        };
-        format!("**Your turn:** press `p` for {what}.")
-    }));
+}
+
+/// Returns the sections of the last page of the lesson `name`.
+pub(super) fn sections(name: &str, tutor: &Tutor, session: &Session, next: &str) -> Vec<Section> {
+    let mut sections = tutor.ending(session);
+    let sources = sections.pop().filter(|it| !it.blocks.is_empty());
+    let cases = if name == EXAM { case_results(tutor) } else { Vec::new() };
+    sections.splice(1..1, (!cases.is_empty()).then(|| Section::of("Cases", cases.join("\n"))));
+    sections.extend(lessons::exercise_after(name).map(|it| Section::of("Practice", practice(it))));
     let score = tutor.score();
     if score.right < score.asked && lessons::LESSONS.iter().any(|(known, _)| *known == name) {
-        texts.push("Review, on the home screen, has another question on this subject.".to_owned());
+        let text = "Review, on the home screen, has another question on this subject.";
+        sections.push(Section::of("Later", text.to_owned()));
     }
-    texts.extend((!next.is_empty()).then(|| next.to_owned()));
-    let sources = page.blocks.iter().position(|it| matches!(it, Block::Source(_)));
-    let at = sources.unwrap_or(page.blocks.len());
-    page.blocks.splice(at..at, texts.into_iter().map(Block::Text));
+    sections.extend((!next.is_empty()).then(|| Section::of("Next", next.to_owned())));
+    sections.extend(sources);
+    sections
 }
 
 /// Lists the result of each of the exam's cases, as Markdown.

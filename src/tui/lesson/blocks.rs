@@ -9,6 +9,7 @@ use crate::tui::widgets::stage::Spans;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const HOW_SURE: &str = "How sure are you?";
+const EXPERIMENTS: &str = "Experiments, each from the same moment:";
 
 /// How a page's blocks are laid out.
 #[derive(Clone, Copy)]
@@ -55,6 +56,28 @@ impl Style<'_> {
         Choice { number, text: spans.into_iter().map(|it| it.1).collect(), look }
     }
 
+    /// Returns a choice that can no longer be made.
+    fn marked(self, block: &Block) -> Option<Choice> {
+        let Block::Choice { digit, text, mark } = block else { return None };
+        let look = match mark {
+            OptionState::Open => return None,
+            OptionState::Chosen => Look::Selected,
+            OptionState::Right => Look::Right,
+            OptionState::Wrong => Look::Wrong,
+            OptionState::Other => Look::Other,
+        };
+        Some(self.choice((*digit).into(), text, look))
+    }
+
+    /// Lays out a section of the last page, whose label says what the blocks are.
+    pub fn section(self, blocks: &[Block]) -> Vec<Spans> {
+        let rows = |block: &Block| match block {
+            Block::Source(text) => wrap(&[(StyleRole::Muted, text.clone())], 0, self.width),
+            _ => self.rows(block),
+        };
+        blocks.iter().flat_map(rows).collect()
+    }
+
     /// Lays out a block, except for its open choices.
     fn rows(self, block: &Block) -> Vec<Spans> {
         use StyleRole::{Accent, Muted, Text, Title};
@@ -63,17 +86,7 @@ impl Style<'_> {
             Block::Question(text) => self.markdown(text, Title),
             Block::Confidence => self.markdown(HOW_SURE, Title),
             Block::Reason => self.markdown(WHY, Title),
-            Block::Choice { digit, text, mark } => {
-                let look = match mark {
-                    OptionState::Open => return Vec::new(),
-                    OptionState::Chosen => Look::Selected,
-                    OptionState::Right => Look::Right,
-                    OptionState::Wrong => Look::Wrong,
-                    OptionState::Other => Look::Other,
-                };
-                Choices::new(&[self.choice((*digit).into(), text, look)], self.width).rows
-            }
-            Block::Options(_) => Vec::new(),
+            Block::Choice { .. } | Block::Options(_) => Vec::new(),
             Block::Probe { letter, tries, found } => {
                 let text =
                     found.as_ref().map_or_else(|| tries.clone(), |it| format!("{tries} → {it}"));
@@ -101,7 +114,12 @@ impl Style<'_> {
         let mut sheet = Sheet::default();
         for group in blocks.chunk_by(Block::goes_on) {
             sheet.rows.extend((!sheet.rows.is_empty()).then(Spans::new));
+            if matches!(group[0], Block::Probe { .. }) {
+                sheet.rows.extend(self.markdown(EXPERIMENTS, StyleRole::Muted));
+            }
             sheet.rows.extend(group.iter().flat_map(|it| self.rows(it)));
+            let marked: Vec<Choice> = group.iter().filter_map(|it| self.marked(it)).collect();
+            sheet.rows.extend(Choices::new(&marked, self.width).rows);
             sheet.rows.retain(|it| self.is_spaced || !it.is_empty());
             let look =
                 |index| if self.selected == Some(index) { Look::Selected } else { Look::Open };

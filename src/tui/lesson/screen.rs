@@ -5,6 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::blocks::{Sheet, Style};
+use crate::lessons::Input;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::Block;
 use crate::tui::input::action::Action;
@@ -13,6 +14,7 @@ use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::page::ending;
 use crate::tui::page::{self, KeyHint};
 use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
@@ -92,6 +94,10 @@ pub(in crate::tui) fn draw(
     page::draw_header(&lesson.page.title, (lesson.page.beat, lesson.page.of), area, &mut canvas);
     let rest = draw_keys(context, lab, lesson, split_top(area, 1).1, &mut canvas);
     let notice = page::notice_rows(context.toast.map(|it| theme.tell(it)).as_deref(), area.width);
+    if !lesson.ending.is_empty() {
+        let hidden_rows = draw_ending(context, lesson, &notice, rest, &mut canvas);
+        return Fit { hidden_rows, ..Fit::default() };
+    }
     let least = min_figure_height(context, lab, lesson, area.width);
     let style = |is_spaced| Style {
         theme,
@@ -135,6 +141,22 @@ pub(in crate::tui) fn draw(
     );
     page::draw_last_rows(&notice, rest, &mut canvas);
     fit
+}
+
+/// Draws the last page. Returns the number of rows that do not fit.
+fn draw_ending(
+    context: &Context<'_>,
+    lesson: &LessonController,
+    notice: &[Spans],
+    area: Rect,
+    canvas: &mut Canvas<'_>,
+) -> usize {
+    let width = ending::text_width(area.width);
+    let style = Style { theme: context.theme, width, is_spaced: true, selected: None };
+    let rows = ending::rows(lesson.ending.iter().map(|it| (it.label, style.section(&it.blocks))));
+    let body = page::draw_last_rows(notice, split_top(area, 1).1, canvas);
+    let keys = context.hints().hint(&[Command::PAGE_UP, Command::PAGE_DOWN]);
+    page::draw_scrolled(&rows, (lesson.scroll, &keys), body, canvas)
 }
 
 /// Returns the minimum height of the current lesson step's diagram, or 0 if it has none.
@@ -231,36 +253,39 @@ pub(in crate::tui) fn step_key_hints(
         let key = Some(context.keymap.key(action)).filter(|key| !key.is_empty());
         Some((key.filter(|_| action.unavailable_reason(context).is_none())?, does.to_owned()))
     };
-    let mut needed = Keys::new();
-    if lesson.locked().is_none() {
+    let (mut needed, mut optional, is_task) = (Keys::new(), Keys::new(), lesson.locked().is_none());
+    if is_task {
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
-        needed.push((context.hints().hint(&LEFT_RIGHT), format!("select a node{target}")));
-        needed.extend(
-            [(Action::Heal, "heal"), (Action::Switches, "mechanisms")]
-                .map(named)
-                .into_iter()
-                .flatten(),
-        );
+        needed.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
+        needed.extend(named((Action::Heal, "heal")));
     }
     if lab.other.is_some() || lab.watcher.is_some() {
         needed.extend(named((Action::Back, "close")));
     }
-    let offers = lesson.page.offers.iter().map(|offer| match command_for(&offer.input) {
-        Some(command) => (context.hints().name(command), offer.does),
-        None => (offer.key.clone(), offer.does),
-    });
-    let others = [(Command::Practise, "practise"), (Command::Glossary, "glossary")].into_iter();
-    let others = others.filter(|(command, _)| lesson.offers(*command));
-    let keys = offers.chain(others.map(|(command, does)| (context.hints().name(command), does)));
-    needed
-        .extend(keys.filter(|(key, _)| !key.is_empty()).map(|(key, does)| (key, does.to_owned())));
-    let tools: &[(Action, &str)] = match lesson.picture() {
-        picture if !picture.shows_run() => &[(Action::Taxonomy, "taxonomy")],
-        _ if incident::is_shown(lab) => &[(Action::Why, "why")],
-        _ => &[(Action::Why, "why"), (Action::Observe, "observe"), (Action::Compare, "compare")],
+    for offer in &lesson.page.offers {
+        let key =
+            command_for(&offer.input).map_or(offer.key.clone(), |it| context.hints().name(it));
+        // The fault keys take rows of their own, so the others get one.
+        let is_aside =
+            is_task && lesson.leads() && matches!(offer.input, Input::Back | Input::FreePlay);
+        if is_aside { &mut optional } else { &mut needed }.push((key, offer.does.to_owned()));
+    }
+    let offered = |(command, does): (Command, &str)| {
+        lesson.offers(command).then(|| (context.hints().name(command), does.to_owned()))
     };
-    let optional = tools.iter().copied().chain([(Action::Help, "help"), (Action::Back, "leave")]);
-    let is_new = |(key, _): &(String, String)| needed.iter().all(|(known, _)| known != key);
-    let optional = optional.filter_map(named).filter(is_new).collect();
+    let others = [(Command::Practise, "practise"), (Command::OpenIncident, "real outage")];
+    needed.extend(others.into_iter().filter_map(offered));
+    let tools: &[(Action, &str)] = match lesson.picture() {
+        _ if lesson.is_over() => &[],
+        _ if is_task => &[(Action::Switches, "mechanisms")],
+        picture if picture.shows_run() => &[(Action::Why, "why")],
+        _ => &[(Action::Taxonomy, "taxonomy")],
+    };
+    let tools = tools.iter().copied().chain([(Action::Help, "help")]);
+    optional.splice(..0, tools.filter_map(named));
+    optional.extend(offered((Command::Glossary, "glossary")));
+    optional.extend(named((Action::Back, "leave")));
+    needed.retain(|(key, _)| !key.is_empty());
+    optional.retain(|(key, _)| !key.is_empty() && needed.iter().all(|(known, _)| known != key));
     (needed, optional)
 }

@@ -2,9 +2,11 @@
 //! its rows of text.
 
 pub(crate) mod choices;
+pub(crate) mod ending;
 pub(crate) mod text;
 
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
@@ -58,12 +60,17 @@ pub(crate) fn draw_header(
 
 /// Lays out the `needed` keys in as many rows as they take, and the others where there is room.
 pub(crate) fn key_rows(needed: &[KeyHint], optional: &[KeyHint], width: u16) -> Vec<Spans> {
+    // The last key leaves the page, so the other optional keys make room for it.
+    let last = (needed.len() + optional.len()).saturating_sub(1);
+    let last_width = optional.last().map_or(0, |(key, does)| key.width() + does.width() + 3);
     let mut rows = vec![Spans::new()];
     for (index, (key, does)) in needed.iter().chain(optional).enumerate() {
         let hint = [(StyleRole::Title, key.clone()), (StyleRole::Muted, format!(" {does}"))];
         let row = rows.last_mut().expect("it starts with one");
         let space = if row.is_empty() { "" } else { "  " };
-        if stage::width(row) + space.len() + stage::width(&hint) <= width.into() {
+        let is_between = (needed.len()..last).contains(&index);
+        let kept = if is_between { last_width } else { 0 };
+        if stage::width(row) + space.len() + stage::width(&hint) + kept <= width.into() {
             row.extend([(StyleRole::Text, space.to_owned())].into_iter().chain(hint));
         } else if index < needed.len() {
             rows.push(hint.into());

@@ -10,15 +10,14 @@ use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::markup;
-use crate::lessons::{self, Exercise, LESSONS};
+use crate::lessons::{self, LESSONS};
 use crate::tui::input::command::Command;
-use crate::tui::page;
+use crate::tui::page::{self, ending};
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
-const LABEL: u16 = 12;
 const SOURCES: &str = "Sources";
 
 /// Lists the questions that were missed, each with the answer that was given.
@@ -61,12 +60,7 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     };
     let missed = (!screen.player.passes()).then(|| ("Missed", missed(screen)));
     let offers = offers(screen).join("\n");
-    let practice = screen.exercise().map(|exercise| match exercise {
-        Exercise::OnCall => "An on-call case of a class that you have met.".to_owned(),
-        Exercise::Brief(name) => {
-            format!("A design challenge: {}.", crate::design::find(name).map_or("", |it| &it.title))
-        }
-    });
+    let practice = screen.exercise().map(ending::practice);
     let incident = story.incident.as_deref().and_then(incidents::find);
     let all = [
         Some(verdict),
@@ -94,19 +88,13 @@ pub(super) fn draw(
     let page = page::area(area);
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
     canvas.put(page.x, page.y, &title(screen), StyleRole::Title);
-    let (body, mut rows) =
-        (draw_footer(screen, context, split_top(page, 2).1, &mut canvas), Vec::new());
-    for (label, text) in paragraphs(screen) {
+    let body = draw_footer(screen, context, split_top(page, 2).1, &mut canvas);
+    let paragraphs = paragraphs(screen);
+    let rows = ending::rows(paragraphs.iter().map(|(label, text)| {
         let style = if label == SOURCES { StyleRole::Muted } else { StyleRole::Text };
-        let lines = text
-            .lines()
-            .flat_map(|it| wrapped(it, page.width.saturating_sub(LABEL + 1).max(1).into()));
-        let labels = std::iter::once(label).chain(std::iter::repeat(String::new()));
-        rows.extend(labels.zip(lines.chain([String::new()])).map(|(label, line)| {
-            vec![(StyleRole::Title, format!("{label:0$}", usize::from(LABEL) + 1)), (style, line)]
-        }));
-    }
-    rows.pop();
+        let lines = text.lines().flat_map(|it| wrapped(it, ending::text_width(page.width).into()));
+        (label.as_str(), lines.map(|line| vec![(style, line)]).collect())
+    }));
     let keys = context.hints().hint(&[Command::UP, Command::DOWN]);
     page::draw_scrolled(&rows, (screen.scroll, &keys), body, &mut canvas)
 }

@@ -63,7 +63,7 @@ fn offered_keys_are_enough_to_finish_every_lesson() {
         let page = &guide(&state).page;
         assert_eq!(page.beat, page.of, "{name} ended early");
         assert!(pressed >= page.of, "{name} asks something at some beats");
-        if text(&mut state, 120, 36).contains("A real outage") {
+        if text(&mut state, 120, 36).contains("Real outage") {
             press(&mut state, KeyCode::Char('i'));
             assert!(text(&mut state, 120, 36).contains(" UTC"), "{name} opens no incident");
             incidents += 1;

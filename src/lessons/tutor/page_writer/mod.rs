@@ -1,6 +1,6 @@
 //! Builds the page for the current lesson step: its content and the available actions.
 
-mod end_page;
+pub(crate) mod end_page;
 mod key_and_queue_history;
 mod shortfall;
 
@@ -55,7 +55,7 @@ impl Tutor {
                 "Free play: change this run as you like. The lesson will resume where you left it.",
             );
         } else if self.is_finished {
-            writer.write_end_page();
+            writer.blocks = end_page::blocks(&writer.ending());
         } else {
             writer.current_step();
         }
@@ -76,7 +76,7 @@ impl Tutor {
         (page, writer.missing_placeholders)
     }
 
-    fn writer<'a>(&'a self, session: &'a Session) -> PageWriter<'a> {
+    pub(super) fn writer<'a>(&'a self, session: &'a Session) -> PageWriter<'a> {
         let names = Names::of(session.scenario());
         let (blocks, missing_placeholders) = (Vec::new(), Vec::new());
         PageWriter { tutor: self, session, names, blocks, missing_placeholders }
@@ -125,7 +125,8 @@ impl Tutor {
             }
             (step, _) if step.asked().is_some() && !self.is_comparison_running() => {
                 let last = step.asked().map_or(0, |asked| asked.options.len() as u8);
-                offer(Input::Digit(last), &format!("1-{last}"), "choose");
+                let keys = if last == 2 { "1/2".to_owned() } else { format!("1-{last}") };
+                offer(Input::Digit(last), &keys, "choose");
                 if let Some(last) = step.probes().len().checked_sub(1) {
                     offer(Input::Probe(last), &format!("a-{}", letter(last)), "try it");
                 }
@@ -139,7 +140,8 @@ impl Tutor {
                 if self.hints_shown < task.hints.len() {
                     offer(Input::Hint, "i", "hint");
                 }
-                offer(Input::Skip, "x", "show me");
+                let does = if self.completes_at.is_some() { "skip ahead" } else { "show me" };
+                offer(Input::Skip, "x", does);
                 offer(Input::Restart, "r", "restart");
             }
             (LessonStep::Watch(_) | LessonStep::Compare(_), _) => {
@@ -243,7 +245,7 @@ impl PageWriter<'_> {
             if self.tutor.current_step().has_open_experiments() {
                 self.write_experiments();
             }
-            return self.feedback(question, response);
+            return self.marked_choices(question, response);
         }
         self.write_experiments();
         let chosen = match self.tutor.step_state {
@@ -268,25 +270,54 @@ impl PageWriter<'_> {
         }
     }
 
+    /// Writes the choices with their marks, the reply to a wrong answer, and why the right one is.
+    fn marked_choices(&mut self, question: QuestionRef<'_>, response: Option<&Answer>) {
+        let chosen = response.and_then(|answer| answer.choice);
+        for (index, choice) in question.options.iter().enumerate() {
+            let mark = match chosen {
+                _ if choice.is_right() => OptionState::Right,
+                Some(wrong) if wrong == index => OptionState::Wrong,
+                _ => OptionState::Other,
+            };
+            let text = self.fill_placeholders(choice.text(), None);
+            self.blocks.push(Block::Choice { digit: index as u8 + 1, text, mark });
+        }
+        self.replies(question, response, |_| String::new());
+    }
+
     /// Writes whether the learner's answer was correct, and why. It quotes the chosen and the
     /// correct option, so the page need not list the options again.
     fn feedback(&mut self, question: QuestionRef<'_>, response: Option<&Answer>) {
+        let is_late = matches!(self.tutor.current_step(), LessonStep::Explain(_));
+        let chosen = response.and_then(|answer| question.options.get(answer.choice?));
+        self.replies(question, response, |choice| {
+            let lead = match chosen {
+                _ if chosen != Some(choice) => "",
+                _ if is_late => "You predicted ",
+                Some(Choice::Wrong { .. }) => "You chose ",
+                _ => "",
+            };
+            format!("{lead}{} ", quote(choice.text()))
+        });
+    }
+
+    /// Writes the replies to an answer. `name` returns the words that precede a choice's reply.
+    fn replies(
+        &mut self,
+        question: QuestionRef<'_>,
+        response: Option<&Answer>,
+        name: impl Fn(&Choice) -> String,
+    ) {
         let Some(right) = question.options.iter().find(|choice| choice.is_right()) else { return };
         let chosen = response.and_then(|answer| question.options.get(answer.choice?));
-        // The feedback for a prediction comes some steps after its question.
-        let is_late = matches!(self.tutor.current_step(), LessonStep::Explain(_));
-        let (quoted, mut evidence) = (quote(right.text()), None);
+        let mut evidence = None;
         if let Some(wrong @ Choice::Wrong { .. }) = chosen {
-            let verb = if is_late { "predicted" } else { "chose" };
-            let text = format!("You {verb} {} {}", quote(wrong.text()), wrong.reply());
+            let text = name(wrong) + wrong.reply();
             evidence = self.write_option_feedback(wrong, &text, Reply::Wrong);
         }
         let to = if chosen == Some(right) { Reply::Right } else { Reply::Told };
-        // The correct option has two texts. `why` is shown to every learner. `reply` is shown only
-        // to those who chose this option, or to everyone if `why` is empty.
         let reply = if to == Reply::Right || right.why().is_empty() { right.reply() } else { "" };
-        let lead = if is_late && to == Reply::Right { "You predicted " } else { "" };
-        let text = format!("{lead}{quoted} {}", format!("{reply} {}", right.why()).trim());
+        let text = name(right) + format!("{reply} {}", right.why()).trim();
         if let Some(event) = self.write_option_feedback(right, &text, to).or(evidence) {
             // Show the confirming or refuting event below the feedback, once the run on screen has
             // reached it. A match with a duration but no node is not a real event: it only says

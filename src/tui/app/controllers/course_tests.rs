@@ -34,9 +34,7 @@ fn skip_to_end(state: &mut State) {
 fn answer(state: &mut State, is_right: bool) {
     let asked = guide(state).tutor().current_step().asked().expect("a question");
     let choice = asked.options.iter().position(|it| it.is_right() == is_right).expect("both kinds");
-    for key in [char::from(b'1' + choice as u8), '3'] {
-        app::input(state, Code::Char(key));
-    }
+    app::input(state, Code::Char(char::from(b'1' + choice as u8)));
 }
 
 /// Calls every case a false alarm, and tries to change each answer afterwards.
@@ -67,8 +65,8 @@ fn sit_exam(knows_designs: bool) -> Tutor {
 #[ignore = "slow"]
 fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
     let [weak, strong] = [false, true].map(sit_exam);
-    assert_eq!(weak.halves().map(|it| (it.asked, it.needed())), [(6, 4), (8, 6)]);
-    assert_eq!([&weak, &strong].map(|it| it.halves()[1].right), [0, 8]);
+    assert_eq!(weak.halves().map(|it| (it.asked, it.needed())), [(6, 4), (11, 8)]);
+    assert_eq!([&weak, &strong].map(|it| it.halves()[1].right), [0, 11]);
     assert!(!strong.passes());
 }
 
@@ -117,8 +115,12 @@ fn diagnoses_are_scored() {
 }
 
 fn screen(state: &mut State) -> String {
-    let mut buf = Buffer::empty(Rect::new(0, 0, 120, 36));
-    state.size = (120, 36);
+    screen_of(state, (120, 36))
+}
+
+fn screen_of(state: &mut State, size: (u16, u16)) -> String {
+    let mut buf = Buffer::empty(Rect::new(0, 0, size.0, size.1));
+    state.size = size;
     app::draw::draw(state, buf.area, &mut buf);
     let row =
         |row: Rect| row.positions().map(|at| buf[at].symbol()).chain(["\n"]).collect::<String>();
@@ -193,4 +195,42 @@ fn the_words_of_one_sitting_do_not_pass_the_next_and_name_no_cause() {
         papers.insert(first.into_iter().map(|it| it.name).collect::<BTreeSet<_>>());
     }
     assert_eq!(papers.len(), 4);
+}
+
+#[test]
+fn the_exam_shows_the_values_that_a_byzantine_leader_sent_but_not_the_fault() {
+    let mut exam = find(EXAM).expect("listed").expect("valid");
+    exam.beats.retain(|it| it.name() == "design-lies");
+    let (tutor, run) = Tutor::begin(exam, LessonProgress::default());
+    let (mut state, mut lab) = (begin(EXAM), Lab::new(run, EXAM.to_owned()));
+    lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
+    lab.reset_view();
+    state.open_run(lab);
+    for size in [(80, 24), (120, 36)] {
+        let screen = screen_of(&mut state, size);
+        let words: Vec<&str> = screen.split_whitespace().collect();
+        let entries = words.windows(3).filter(|it| it[0] == "entry" && it[1].ends_with(':'));
+        let values: BTreeSet<&str> = entries.map(|it| it[2]).collect();
+        assert!(values.len() == 2 && !screen.contains("Byzantine"), "{screen}");
+    }
+}
+
+#[test]
+fn one_key_answers_an_exercise_and_the_choices_stay_with_their_marks() {
+    let mut state = begin("name-half-green");
+    answer(&mut state, false);
+    let screen = screen(&mut state);
+    assert!(screen.contains("Gray failure ✓") && screen.contains("Overload ✖"), "{screen}");
+    assert_eq!(guide(&state).tutor().score(), Score { right: 0, asked: 1 });
+}
+
+#[test]
+fn skipping_ahead_keeps_a_solution_that_is_about_to_succeed() {
+    let mut state = begin("old-value");
+    for key in ['8', 'c'] {
+        app::input(&mut state, Code::Char(key));
+    }
+    assert!(guide(&state).runs());
+    skip_to_end(&mut state);
+    assert!(guide(&state).tutor().passes());
 }
