@@ -236,6 +236,7 @@ fn check_finds_services_protocols_and_classes_that_do_not_exist() {
         (SERVICES, r#"Services(["api.3"], [])"#, "`api.3`"),
         (SERVICES, r#"Services(["api"], [Role])"#, "a service has no part `Role`"),
         (SERVICES, r#"OneRequest("users")"#, "not drawn by itself"),
+        (SERVICES, r#"Services(["api"], []), OneRequest("api")"#, "a group of clients"),
         (RAFT, r#"Services(["api"], [])"#, "has no services"),
         (RAFT, r#"MapOf(["USERS"])"#, "has no map"),
         (RAFT, r#"Tolerance(of: [("rift", "")], against: ["gray"])"#, "`rift`"),

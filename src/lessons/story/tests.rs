@@ -7,8 +7,13 @@ use super::format::{Beat, Choice};
 use super::player::Player;
 use super::{Story, markup, read, runs};
 
+use crate::lab::scenario::overrides;
+use crate::lab::{RunCommand, Session};
+use crate::lessons::format::LessonStep;
 use crate::lessons::tutor::Score;
 use crate::lessons::{COURSE, LESSONS, LessonProgress, Progress, START, lint, review_plan};
+use crate::lessons::{find, glossary};
+use crate::sim::{Address, Instant, Span};
 
 fn story(name: &str, text: &str) -> Arc<Story> {
     Arc::new(read(name, text).unwrap_or_else(|report| panic!("{report}")))
@@ -155,6 +160,27 @@ fn no_term_is_introduced_twice() {
 }
 
 #[test]
+fn every_exercise_is_offered_once_its_terms_are_taught() {
+    let name = |term: &str| glossary::find(term).map(|it| it.name.as_str());
+    let taught: Vec<Vec<&str>> =
+        course().iter().map(|it| it.terms().iter().filter_map(|it| name(it)).collect()).collect();
+    let mut offered = BTreeSet::new();
+    for (index, story) in course().iter().enumerate() {
+        let (known, later) = taught.split_at(index + 1);
+        let is_early = |it: &&str| later.concat().contains(it) && !known.concat().contains(it);
+        for exercise in &story.exercises {
+            let lesson = find(exercise).expect("it is built in").expect("it is valid");
+            let Some(LessonStep::End(end)) = lesson.beats.last() else { panic!("{exercise}") };
+            let early: Vec<_> =
+                end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();
+            assert!(early.is_empty(), "{exercise} after {}: {early:?}", story.title);
+            offered.insert(exercise.clone());
+        }
+    }
+    assert_eq!(offered.len(), LESSONS.len() - COURSE - 1, "all but the exam");
+}
+
+#[test]
 fn always_choosing_one_position_passes_no_lesson() {
     for it in course() {
         let right = |beat: &Beat| match beat {
@@ -290,5 +316,23 @@ fn a_claim_with_a_tables_former_letter_passes_with_a_warning() {
         let story = story("mine.ron", &lesson(lock));
         assert_eq!(story.lint().is_empty(), is_true, "{lock}: {:?}", story.lint());
         assert_eq!(super::usage::Usage::of(story).warnings().len(), warnings, "{lock}");
+    }
+}
+
+/// Lesson 12 works this limit out, and shows no run of it.
+#[test]
+fn the_shop_recovers_with_two_attempts_and_not_with_three() {
+    let lesson = &course()[11];
+    let queue = |attempts: u32, seed| {
+        let setting = format!("users.shop.attempts = {attempts}");
+        let scenario = overrides::set(lesson.scenario.scenario(), &setting).expect("it is valid");
+        let (mut run, fault) = (Session::new(scenario, seed), lesson.faults["sale"].clone());
+        run.apply(RunCommand::Inject { fault, heal_after: Some(Span::secs(2)) });
+        run.advance_to(Instant::ZERO + Span::secs(60), u64::MAX);
+        run.pressure(Address::Node(1)).expect("it is the shop").queue.0
+    };
+    for seed in 1..=3 {
+        let [two, three] = [2, 3].map(|attempts| queue(attempts, seed));
+        assert!(two < 10 && three > 150, "seed {seed}: {two} and {three}");
     }
 }

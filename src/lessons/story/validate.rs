@@ -75,6 +75,13 @@ fn check_services(names: &[String], scenario: &Scenario) -> Checked {
     check_names(names, "a service or an instance", known.iter().map(String::as_str).collect())
 }
 
+fn check_clients(name: &String, scenario: &Scenario) -> Checked {
+    check_services(std::slice::from_ref(name), scenario)?;
+    let parts = scenario.service_graph().into_iter().flat_map(|it| it.parts.clone());
+    let clients: Vec<String> = parts.filter(|it| it.is_outside()).map(|it| it.name).collect();
+    check_names([name], "a group of clients", clients.iter().map(String::as_str).collect())
+}
+
 fn check_member(member: &Member, scenario: &Scenario) -> Checked {
     let address = |id: &String, is_node: bool| {
         let is_valid = id.parse::<Address>().is_ok_and(|it| it.is_node() == is_node);
@@ -123,7 +130,7 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
         Member::Map | Member::History => check_map(&[], scenario),
         Member::MapOf(labels) => check_map(labels, scenario),
         Member::Services(names, _) => check_services(names, scenario),
-        Member::OneRequest(name) => check_services(std::slice::from_ref(name), scenario),
+        Member::OneRequest(name) => check_clients(name, scenario),
         Member::Tolerance { of, against, .. } => {
             let names = protocols().map(|it| it.name).collect();
             check_names(of.iter().map(|it| &it.0), "a protocol of the tolerance table", names)?;

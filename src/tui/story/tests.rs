@@ -154,7 +154,7 @@ fn the_picture_grows_with_the_screen_and_the_question_is_directly_beneath_it() {
 #[test]
 fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
     let finished = || {
-        let mut state = begin("no-answer");
+        let mut state = begin("split");
         while !lesson(&state).player.is_over {
             let may_go_on = lesson(&state).player.may_go_on();
             app::input(&mut state, if may_go_on { Code::Enter } else { Code::Char('x') });
@@ -163,11 +163,11 @@ fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
     };
     let mut state = finished();
     let (story, page) = (lesson(&state).player.story.clone(), rows(&mut state, (160, 50)).concat());
-    assert!(page.contains("Not passed") && page.contains("a packet capture"), "{page}");
+    assert!(page.contains("Not passed") && page.contains("You skipped it"), "{page}");
     app::input(&mut state, Code::Enter);
     assert!(lesson(&state).player.beat().is_scored() && lesson(&state).player.is_open());
 
-    for (key, title) in [('1', "receive omission"), ('3', "applied twice")] {
+    for (key, title) in [('1', "stale read"), ('3', "Textbook moment")] {
         let mut state = finished();
         assert!(story.exercises.len() == 2 && page.contains(title), "{page}");
         app::input(&mut state, Code::Char(key));
