@@ -107,6 +107,19 @@ pub(crate) fn label(name: &str) -> String {
     }
 }
 
+/// Returns what a learner is ready for after a built-in exercise: the next exercise of the lesson
+/// that offers it, or else the lesson after that one.
+pub(crate) fn after_exercise(name: &str) -> Option<&'static str> {
+    let mut mentioning = LESSONS[..COURSE].iter().filter(|(_, text)| text.contains(name));
+    mentioning.find_map(|(lesson, text)| {
+        let story = super::story::read(lesson, text).ok()?;
+        let at = story.exercises.iter().position(|it| it == name)?;
+        let next = story.exercises.get(at + 1).or(story.next.as_ref());
+        let known = LESSONS.iter().map(|it| it.0).find(|it| next.is_some_and(|next| next == it));
+        known.or_else(|| after(lesson))
+    })
+}
+
 /// Returns the name of the built-in lesson that follows `name`.
 pub fn after(name: &str) -> Option<&'static str> {
     let at = LESSONS.iter().position(|(known, _)| *known == name)?;

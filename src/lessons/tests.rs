@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::format::diagrams_and_metrics::Picture;
 use super::lint::autoplay::Answers;
 use super::*;
+use crate::faults::FaultSpec;
 use crate::lab::scenario::overrides;
 use crate::lab::{Scenario, Session};
 use crate::sim::{ClientReport, EventKind, Instant, Outcome, Span};
@@ -147,6 +148,10 @@ fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
             "design-failover" => ("4s..5s", "150ms..300ms"),
             _ => ("500ms..1s", "100ms..150ms"),
         };
+        // A Byzantine node tells whatever lie suits the protocol, and Raft has no outcome to invert.
+        let has_liar = scenario.faults.iter().any(|it| matches!(it.fault, FaultSpec::Lie { .. }));
+        let lie = r#", faults = [(id: "values", at: "2s", fault: Equivocate(nodes: Node("n1"), second: Node("n4")))]"#;
+        let protocol = |name: &str| format!("protocol = {name}{}", if has_liar { lie } else { "" });
         let rerun = |option: &format::Choice| {
             let setting = match option.text() {
                 "Spreading the nodes over three zones" => {
@@ -156,8 +161,8 @@ fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
                     r#"versions = Staggered(old: "1.0", new: "1.1", updated: 2)"#.into()
                 }
                 "Adding two nodes, in different zones" => format!("nodes = {}", scenario.nodes + 2),
-                "Running PBFT on the same nodes" => "protocol = Pbft()".into(),
-                "Running Raft on the same nodes" => r#"protocol = Raft(first_leader: "n1")"#.into(),
+                "Running PBFT on the same nodes" => protocol("Pbft()"),
+                "Running Raft on the same nodes" => protocol(r#"Raft(first_leader: "n1")"#),
                 "Going to seven nodes" => "nodes = 7".into(),
                 "Adding a checksum to each message" => {
                     "mechanisms = [Retry, Idempotency, Checksum]".into()

@@ -16,7 +16,7 @@ use crate::sim::{
 
 const BUCKET: Span = Span::millis(100);
 /// The period over which calls are counted.
-const WINDOW: Span = Span::secs(2);
+pub(crate) const WINDOW: Span = Span::secs(2);
 /// Replaces `WINDOW` when traffic is low, so that statistics do not flicker. Traffic is low if this
 /// period has at most `RARE_MAX` calls.
 const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);

@@ -167,6 +167,8 @@ pub(crate) enum Trouble {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Chart {
+    /// The number of seconds over which the latest rate is measured.
+    pub window: usize,
     pub seconds: usize,
     pub top: u64,
     /// The name of each series, and its count in each whole second so far.
@@ -280,7 +282,7 @@ impl Scene {
         };
         if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
             let (_, counts) = chart.series.iter().find(|it| it.0 == part)?;
-            return Some(counts.last()?.to_string());
+            return Some(chart.latest(counts)?.to_string());
         }
         let actor = self.actors.iter().find(|it| it.id == who)?;
         let line = actor.lines.iter().find(|it| it.id == part).map(Line::value);

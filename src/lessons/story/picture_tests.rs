@@ -247,3 +247,19 @@ fn check_finds_services_protocols_and_classes_that_do_not_exist() {
         assert!(found.iter().any(|it| it.message.contains(error)), "{error}: {found:?}");
     }
 }
+
+#[test]
+fn the_rates_of_a_chart_add_up_to_that_of_the_arrow() {
+    let chart = r#"Chart(of: [Requests, Retries], over: "8s", top: 100)"#;
+    for seed in 1..=3 {
+        let step =
+            format!(r#"setup: [], seed: {seed}, cast: [{chart}, Services(["users", "api"], [])]"#);
+        let player =
+            with_services(r#"CrashStop(node: Node("db"))"#, &step, r#""inject cut", "run 4s""#);
+        let scene = &player.turn().picture().scenes[0];
+        let rate = |id| number(&scene.value(id).expect(id)).expect("a rate");
+        let (sum, whole) = (rate("chart.requests") + rate("chart.retries"), rate("users to api"));
+        // The arrow's window is up to 100 ms shorter.
+        assert!(whole > 50.0 && (sum - whole).abs() < 0.05 * whole, "seed {seed}: {sum}, {whole}");
+    }
+}

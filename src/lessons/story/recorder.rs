@@ -17,6 +17,7 @@ use super::values::{Values, Vocabulary};
 use crate::lab::Session;
 use crate::lab::incidents::{self, IncidentRun};
 use crate::lab::session::diagram::{Body, Cell, NONE, Tone};
+use crate::lab::session::track_service_calls::WINDOW;
 use crate::lab::trace_queries::exchanges::What;
 use crate::lab::trace_queries::node_states::{Lasting, StateHistory};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
@@ -258,8 +259,16 @@ impl Recorder {
                     let seconds = (over.0 / 1_000_000).max(1) as usize;
                     let series =
                         |it: &Series| (it.name(), it.rates(session, (since, now), seconds));
-                    scene.chart =
-                        Some(Chart { seconds, top: *top, series: of.iter().map(series).collect() });
+                    // The chart must agree with the rates on the arrows between services.
+                    let has_services =
+                        step.cast.iter().any(|it| matches!(it, Member::Services(..)));
+                    let window = if has_services { (WINDOW.0 / 1_000_000) as usize } else { 1 };
+                    scene.chart = Some(Chart {
+                        window,
+                        seconds,
+                        top: *top,
+                        series: of.iter().map(series).collect(),
+                    });
                 }
                 Member::Curve => {
                     if let Some(Body::Curve(curve)) =

@@ -57,7 +57,13 @@ impl Chart {
         let series = [Series::Requests, Series::Retries, Series::Served]
             .map(|it| (it.name(), it.rates(session, (start, session.clock().min(end)), seconds)));
         let top = series.iter().flat_map(|it| &it.1).copied().max().unwrap_or(0);
-        Chart { seconds, top, series: series.into() }
+        Chart { window: 1, seconds, top, series: series.into() }
+    }
+
+    /// Returns the latest rate of a series, if a second has passed.
+    pub(crate) fn latest(&self, counts: &[u64]) -> Option<u64> {
+        let recent = counts.rchunks(self.window).next()?;
+        Some((recent.iter().sum::<u64>() as f64 / recent.len() as f64).round() as u64)
     }
 }
 

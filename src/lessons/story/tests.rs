@@ -11,7 +11,9 @@ use crate::lab::scenario::overrides;
 use crate::lab::{RunCommand, Session};
 use crate::lessons::format::LessonStep;
 use crate::lessons::tutor::Score;
-use crate::lessons::{COURSE, LESSONS, LessonProgress, Progress, START, lint, review_plan};
+use crate::lessons::{
+    COURSE, LESSONS, LessonProgress, Progress, START, after_exercise, lint, review_plan,
+};
 use crate::lessons::{find, glossary};
 use crate::sim::{Address, Instant, Span};
 
@@ -174,6 +176,9 @@ fn every_exercise_is_offered_once_its_terms_are_taught() {
             let early: Vec<_> =
                 end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();
             assert!(early.is_empty(), "{exercise} after {}: {early:?}", story.title);
+            let next = after_exercise(exercise).expect("the course goes on");
+            let following = story.next.as_deref().unwrap_or(LESSONS[index + 1].0);
+            assert!(next == following || story.exercises.iter().any(|it| it == next), "{next}");
             offered.insert(exercise.clone());
         }
     }

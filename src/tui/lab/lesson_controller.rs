@@ -131,8 +131,8 @@ impl LessonController {
             return;
         }
         if self.next.is_none() {
-            let named = self.tutor.next_lesson().or_else(|| lessons::after(&self.name));
-            let name = named.unwrap_or_default().to_owned();
+            let named = self.tutor.next_lesson().or_else(|| lessons::after_exercise(&self.name));
+            let name = named.or_else(|| lessons::after(&self.name)).unwrap_or_default().to_owned();
             let lesson = lessons::find(&name).and_then(Result::ok);
             let announcement = lesson.map_or_else(String::new, |lesson| {
                 format!("{} ({} min)", lesson.title, lesson.minutes)

@@ -7,15 +7,14 @@ use ratatui::layout::Rect;
 use super::blocks::{Sheet, Style};
 use crate::lessons::Input;
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::page_content::Block;
+use crate::lessons::page_content::{Block, OptionState};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::page::ending;
-use crate::tui::page::{self, KeyHint};
+use crate::tui::page::{self, KeyHint, ending};
 use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::canvas::Canvas;
@@ -63,10 +62,16 @@ fn split(blocks: &[Block], is_airy: bool) -> [Vec<Block>; 2] {
     [above, beneath]
 }
 
+/// Leaves out the choices that were neither chosen nor right. A short page needs their rows for the
+/// picture.
+fn essential(blocks: &[Block]) -> Vec<Block> {
+    let is_other = |it: &Block| matches!(it, Block::Choice { mark: OptionState::Other, .. });
+    blocks.iter().filter(|it| !is_other(it)).cloned().collect()
+}
+
 /// Lays out the text above the picture and the text beneath it.
-fn lay_out(lesson: &LessonController, style: Style<'_>) -> [Sheet; 2] {
-    let [mut above, beneath] =
-        split(&lesson.page.blocks, style.is_spaced).map(|it| style.lay_out(&it));
+fn lay_out(lesson: &LessonController, blocks: &[Block], style: Style<'_>) -> [Sheet; 2] {
+    let [mut above, beneath] = split(blocks, style.is_spaced).map(|it| style.lay_out(&it));
     if let Some(puzzle) = lesson.subtitle().filter(|_| lesson.page.beat == 1 && style.is_spaced) {
         let puzzle = page::text::wrap(&[(StyleRole::Accent, puzzle.to_owned())], 0, style.width);
         above.rows.splice(0..0, puzzle);
@@ -110,9 +115,15 @@ pub(in crate::tui) fn draw(
     };
     // Besides the picture, an airy page has a blank row around each part.
     let wanted = if least == 0 { 2 } else { least.max(FIGURE_ROWS_PREFERRED) + 4 };
-    let airy = Some(lay_out(lesson, style(true))).filter(|it| room(it) >= Some(wanted.into()));
+    let blocks = &if page::gap(area) > 0 {
+        lesson.page.blocks.clone()
+    } else {
+        essential(&lesson.page.blocks)
+    };
+    let airy =
+        Some(lay_out(lesson, blocks, style(true))).filter(|it| room(it) >= Some(wanted.into()));
     let gap = u16::from(airy.is_some());
-    let sheets = airy.unwrap_or_else(|| lay_out(lesson, style(false)));
+    let sheets = airy.unwrap_or_else(|| lay_out(lesson, blocks, style(false)));
     let has_figure = least > 0 && room(&sheets) >= Some(least.into());
     let ([above, beneath], mut body, mut fit) = (sheets, split_top(rest, gap).1, Fit::default());
     let mut rows = above.rows;

@@ -44,7 +44,7 @@ pub(crate) fn draw(chart: &Chart, area: Rect, canvas: &mut Canvas<'_>) -> Vec<Ba
             canvas.put(x, bottom, text, style);
             Rect::new(x, bottom, text.len() as u16, 1)
         };
-        let latest = counts.last().map(|it| format!("{it}/s")).unwrap_or_default();
+        let latest = chart.latest(counts).map(|it| format!("{it}/s")).unwrap_or_default();
         let rate = put(end + 1, &latest, StyleRole::Text);
         put(area.x, name, StyleRole::Title);
         Band { bars, rate }

@@ -63,7 +63,7 @@ fn rates(lab: &Lab, line: &Line, from: Instant) -> Option<Chart> {
             let handled: Vec<u64> = shown.iter().map(|it| it.handled.into()).collect();
             let top = arrived.iter().chain(&handled).copied().max()?;
             let series = vec![("arriving", arrived), ("handled", handled)];
-            Chart { seconds: shown.len(), top, series }
+            Chart { window: 1, seconds: shown.len(), top, series }
         }
         _ => return None,
     };

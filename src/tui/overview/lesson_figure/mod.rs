@@ -159,7 +159,14 @@ impl Figure<'_> {
     ) {
         let mut rows = RowAllocator { remaining: area };
         self.draw_caption(options, rows.top(1), buf);
-        let spare = area.height.saturating_sub(self.min_height(options, area.width));
+        // Large numbers must leave room for the nodes at their usual size, which a table needs.
+        let has_nodes = matches!(self.picture, Picture::Cluster | Picture::Network);
+        let least = self.min_height(options, area.width).max(if has_nodes {
+            CLUSTER_HEIGHTS.0 + 3
+        } else {
+            0
+        });
+        let spare = area.height.saturating_sub(least);
         let width = self.panel_width(area.width);
         let height = |panel: &Panel<'_>, big| measured_values::height(&panel.readings, width, big);
         let fits = |panel: &Panel<'_>| {
