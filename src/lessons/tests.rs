@@ -190,3 +190,23 @@ fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
     }
     assert_eq!(wrong, []);
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_exam_that_was_left_before_it_grew_still_asks_every_decision() {
+    let exam = find(EXAM).expect("it is built in").expect("it is valid");
+    let mut former = exam.clone();
+    let end = former.beats.len() - 1;
+    former.beats.drain(end - 6..end);
+    let play = |tutor: &mut Tutor, run: &mut Session, decisions: usize| {
+        while !tutor.is_over() && tutor.halves()[1].asked < decisions {
+            _ = tutor.step(run, Input::Skip);
+            tutor.step(run, Input::Next).expect("the step is done");
+        }
+    };
+    let (mut tutor, mut run) = Tutor::begin(former, LessonProgress::default());
+    play(&mut tutor, &mut run, 4);
+    let (mut tutor, mut run) = Tutor::resume(exam, tutor.progress(&run));
+    play(&mut tutor, &mut run, usize::MAX);
+    assert_eq!(tutor.halves()[1].asked, 11);
+}

@@ -67,7 +67,10 @@ impl Tutor {
     /// saved answer or event. It is capped so that the lesson never resumes on its final page.
     fn resume_step_index(&self, place: &ResumePoint) -> usize {
         let next = self.saved_step_indices(place).max().map_or(0, |last| last + 1);
-        next.min(self.lesson.beats.len().saturating_sub(2))
+        // An exam that has changed is shuffled anew, so a question may have moved before that step.
+        let is_open = |it: &LessonStep| it.is_question() && !self.answers.contains_key(it.name());
+        let open = self.lesson.beats.iter().position(is_open).filter(|_| self.lesson.exam);
+        next.min(open.unwrap_or(next)).min(self.lesson.beats.len().saturating_sub(2))
     }
 
     /// Replays the saved lesson steps exactly. Returns whether the simulation reached the same
