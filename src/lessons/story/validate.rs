@@ -77,9 +77,9 @@ fn check_services(names: &[String], scenario: &Scenario) -> Checked {
 
 fn check_clients(name: &String, scenario: &Scenario) -> Checked {
     check_services(std::slice::from_ref(name), scenario)?;
-    let parts = scenario.service_graph().into_iter().flat_map(|it| it.parts.clone());
-    let clients: Vec<String> = parts.filter(|it| it.is_outside()).map(|it| it.name).collect();
-    check_names([name], "a group of clients", clients.iter().map(String::as_str).collect())
+    let graph = scenario.service_graph();
+    let clients = graph.iter().flat_map(|it| &it.parts).filter(|it| it.is_outside());
+    check_names([name], "a group of clients", clients.map(|it| it.name.as_str()).collect())
 }
 
 fn check_member(member: &Member, scenario: &Scenario) -> Checked {

@@ -42,7 +42,7 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let nested: Vec<_> = models.iter().filter(|it| it.0 < Model::Amnesia).collect();
     let others: Vec<_> = models.iter().filter(|it| it.0 > Model::Amnesia).collect();
     let mut amnesia = models.iter().find(|it| it.0 == Model::Amnesia);
-    // Amnesia stands beside the models inside the Byzantine one. Without those, it needs a level.
+    // Amnesia is beside the models inside the Byzantine one. Without those, it needs a level.
     let has_own_level = amnesia.is_some() && nested.iter().all(|it| it.0 == Model::Byzantine);
     let (levels, listed) = (nested.len() as u16 + u16::from(has_own_level), others.len() as u16);
     // A note has a row of its own if there is room, and otherwise shares the border with the name.

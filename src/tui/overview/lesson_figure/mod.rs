@@ -45,6 +45,8 @@ const CHART_MAX: u16 = 14;
 const LANES_MAX: u16 = 7;
 /// Number of columns reserved for the simulated time at the right of the figure's caption.
 const CLOCK_WIDTH: u16 = 14;
+/// The caption, the title and one row of measures.
+const ROWS_ABOVE_NODES: u16 = 3;
 /// Number of blank columns between side-by-side panels.
 const GUTTER: u16 = 3;
 
@@ -161,12 +163,8 @@ impl Figure<'_> {
         self.draw_caption(options, rows.top(1), buf);
         // Large numbers must leave room for the nodes at their usual size, which a table needs.
         let has_nodes = matches!(self.picture, Picture::Cluster | Picture::Network);
-        let least = self.min_height(options, area.width).max(if has_nodes {
-            CLUSTER_HEIGHTS.0 + 3
-        } else {
-            0
-        });
-        let spare = area.height.saturating_sub(least);
+        let usual = if has_nodes { CLUSTER_HEIGHTS.0 + ROWS_ABOVE_NODES } else { 0 };
+        let spare = area.height.saturating_sub(self.min_height(options, area.width).max(usual));
         let width = self.panel_width(area.width);
         let height = |panel: &Panel<'_>, big| measured_values::height(&panel.readings, width, big);
         let fits = |panel: &Panel<'_>| {
