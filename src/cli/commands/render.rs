@@ -59,6 +59,9 @@ pub struct Args {
     /// Leave out everything but the picture
     #[arg(long, conflicts_with = "panes")]
     picture_only: bool,
+    /// Tell an incident with only the title of each step
+    #[arg(long, conflicts_with_all = ["at", "panes", "space_time"])]
+    brief: bool,
     /// The terminal size in columns and rows
     #[arg(long, default_value = "120x36", value_parser = parse_size)]
     size: (u16, u16),
@@ -156,8 +159,8 @@ impl Args {
 }
 
 fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
-    if args.seed.is_some() || !args.set.is_empty() || args.panes || args.space_time {
-        return Err("--seed, --set, --panes and --space-time cannot be used with slides"
+    if args.seed.is_some() || !args.set.is_empty() || args.brief || args.panes || args.space_time {
+        return Err("--seed, --set, --brief, --panes and --space-time cannot be used with slides"
             .to_owned()
             .into());
     }
@@ -203,6 +206,13 @@ fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
     }
     let is_overview = !args.panes && !args.space_time;
     let incident = incident.filter(|it| is_overview && it.can_measure(session.scenario()));
+    if args.brief && incident.is_none() {
+        return Err(format!(
+            "--brief: `{}` is not an incident; expected one, such as facebook-2021",
+            args.what
+        )
+        .into());
+    }
     if at.is_some() && !args.picture_only {
         let mut screen = Buffer::empty(Rect::new(0, 0, args.size.0, args.size.1));
         match incident {
@@ -227,6 +237,7 @@ fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
         None => start,
     });
     if let Some(lab) = &mut state.lab {
+        lab.tell_briefly(args.brief);
         (lab.details, lab.picture) =
             (args.panes, if args.space_time { Picture::SpaceTime(None) } else { Picture::Cluster });
     }

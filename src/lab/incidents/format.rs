@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
+use super::IncidentRun;
 use super::scenario_reference::ScenarioRef;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::Scenario;
@@ -27,6 +28,9 @@ pub struct Incident {
     /// What was at stake. Without it, the story opens with the summary.
     #[serde(default)]
     pub opening: Option<Opening>,
+    /// How the system works on a normal day, told between the opening and the first step.
+    #[serde(default)]
+    pub tour: Vec<TourStop>,
     /// What the story ends with.
     #[serde(default)]
     pub conclusions: Vec<String>,
@@ -41,6 +45,9 @@ pub struct Incident {
     pub headlines: Vec<Case>,
     /// The diagram of the system: its boxes and the links between them, from left to right.
     pub map: Vec<Element>,
+    /// Like `request`, for a lookup that must succeed before the request can be sent.
+    #[serde(default)]
+    pub lookup: Vec<Fate>,
     /// Where on the map a user's request ends. The first entry whose condition holds applies.
     #[serde(default)]
     pub request: Vec<Fate>,
@@ -118,6 +125,30 @@ pub struct Source {
 pub struct Opening {
     pub says: String,
     pub by: String,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TourStop {
+    pub says: String,
+    /// The labels of the map that it is about.
+    #[serde(default)]
+    pub shows: Vec<String>,
+    /// Whether the request has yet to follow its lookup.
+    #[serde(default)]
+    pub only_lookup: bool,
+    #[serde(default)]
+    pub suppose: Option<Supposition>,
+}
+
+/// A run with other settings, which a stop of the tour shows at one time.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Supposition {
+    pub set: String,
+    pub at: Time,
+    #[serde(skip)]
+    pub(super) run: OnceLock<IncidentRun>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -214,6 +245,8 @@ pub enum Condition {
     Action(String),
     /// The timeline step with this id has already occurred.
     After(String),
+    /// Holds unless the story is being told, and has yet to tell the step with this id.
+    Told(String),
     All(Vec<Condition>),
     Any(Vec<Condition>),
     Not(Box<Condition>),
@@ -278,6 +311,9 @@ pub enum Element {
         label: String,
         #[serde(default)]
         short: Option<String>,
+        /// What it is for, in a word or two.
+        #[serde(default)]
+        does: String,
         lines: Vec<Vec<Case>>,
         /// Where the box's numbers come from, such as `12 assumed`. The page of sources lists it.
         #[serde(default)]
@@ -289,6 +325,9 @@ pub enum Element {
     Link {
         #[serde(default)]
         label: String,
+        /// What it is for, in a word or two.
+        #[serde(default)]
+        does: String,
         #[serde(default)]
         broken: Option<Condition>,
         /// While this holds, the arrow points both ways.
@@ -325,6 +364,9 @@ pub struct Step {
     /// The same in one sentence, for the story.
     #[serde(default)]
     pub tells: Option<String>,
+    /// The labels of the map that the story highlights with this step.
+    #[serde(default)]
+    pub shows: Vec<String>,
     /// What the story says on the way to the next step.
     #[serde(default)]
     pub meanwhile: Vec<String>,
@@ -372,9 +414,13 @@ pub struct DocumentedTime {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Retelling {
-    pub class: Class,
+    #[serde(default)]
+    pub class: Option<Class>,
     pub says: String,
     pub but: String,
+    /// The difference in one line, for the last page.
+    #[serde(default)]
+    pub short: Option<String>,
 }
 
 /// The failure class of a timeline step: one of the nine main classes, silent corruption, a

@@ -71,6 +71,13 @@ impl Class {
     }
 }
 
+impl super::format::Retelling {
+    /// Returns the class that the second account gives, if it gives one.
+    pub fn subject(&self) -> &'static str {
+        self.class.map_or("overall", Class::title)
+    }
+}
+
 impl Role {
     pub const fn title(self) -> &'static str {
         match self {

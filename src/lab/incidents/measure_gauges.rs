@@ -31,6 +31,8 @@ pub struct IncidentRun {
     occurred_at: Vec<Option<usize>>,
     /// The samples that are the first to show one of the scenario's timed inputs.
     inputs: Vec<usize>,
+    /// The steps that the story has yet to tell.
+    untold: Vec<usize>,
 }
 
 impl IncidentRun {
@@ -62,6 +64,7 @@ impl IncidentRun {
             totals,
             occurred_at: Vec::new(),
             inputs: super::script::input_samples(scenario, graph),
+            untold: Vec::new(),
         };
         day.find_steps();
         day
@@ -113,6 +116,13 @@ impl IncidentRun {
         for at in &mut self.occurred_at {
             at.take_if(|at| *at > now);
         }
+        self
+    }
+
+    /// Keeps the steps after the first `told` from the map, although they may have occurred.
+    #[must_use]
+    pub fn told_up_to(mut self, told: usize) -> IncidentRun {
+        self.untold = self.timeline().into_iter().skip(told).map(|it| it.0).collect();
         self
     }
 
@@ -170,6 +180,9 @@ impl IncidentRun {
                 known == id && self.samples[at].services[*team].totals.actions > *index
             }),
             Condition::After(step) => self.occurred_at_by_id(step).is_some_and(|since| since <= at),
+            Condition::Told(step) => {
+                self.incident.step_index(step).is_none_or(|it| !self.untold.contains(&it))
+            }
             Condition::All(parts) => parts.iter().all(|part| self.holds(part, at)),
             Condition::Any(parts) => parts.iter().any(|part| self.holds(part, at)),
             Condition::Not(part) => !self.holds(part, at),

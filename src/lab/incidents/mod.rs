@@ -25,7 +25,9 @@ mod what_if_text;
 
 use std::sync::OnceLock;
 
-pub use format::{Case, Class, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone};
+pub use format::{
+    Case, Class, Element, Fate, Incident, Indicator, Role, Statistic, Step, Test, Tone,
+};
 pub use measure_gauges::IncidentRun;
 #[cfg(feature = "terminal")]
 pub use playhead::reading_us;

@@ -7,6 +7,7 @@ use super::scenario_reference::unknown_name_error;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
+use crate::lab::scenario::overrides::{self, OverrideError};
 use crate::lab::{Problem, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::MeshSpec;
@@ -86,11 +87,7 @@ pub(super) fn check_incident(incident: &Incident) -> Checked {
         .opening
         .iter()
         .try_for_each(|it| names.source(&[Field("opening"), Field("by")], &it.by))?;
-    check_each(&[Field("request")], &incident.request, |fate| {
-        names.condition(&[Field("when")], &fate.when)?;
-        let labels = incident.map.iter().map(Element::label).filter(|it| !it.is_empty());
-        require_known(&[Field("ends_at")], &fate.ends_at, "a label on the map", labels)
-    })?;
+    names.story()?;
     check_entries("figures", &incident.figures.0, |figure| names.statistic(&figure.is))?;
     check_columns(incident)?;
     check_each(&[Field("facts")], &incident.facts, |fact| {
@@ -273,7 +270,7 @@ impl NameChecker<'_> {
                 };
                 require_known(&first, id, "an action", actions(graph).map(|action| action.0))
             }
-            Condition::After(id) => self.step(&first, id),
+            Condition::After(id) | Condition::Told(id) => self.step(&first, id),
             Condition::All(parts) | Condition::Any(parts) => {
                 check_each(&first, parts, |part| self.condition(&[], part))
             }
@@ -366,6 +363,7 @@ impl NameChecker<'_> {
                 "plain text",
             )?;
         }
+        check_each(&[Field("shows")], &step.shows, |label| self.label(&[], label))?;
         check_each(&[Field("because")], &step.because, |id| self.step(&[], id))?;
         let terms = self.incident.terms.names();
         check_each(&[Field("terms")], &step.terms, |term| {
@@ -411,6 +409,40 @@ impl NameChecker<'_> {
         })
     }
 
+    fn label(self, path: &[Step], label: &str) -> Checked {
+        let labels = self.incident.map.iter().map(Element::label).filter(|it| !it.is_empty());
+        require_known(path, label, "a label on the map", labels)
+    }
+
+    /// Checks the tour, and the ways of a lookup and of a request.
+    fn story(self) -> Checked {
+        let incident = self.incident;
+        for (field, fates) in [("lookup", &incident.lookup), ("request", &incident.request)] {
+            check_each(&[Field(field)], fates, |fate| {
+                self.condition(&[Field("when")], &fate.when)?;
+                self.label(&[Field("ends_at")], &fate.ends_at)
+            })?;
+        }
+        check_count(&[Field("tour")], incident.tour.len().max(1), STEPS_MAX, "stops")?;
+        check_each(&[Field("tour")], &incident.tour, |stop| {
+            check_each(&[Field("shows")], &stop.shows, |label| self.label(&[], label))?;
+            let Some(it) = &stop.suppose else { return Ok(()) };
+            let at = |field| [Field("suppose"), Field(field)];
+            self.time(&at("at"), it.at)?;
+            self.changed(overrides::set(incident.scenario(), &it.set), &at("set"))
+        })
+    }
+
+    /// Checks the result of changing the scenario's settings.
+    fn changed(self, scenario: Result<Scenario, OverrideError>, path: &[Step]) -> Checked {
+        let scenario = scenario.map_err(|wrong| {
+            let problem = Problem::at(path, wrong.wording.message, wrong.wording.expected);
+            Problem { help: wrong.wording.help, ..problem }
+        })?;
+        let message = "this removes a service that a gauge measures";
+        require(self.incident.can_measure(&scenario), path, message, "a change of settings only")
+    }
+
     fn statistic(self, statistic: &Statistic) -> Checked {
         let [first, second] = [0, 1].map(|item| [Field("is"), Item(item)]);
         match statistic {
@@ -448,14 +480,8 @@ impl NameChecker<'_> {
     fn what_ifs(self) -> Checked {
         let (incident, path) = (self.incident, [Field("what_ifs")]);
         check_count(&path, incident.what_ifs.len().max(1), WHAT_IFS_MAX, "what-ifs")?;
-        let applies = |indices: &[usize], path: &[Step]| {
-            let scenario = incident.scenario_with(indices).map_err(|wrong| {
-                let problem = Problem::at(path, wrong.wording.message, wrong.wording.expected);
-                Problem { help: wrong.wording.help, ..problem }
-            })?;
-            let message = "this removes a service that a gauge measures";
-            require(incident.can_measure(&scenario), path, message, "a change of settings only")
-        };
+        let applies =
+            |indices: &[usize], path: &[Step]| self.changed(incident.scenario_with(indices), path);
         for (index, what_if) in incident.what_ifs.iter().enumerate() {
             let at = |field| [path[0], Item(index), Field(field)];
             let is_new = incident.what_ifs[..index].iter().all(|other| other.name != what_if.name);

@@ -73,6 +73,17 @@ impl Incident {
         IncidentRun::new(self, self.scenario(), self.samples.get_or_init(run).clone())
     }
 
+    /// Returns the run that a stop of the tour supposes, up to its time.
+    pub fn supposed_run(&'static self, stop: usize) -> Option<&'static IncidentRun> {
+        let it = self.tour[stop].suppose.as_ref()?;
+        Some(it.run.get_or_init(|| {
+            let scenario = overrides::set(self.scenario(), &it.set).expect("it was validated");
+            let mut rerun = Rerun::new(self, scenario, self.seed);
+            (0..self.clock.sample(it.at)).for_each(|_| _ = rerun.advance());
+            rerun.so_far()
+        }))
+    }
+
     /// Returns whether a session replays the actual outage: the incident's own scenario and seed,
     /// with no user commands.
     pub fn is_actual_run(&self, session: &Session) -> bool {

@@ -142,6 +142,8 @@ pub(crate) enum Member {
     MapOf(Vec<String>),
     /// The chart of an incident so far, beneath its map if there is room.
     History,
+    /// The steps of an incident so far by class, and how its sources differ from a second account.
+    Cascade,
     Hierarchy,
     /// Failure models with a note on each, drawn inside those that include them.
     Models(Vec<(Model, String)>),
@@ -353,7 +355,7 @@ impl Member {
 
     /// Returns whether it draws only the gauges of an incident.
     pub fn is_of_incident(&self) -> bool {
-        matches!(self, Member::Place(..) | Member::Link(..) | Member::History)
+        matches!(self, Member::Place(..) | Member::Link(..) | Member::History | Member::Cascade)
             || self.map_labels().is_some()
     }
 

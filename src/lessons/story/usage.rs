@@ -130,13 +130,9 @@ fn check_place(cast: &[Member], index: usize) -> Checked {
         "the cast already has one of these, and only one is drawn",
         "a step for each",
     )?;
-    let is_alone = cast.len() == 1 || !matches!(member, Member::Heartbeats { .. });
-    require(
-        is_alone,
-        &[],
-        "the heartbeats take the whole picture",
-        "no other member in this cast",
-    )?;
+    let is_alone =
+        cast.len() == 1 || !matches!(member, Member::Heartbeats { .. } | Member::Cascade);
+    require(is_alone, &[], "this takes the whole picture", "no other member in this cast")?;
     let has = |is_meant: fn(&Member) -> bool| cast.iter().any(is_meant);
     let (is_based, expected) = match member {
         Member::History => (has(|it| it.map_labels().is_some()), "`Map` or `MapOf` in the cast"),

@@ -127,7 +127,7 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
         }
         Member::Place(_, gauges) => gauges.iter().try_for_each(|it| gauge(&it.1)),
         Member::Link(_, name) => gauge(name),
-        Member::Map | Member::History => check_map(&[], scenario),
+        Member::Map | Member::History | Member::Cascade => check_map(&[], scenario),
         Member::MapOf(labels) => check_map(labels, scenario),
         Member::Services(names, _) => check_services(names, scenario),
         Member::OneRequest(name) => check_clients(name, scenario),

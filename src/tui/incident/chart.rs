@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
-use crate::lab::incidents::{IncidentRun, Indicator, Test};
+use crate::lab::incidents::{IncidentRun, Indicator, Test, Tone};
 use crate::lab::text::typography::bar;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};
@@ -135,13 +135,13 @@ struct Scale {
 }
 
 impl Scale {
-    /// Gives a long wait between two steps no more room than `WAIT_SAMPLES` samples get elsewhere.
+    /// Beyond `WAIT_SAMPLES`, the room for a wait between two steps grows with its square root.
     fn new(curves: &Curves<'_>, x: u16, width: u16) -> Scale {
         let (last, stops) = (curves.measurements.incident.last_sample(), curves.stops);
         let weight = |at: usize| {
             let next = stops.partition_point(|it| *it <= at);
             let gap = stops.get(next).unwrap_or(&(last + 1)) - stops[..next].last().unwrap_or(&0);
-            (WAIT_SAMPLES / gap as f64).min(1.0)
+            libm::sqrt(WAIT_SAMPLES / gap as f64).min(1.0)
         };
         let total: f64 = (0..=last).map(weight).sum();
         let start = |sum: &mut f64, at| {
@@ -173,7 +173,11 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
         }
         let mean =
             samples.clone().map(|at| day.value(gauge, at)).sum::<f64>() / samples.len() as f64;
+        // A dip that the indicator takes for noise is no error.
+        let is_good =
+            |at| day.case_at(&band.indicator.states, at).is_some_and(|it| it.tone == Tone::Good);
         let style = match mean {
+            _ if samples.clone().all(is_good) && mean > 0.5 => StyleRole::Contained,
             ..0.1 => StyleRole::Failure,
             0.1..0.9 => StyleRole::Error,
             _ => StyleRole::Contained,

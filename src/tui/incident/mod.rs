@@ -7,8 +7,10 @@
 
 mod banner;
 mod chart;
+mod classes;
 mod failure_cascade;
 mod input;
+mod map;
 mod screen_layout;
 mod story_page;
 mod system_diagram;
@@ -16,8 +18,9 @@ mod text_pages;
 mod user_faults;
 
 pub(super) use chart::draw_history;
+pub(super) use classes::draw_cascade;
 pub(super) use input::{Handled, footer_actions, go_to, handle_action};
+pub(super) use map::Map;
 pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown};
 #[cfg(feature = "terminal")]
 pub(crate) use screen_layout::{draw_still, draw_system_diagram};
-pub(super) use story_page::{draw_map, map_height};

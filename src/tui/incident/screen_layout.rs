@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
+#[cfg(feature = "terminal")]
+use super::map::Map;
 use super::user_faults::{self, UserFault};
 use super::{banner, chart, failure_cascade, story_page, system_diagram, text_pages};
 use crate::lab::incidents::{Incident, IncidentRun, Tone};
@@ -62,10 +64,13 @@ impl<'a> View<'a> {
         let baseline = change.map(|change| (change, incident.actual_run()));
         let whole = baseline.iter().map(|it| &it.1).chain([&known]).filter(|it| it.is_over());
         let stops: BTreeSet<usize> = whole.flat_map(IncidentRun::timeline).map(|it| it.1).collect();
-        let (measurements, stops) = (known.until(now), stops.into_iter().collect());
+        let stops = stops.into_iter().collect();
         let baseline = baseline.map(|(change, run)| (change, run.until(now)));
         let user_faults =
             if player.compared_what_ifs.is_empty() { user_faults::list(lab) } else { Vec::new() };
+        let is_story = lab.user_controls_time() && user_faults.is_empty();
+        let told = if is_story { player.playhead.told } else { usize::MAX };
+        let measurements = known.told_up_to(told).until(now);
         View {
             incident,
             player,
@@ -154,14 +159,8 @@ pub(crate) fn draw_still(
 pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
     let trip = player.trip_us.filter(|_| lab.user_controls_time());
-    story_page::draw_map(
-        &View::of(player, lab).measurements,
-        &[],
-        (trip, None),
-        theme,
-        buf.area,
-        buf,
-    );
+    let day = View::of(player, lab).measurements;
+    Map { trip_us: trip, ..Map::of(&day) }.draw(theme, buf.area, buf);
 }
 
 /// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk

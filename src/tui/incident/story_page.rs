@@ -1,17 +1,15 @@
-//! An incident as a story: the map with one request on it, one sentence, and at the end the chain.
+//! An incident as a story: the map with one request on it, one sentence, and at the end the classes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
 
 use super::banner::Banner;
 use super::failure_cascade::role_style;
+use super::map::Map;
 use super::screen_layout::{View, draw_rows, section_heading};
-use super::system_diagram::SystemDiagram;
-use super::{chart, text_pages};
-use crate::lab::incidents::{IncidentRun, Line, Role, TRIP_US};
+use super::{chart, classes, text_pages};
+use crate::lab::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
-use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -21,10 +19,9 @@ const LEAST: (u16, u16) = (74, 20);
 /// Longer lines are hard to read.
 const TEXT_COLUMNS_MAX: u16 = 110;
 const CHART_ROWS_MAX: u16 = 14;
-/// The last page has a chart too if this many rows remain.
-const ROWS_FOR_CHART: u16 = 12;
-/// How far the chain indents an error from a fault, and a failure from an error.
-const INDENT: usize = 16;
+/// The baseline has a chart if this many rows remain for it, the banner and the gaps.
+const ROWS_FOR_CHART: u16 = 9;
+const ROWS_FOR_LAST_CHART: u16 = 12;
 
 /// Returns whether the story is shown. It cannot tell of a fault that the user has injected.
 pub(super) fn is_shown(view: &View<'_>, area: Rect) -> bool {
@@ -36,155 +33,116 @@ pub(super) fn is_shown(view: &View<'_>, area: Rect) -> bool {
         && area.height >= LEAST.1
 }
 
-/// Draws the way of a request below the map. `trip_us` says how far it has got.
-fn draw_request(
-    day: &IncidentRun,
-    map: &SystemDiagram<'_>,
-    trip_us: Option<u64>,
-    canvas: &mut Canvas<'_>,
-) -> Option<()> {
-    let (incident, Rect { x, y, .. }) = (day.incident, canvas.area);
-    let fate = incident.request.iter().find(|it| day.holds_now(&it.when))?;
-    let end = map.elements.iter().position(|it| it.label() == fate.ends_at)?;
-    let (from, to) = (x + map.middle(0)?, x + map.middle(end)?);
-    let (style, mark) =
-        if fate.succeeds { (StyleRole::Contained, "✓") } else { (StyleRole::Failure, "╳") };
-    // The request is on its way for the first half of a trip. Then it returns, or stays dead.
-    let percent = trip_us.map_or(200, |it| it * 200 / TRIP_US) as u16;
-    let place = |percent: u16| from + (u32::from(to - from) * u32::from(percent) / 100) as u16;
-    let head = place(percent.min(100));
-    (from..head)
-        .for_each(|x| _ = canvas.put(x, y, if x == from { "╰" } else { "─" }, StyleRole::Text));
-    canvas.put(from.saturating_sub(3).max(x), y + 1, "one request", StyleRole::Muted);
-    if percent < 100 {
-        canvas.put(head, y, "●", StyleRole::Accent);
-        return Some(());
-    }
-    if fate.succeeds && percent < 200 {
-        canvas.put(place(200 - percent), y, "●", style);
-    }
-    canvas.put(to, y, mark, style);
-    let wide = fate.says.width() as u16;
-    let left = to.saturating_sub(wide / 2).min(canvas.area.right().saturating_sub(wide));
-    canvas.put(left.max(from + "one request".len() as u16), y + 1, &fate.says, style);
-    Some(())
-}
-
-fn request_rows(day: &IncidentRun) -> u16 {
-    if day.incident.request.is_empty() { 0 } else { 2 }
-}
-
-pub(in crate::tui) fn map_height(
-    day: &IncidentRun,
-    labels: &[String],
-    theme: &Theme,
-    width: u16,
-) -> u16 {
-    SystemDiagram::of(day, labels, (&[], false), theme, width).height() + request_rows(day)
-}
-
-/// Draws the map and the request at the top of `area`.
-pub(in crate::tui) fn draw_map(
-    day: &IncidentRun,
-    labels: &[String],
-    (trip_us, subjects): (Option<u64>, Option<&[&str]>),
-    theme: &Theme,
-    area: Rect,
-    buf: &mut Buffer,
-) {
-    let mut map = SystemDiagram::of(day, labels, (&[], false), theme, area.width);
-    // A slide shows only what its sentence is about.
-    subjects.inspect(|it| map.keep_below_for(it));
-    let area = split_top(area, map.height() + request_rows(day)).0;
-    map.draw(area, buf);
-    let lane = split_top(split_top(area, map.top_height()).1, request_rows(day)).0;
-    draw_request(day, &map, trip_us, &mut Canvas { buf, theme, area: lane });
-}
-
 fn paragraph<'a>(theme: &'a Theme, style: StyleRole, text: &str, width: u16) -> Vec<Row<'a>> {
     let lines = wrapped(text, width.min(TEXT_COLUMNS_MAX).into()).into_iter();
     lines.map(|line| Row::new(theme).say(style, line)).collect()
 }
 
-/// Lays out the current sentence below its label.
-fn sentence<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let (player, session) = (view.player, view.lab.session());
-    let (run, is_baseline) = (player.known(session), player.is_baseline(session));
-    let mut label = Row::new(theme);
+/// Says where a step of the baseline comes from, and its time.
+fn provenance(run: &IncidentRun, index: usize) -> String {
+    let source = run.incident.step(index).source.as_ref();
+    let source = source.map_or("inferred".to_owned(), |it| format!("source: {it}"));
+    match run.time_source(index) {
+        Some(by) => format!("{source}; time: {by}"),
+        None if run.is_on_time(index) || run.occurred_at(index) == Some(0) => source,
+        None => format!("{source}; time: simulated"),
+    }
+}
+
+/// Lays out what kind of sentence the current one is. A step's class stays until the next step.
+fn label<'a>(view: &View<'_>, run: &IncidentRun, line: Line, theme: &'a Theme) -> Row<'a> {
+    let (incident, mut label) = (view.incident, Row::new(theme));
     if let Some((change, _)) = &view.baseline {
         label.add(StyleRole::Accent, format!("WHAT IF: {change}   "));
     }
-    let text = match player.playhead.line(&run, is_baseline) {
-        Line::Opening => {
-            if let Some(opening) = view.incident.opening.as_ref().filter(|_| is_baseline) {
-                label = label
-                    .say(StyleRole::Accent, "AT STAKE")
-                    .say(StyleRole::Muted, format!("   source: {}", opening.by));
-            }
-            player.opening()
+    let (style, kind, note) = match line {
+        Line::Opening => match incident.opening.as_ref().filter(|_| view.baseline.is_none()) {
+            Some(it) => (StyleRole::Accent, "AT STAKE".to_owned(), format!("source: {}", it.by)),
+            None => return label,
+        },
+        Line::Tour(stop) if incident.tour[stop].suppose.is_some() => {
+            (StyleRole::Accent, "SUPPOSE".to_owned(), "another run, not the real day".to_owned())
         }
-        Line::Meanwhile(text) => {
-            label.add(StyleRole::Accent, "MEANWHILE");
-            text.to_owned()
-        }
-        Line::Step(index) => {
-            let step = view.incident.step(index);
+        Line::Tour(_) => (StyleRole::Accent, "HOW IT WORKS".to_owned(), String::new()),
+        Line::Step(index) | Line::Meanwhile(index, _) => {
+            let step = incident.step(index);
             let class = step.class.map(|it| format!(": {}", it.title())).unwrap_or_default();
-            label.add(role_style(step), format!("{}{class}", step.role_title().to_uppercase()));
-            if is_baseline {
-                let source = step
-                    .source
-                    .as_ref()
-                    .map_or("inferred".to_owned(), |it| format!("source: {it}"));
-                label.add(StyleRole::Muted, format!("   {source}"));
-            } else {
-                label.add(StyleRole::Muted, format!("   {}", run.plain_time(index)));
-            }
-            run.telling(index, is_baseline).to_owned()
+            let note = match line {
+                Line::Meanwhile(..) => "continued".to_owned(),
+                _ if view.baseline.is_some() => run.plain_time(index),
+                _ => provenance(run, index),
+            };
+            (role_style(step), format!("{}{class}", step.role_title().to_uppercase()), note)
         }
     };
-    [vec![label], paragraph(theme, StyleRole::Title, &text, width)].concat()
+    label.say(style, kind).say(StyleRole::Muted, format!("   {note}"))
 }
 
-/// Lists the cascade with each step in the column of its role.
-fn chain<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let (day, left) = (&view.measurements, view.incident.time_width() + 2);
-    let mut heads = Row::new(theme).say(StyleRole::Text, " ".repeat(left));
-    for (column, (style, name)) in
-        [(StyleRole::Active, "FAULT"), (StyleRole::Error, "ERROR"), (StyleRole::Failure, "FAILURE")]
-            .into_iter()
-            .enumerate()
-    {
-        let arrow =
-            if column < 2 { format!(" {}► ", "━".repeat(INDENT - 8)) } else { String::new() };
-
-        heads.add(style, format!("{name}{arrow}"));
+/// Returns the map as the current sentence needs it.
+fn map<'a>(view: &'a View<'_>, line: Line) -> Map<'a> {
+    let (incident, map) =
+        (view.incident, Map { trip_us: view.player.trip_us, ..Map::of(&view.measurements) });
+    match line {
+        Line::Tour(index) => {
+            let (stop, day) =
+                (&incident.tour[index], incident.supposed_run(index).unwrap_or(map.day));
+            Map {
+                day,
+                focus: (&stop.shows, StyleRole::Accent),
+                only_lookup: stop.only_lookup,
+                ..map
+            }
+        }
+        Line::Step(index) => {
+            let step = incident.step(index);
+            Map { focus: (&step.shows, role_style(step)), ..map }
+        }
+        Line::Opening | Line::Meanwhile(..) => map,
     }
-    let row = |(index, _): (usize, usize)| {
-        let step = view.incident.step(index);
-        let column = match step.role? {
-            Role::LatentFault | Role::Fault => 0,
-            Role::Error => 1,
-            Role::Failure => 2,
-        };
-        let mut row = Row::new(theme).say(StyleRole::Muted, day.plain_time(index));
-        row.tab(left + column * INDENT);
-        let fits = row.width() + step.says.width() <= width.into();
-        Some(row.say(
-            role_style(step),
-            step.short.as_ref().filter(|_| !fits).unwrap_or(&step.says).clone(),
-        ))
+}
+
+/// One part of the page.
+enum Block<'a> {
+    Text(Vec<Row<'a>>),
+    Map(Map<'a>),
+}
+
+/// Lays out the sentence, the map and the classes so far. Each is as tall as it will ever be.
+fn telling<'a>(view: &'a View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a>> {
+    let (player, session, incident) = (view.player, view.lab.session(), view.incident);
+    let (run, is_whole) = (player.known(session), player.is_whole(session));
+    let line = player.playhead.line(&run, is_whole);
+    let lines = |line| {
+        let text = run.sentence(line, is_whole).map_or_else(|| player.opening(), str::to_owned);
+        paragraph(theme, StyleRole::Title, &text, width)
     };
-    [heads].into_iter().chain(day.timeline().into_iter().filter_map(row)).collect()
+    let padded = |mut rows: Vec<Row<'a>>, height: usize| {
+        rows.resize(rows.len().max(height), Row::new(theme));
+        Block::Text(rows)
+    };
+    let tour = (0..incident.tour.len()).filter(|_| is_whole).map(Line::Tour);
+    let all = (0..incident.steps().count()).map(Line::Step).chain(tour);
+    let longest = all.map(|it| lines(it).len()).fold(2, usize::max);
+    let text = padded([vec![label(view, &run, line, theme)], lines(line)].concat(), 1 + longest);
+    let trail = |steps: Vec<(usize, usize)>| {
+        let steps: Vec<&Step> = steps.iter().map(|it| incident.step(it.0)).collect();
+        classes::trail(&steps, theme, width)
+    };
+    // A what-if needs the rows for its second pair of curves.
+    let trail = view
+        .baseline
+        .is_none()
+        .then(|| padded(trail(view.visible_events()), trail(run.timeline()).len()));
+    [text, Block::Map(map(view, line))].into_iter().chain(trail).collect()
 }
 
 /// Lays out the last page, in order of importance.
-fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> [Vec<Row<'a>>; 2] {
-    let conclusions = &view.incident.conclusions;
+fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Vec<Row<'a>>> {
+    let (day, conclusions) = (&view.measurements, &view.incident.conclusions);
     let figures = text_pages::metrics_table(view, theme, width);
     if let Some((change, _)) = &view.baseline {
         let label = vec![Row::new(theme).say(StyleRole::Accent, format!("WHAT IF: {change}"))];
-        return [[label, text_pages::what_if_result(view, theme, width)].concat(), figures];
+        return vec![[label, text_pages::what_if_result(view, theme, width)].concat(), figures];
     }
     let item = |(text, number): (&String, u32)| {
         let lines =
@@ -196,31 +154,30 @@ fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> [Vec<Row<'a>>; 2
     };
     let heading = section_heading("CONCLUSIONS", &[], theme, width);
     let listed = [heading].into_iter().chain(conclusions.iter().zip(1..).flat_map(item));
-    [chain(view, theme, width), if conclusions.is_empty() { figures } else { listed.collect() }]
+    let last = if conclusions.is_empty() { figures } else { listed.collect() };
+    let parts = [classes::table(day, theme, width), classes::differences(day, theme, width), last];
+    parts.into_iter().filter(|it| !it.is_empty()).collect()
 }
 
 /// Draws the page. Its parts are sized for `height` rows, so that a notice does not move them.
 pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf: &mut Buffer) {
-    let (day, width) = (&view.measurements, area.width);
-    let is_over = view.player.page == Page::Summary;
-    let (parts, needed) = if is_over {
-        let parts = ending(view, theme, width).to_vec();
-        let needed = parts.iter().map(Vec::len).sum::<usize>() as u16;
-        (parts, needed)
+    let (width, is_over) = (area.width, view.player.page == Page::Summary);
+    let blocks = if is_over {
+        ending(view, theme, width).into_iter().map(Block::Text).collect()
     } else {
-        let mut text = sentence(view, theme, width);
-        let all =
-            (0..view.incident.steps().count()).map(|it| day.telling(it, view.baseline.is_none()));
-        let longest =
-            all.map(|it| paragraph(theme, StyleRole::Text, it, width).len()).max().unwrap_or(0);
-        text.resize(text.len().max(1 + longest.max(2)), Row::new(theme));
-        let needed = text.len() as u16 + map_height(day, &[], theme, width);
-        (vec![text], needed)
+        telling(view, theme, width)
     };
-    let has_chart = !is_over || view.baseline.is_some() || height >= needed + ROWS_FOR_CHART;
+    let rows = |block: &Block<'_>| match block {
+        Block::Text(rows) => rows.len() as u16,
+        Block::Map(map) => map.height(theme, width),
+    };
+    let needed: u16 = blocks.iter().map(rows).sum();
+    let has_chart = view.baseline.is_some() || height >= needed + if is_over { ROWS_FOR_LAST_CHART } else { ROWS_FOR_CHART };
     let chart_rows = if has_chart { chart::min_height(&view.curves()) + 1 } else { 0 };
     let mut spare = height.saturating_sub(needed + chart_rows);
-    let banner = Banner::new(view, theme, width, spare.saturating_sub(2)).without_indicators(view);
+    let kept = if is_over { blocks.len() as u16 } else { 1 };
+    let banner =
+        Banner::new(view, theme, width, spare.saturating_sub(kept)).without_indicators(view);
     let banner_rows = if banner.height() <= spare { banner.height() } else { 0 };
     spare -= banner_rows;
     let (top, mut rest) = split_top(area, banner_rows);
@@ -233,15 +190,14 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
         (own, rest) = split_top(split_top(rest, skipped).1, rows);
         own
     };
-    draw_rows(&parts[0], take(parts[0].len() as u16), buf);
-    if is_over {
-        draw_rows(&parts[1], take(parts[1].len() as u16), buf);
-    } else {
-        let trip = view.player.trip_us;
-        draw_map(day, &[], (trip, None), theme, take(map_height(day, &[], theme, width)), buf);
+    for block in &blocks {
+        match block {
+            Block::Text(text) => draw_rows(text, take(rows(block)), buf),
+            Block::Map(map) => map.draw(theme, take(rows(block)), buf),
+        }
     }
     if has_chart {
-        let rows = (chart_rows + spare.saturating_sub(3 * gap + 1)).min(CHART_ROWS_MAX);
-        chart::draw(&view.curves(), theme, take(rows), buf);
+        let free = spare.saturating_sub((blocks.len() as u16 + 1) * gap + 1);
+        chart::draw(&view.curves(), theme, take((chart_rows + free).min(CHART_ROWS_MAX)), buf);
     }
 }

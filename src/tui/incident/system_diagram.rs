@@ -27,6 +27,8 @@ const STRETCH_MAX: u16 = 16;
 pub(super) struct SystemDiagram<'a> {
     /// The places and links that are drawn.
     pub elements: Vec<&'a Element>,
+    /// The labels to highlight, and their colour.
+    pub focus: (&'a [String], StyleRole),
     user_faults: &'a [UserFault],
     /// Whether a talk's question is open, whose answer the status could give away.
     hides_status: bool,
@@ -112,6 +114,7 @@ impl<'a> SystemDiagram<'a> {
         let (is_short, widths) = (long.is_none(), long.or_else(|| lay_out(true)));
         let mut map = SystemDiagram {
             elements,
+            focus: (&[], StyleRole::Accent),
             user_faults,
             hides_status,
             day,
@@ -183,8 +186,9 @@ impl<'a> SystemDiagram<'a> {
         }
     }
 
-    /// Returns the offset of the middle of an element, unless the diagram is a list.
-    pub fn middle(&self, index: usize) -> Option<u16> {
+    /// Returns the offset of the middle of an element, unless it is left out or the diagram is a list.
+    pub fn middle_of(&self, label: &str) -> Option<u16> {
+        let index = self.elements.iter().position(|it| it.label() == label)?;
         let widths = self.widths.as_ref()?;
         Some(widths[..index].iter().sum::<u16>() + widths[index] / 2)
     }
@@ -208,14 +212,19 @@ impl<'a> SystemDiagram<'a> {
             let (label, body) = split_top(Rect { x, width: *width, ..top }, 1);
             x += width;
             match element {
-                Element::Place { label: long, short, lines, services, .. } => {
+                Element::Place { label: long, short, does, lines, services, .. } => {
                     let text = short.as_ref().filter(|_| long.width() > usize::from(*width));
-                    self.draw_centred(
-                        &Row::new(self.theme).say(StyleRole::Title, text.unwrap_or(long).clone()),
-                        label,
+                    self.draw_label(element, text.unwrap_or(long), label, buf);
+                    let does = Line::styled(
+                        self.fitting(does, width - 2),
+                        self.theme.ink(StyleRole::Muted),
+                    );
+                    self.draw_component(
+                        lines,
+                        self.border(services).title_bottom(does.centered()),
+                        body,
                         buf,
                     );
-                    self.draw_component(lines, self.border(services), body, buf);
                 }
                 Element::Link { .. } => self.draw_link(element, body, buf),
             }
@@ -226,6 +235,26 @@ impl<'a> SystemDiagram<'a> {
         let left = area.width.saturating_sub(row.width() as u16) / 2;
         buf.set_style(area, self.theme.ink(StyleRole::Text));
         row.draw(Rect { x: area.x + left, width: area.width - left, ..area }, buf);
+    }
+
+    fn draw_label(&self, element: &Element, text: &str, area: Rect, buf: &mut Buffer) {
+        let is_focus = self.focus.0.iter().any(|it| it == element.label());
+        let ink = if is_focus { self.focus.1 } else { StyleRole::Title };
+        self.draw_centred(&Row::new(self.theme).say(ink, text.to_owned()), area, buf);
+        if is_focus {
+            let width = (text.width() as u16).min(area.width);
+            buf.set_style(
+                Rect { x: area.x + (area.width - width) / 2, width, ..area },
+                Modifier::REVERSED,
+            );
+        }
+    }
+
+    /// Returns the text if it fits, with a blank on each side if those do too.
+    fn fitting(&self, text: &str, width: u16) -> String {
+        let text = self.theme.tell(text);
+        let fits = |it: &String| !text.is_empty() && it.width() <= width.into();
+        [format!(" {text} "), text.to_string()].into_iter().find(fits).unwrap_or_default()
     }
 
     /// Returns a box's border, with a mark if a user's fault targets its services.
@@ -259,12 +288,15 @@ impl<'a> SystemDiagram<'a> {
     }
 
     fn draw_link(&self, element: &Element, area: Rect, buf: &mut Buffer) {
-        let Element::Link { label, broken, two_way, status } = element else { return };
+        let Element::Link { label, does, broken, two_way, status } = element else { return };
         let row = |offset: u16| Rect { y: area.y + offset, height: 1, ..area };
         let is_broken = broken.as_ref().is_some_and(|broken| self.day.holds_now(broken));
         let line = "─".repeat(usize::from(area.width) - 1);
+        // A broken link can be the fault or the error, as its status says.
+        let tone = self.day.case(status).map(|it| it.tone).filter(|it| *it > Tone::Good);
+        let ink = tone.map_or(StyleRole::Failure, tone_style);
         let (style, line) = if is_broken {
-            (StyleRole::Failure, "╌".repeat(usize::from(area.width)))
+            (ink, "╌".repeat(usize::from(area.width)))
         } else if two_way.as_ref().is_some_and(|when| self.day.holds_now(when)) {
             (StyleRole::Text, line.replacen('─', "◄", 1) + "►")
         } else {
@@ -275,10 +307,14 @@ impl<'a> SystemDiagram<'a> {
             let mark = if area.width >= 7 { " ╳╳╳ " } else { "╳" };
             let width = mark.width() as u16;
             let place = Rect { x: area.x + (area.width - width) / 2, width, ..row(2) };
-            Row::new(self.theme).say(StyleRole::Failure, mark).draw(place, buf);
+            Row::new(self.theme).say(ink, mark).draw(place, buf);
             buf.set_style(place, Modifier::REVERSED | Modifier::BOLD);
         }
-        self.draw_centred(&Row::new(self.theme).say(StyleRole::Title, label.clone()), row(1), buf);
+        let does = self.fitting(does, area.width);
+        self.draw_label(element, label, row(u16::from(does.is_empty())), buf);
+        if !does.is_empty() {
+            self.draw_centred(&Row::new(self.theme).say(StyleRole::Muted, does), row(1), buf);
+        }
         self.draw_centred(&self.status_row(status, self.is_short), row(3), buf);
     }
 

@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
-use crate::lab::incidents::Step;
+use crate::lab::incidents::{Class, Step};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::incident_player::{Page, Player};
@@ -90,7 +90,10 @@ pub(super) fn rows<'a>(
 fn help(keymap: &Keymap, sheet: &mut PageBuilder<'_>) {
     const KEYS: [(&[Action], &str); 12] = [
         (&[Action::Run], "Run or pause"),
-        (&[Action::PreviousMilestone, Action::NextMilestone], "Go to the previous or next step"),
+        (
+            &[Action::PreviousMilestone, Action::NextMilestone],
+            "Go to the previous or next sentence",
+        ),
         (
             &[Action::GoTo, Action::Beginning, Action::Frontier],
             "Go to a time, the start or the end",
@@ -275,11 +278,14 @@ fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
         };
         let text = step.short.as_ref().unwrap_or(&step.says);
         let right = column([
-            (role_style(step), format!("{}: {text}", step.class_title())),
+            (
+                role_style(step),
+                format!("{}: {text}", step.class.map_or(step.role_title(), Class::title)),
+            ),
             (StyleRole::Text, told.but.clone()),
         ]);
         let left = column([
-            (StyleRole::Accent, told.class.title().to_owned()),
+            (StyleRole::Accent, told.subject().to_owned()),
             (StyleRole::Text, told.says.clone()),
         ]);
         sheet.gap();

@@ -76,6 +76,8 @@ pub(crate) struct Player {
     stored: Option<IncidentRun>,
     /// How far the request on the map has got, or `None` while it rests.
     pub trip_us: Option<u64>,
+    /// Whether even the baseline is told with only the title of each step.
+    pub is_brief: bool,
 }
 
 const fn sample_at(at: Instant) -> usize {
@@ -102,6 +104,7 @@ impl Player {
             followed: sample_at(session.clock()),
             stored: incident.stored_run(scenario, session.seed()),
             trip_us: None,
+            is_brief: false,
         };
         let run = player.known(session);
         player.playhead = match player.followed {
@@ -128,6 +131,11 @@ impl Player {
         self.compared_what_ifs.is_empty()
             && session.commands().is_empty()
             && self.applied.1.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Returns whether the story has the file's sentences.
+    pub fn is_whole(&self, session: &Session) -> bool {
+        !self.is_brief && self.is_baseline(session)
     }
 
     /// Shows the run with these what-ifs from where it leaves the baseline.
@@ -221,6 +229,11 @@ impl Lab {
         self.guide.is_none() && self.cue.is_none()
     }
 
+    #[cfg(feature = "terminal")]
+    pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
+        self.incident.iter_mut().for_each(|player| player.is_brief = is_brief);
+    }
+
     /// Returns the sample that the incident view shows.
     pub(in crate::tui) fn shown_sample(&self) -> usize {
         let player = self.incident.as_ref().filter(|_| self.user_controls_time());
@@ -307,6 +320,7 @@ impl Lab {
         let Some(player) = &mut self.incident else { return };
         let Some(target) = player.pending_seek else { return };
         let (run, now) = (player.known(&self.session), sample_at(self.session.clock()));
+        let is_whole = is_free && player.is_whole(&self.session);
         let here = if is_free { player.playhead } else { Playhead::at(&run, now) };
         let (opening, last) =
             (|at| Playhead::opening(&run, at, &player.opening()), run.incident.last_sample());
@@ -316,10 +330,11 @@ impl Lab {
             }
             SeekTarget::NextStep => {
                 let is_last = run.is_over() || !is_free;
-                Playhead::stop(&run, here.told + 1)
-                    .or_else(|| is_last.then(|| Playhead::at(&run, last)))
+                here.next(&run, is_whole).or_else(|| is_last.then(|| Playhead::at(&run, last)))
             }
-            SeekTarget::PreviousStep => Some(here.previous(&run).unwrap_or_else(|| opening(0))),
+            SeekTarget::PreviousStep => {
+                Some(here.previous(&run, is_whole).unwrap_or_else(|| opening(0)))
+            }
             SeekTarget::Opening if player.compared_what_ifs.is_empty() => Some(opening(0)),
             SeekTarget::Opening => run
                 .divergence(&run.incident.actual_run())
@@ -348,9 +363,8 @@ impl Lab {
         let trip = player.trip_us.map(|it| it + real_us).filter(|it| *it < TRIP_US);
         player.trip_us = trip.or(self.running.then_some(0));
         if self.running && player.pending_seek.is_none() {
-            let (run, is_baseline) =
-                (player.known(&self.session), player.is_baseline(&self.session));
-            player.playhead.play(&run, is_baseline, self.pace.due(real_us).0);
+            let (run, is_whole) = (player.known(&self.session), player.is_whole(&self.session));
+            player.playhead.play(&run, is_whole, self.pace.due(real_us).0);
             self.stop_at_end();
         }
         true
@@ -362,7 +376,10 @@ impl Lab {
         let Some(player) = &mut self.incident else { return };
         if !is_free {
             self.running &= self.session.clock() < player.incident.end();
-        } else if player.playhead.is_over(&player.known(&self.session)) {
+        } else if player
+            .playhead
+            .is_over(&player.known(&self.session), player.is_whole(&self.session))
+        {
             (self.running, player.trip_us) = (false, None);
             if matches!(player.page, Page::Cascade | Page::Chart) {
                 player.open(Page::Summary);

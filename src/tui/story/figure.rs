@@ -9,7 +9,7 @@ use crate::lessons::story::picture::{Day, Picture};
 use crate::oncall::investigation::Dashboard;
 use crate::tui::boards::lesson_figures;
 use crate::tui::cast::{self, Motion, motion};
-use crate::tui::incident;
+use crate::tui::incident::{self, Map};
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
@@ -73,15 +73,9 @@ impl Figure<'_> {
         let subjects: Vec<&str> = claims.map(|it| it.target.trim_matches('\'')).collect();
         let (gap, scene) = (u16::from(self.is_roomy), &picture.scenes[0]);
         let area = split_top(canvas.area, 1 + u16::from(!scene.title.is_empty()) + gap).1;
-        incident::draw_map(
-            &day.run,
-            labels,
-            (trip, Some(&subjects)),
-            context.theme,
-            area,
-            canvas.buf,
-        );
-        let rows = incident::map_height(&day.run, labels, context.theme, area.width);
+        let map = Map { labels, subjects: Some(&subjects), trip_us: trip, ..Map::of(&day.run) };
+        map.draw(context.theme, area, canvas.buf);
+        let rows = map.height(context.theme, area.width);
         let free =
             area.height.saturating_sub(rows + if scene.chain.is_some() { CHAIN_ROWS } else { 0 });
         if !self.cast.contains(&Member::History) || free < HISTORY_ROWS.0 {
@@ -109,6 +103,9 @@ impl Figure<'_> {
                 }
                 (Member::Dashboard { shows, .. }, Some(seen)) => {
                     excerpt::draw(context, seen, shows, area, canvas.buf)
+                }
+                (Member::Cascade, _) if let Some(day) = day => {
+                    incident::draw_cascade(&day.run, context.theme, area, canvas.buf)
                 }
                 (map, _) if map.map_labels().is_some() => height,
                 _ => continue,

@@ -1,0 +1,110 @@
+//! An incident's cascade by failure class: a trail while the story goes on, and a table at its end.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::{Clear, Widget};
+use unicode_width::UnicodeWidthStr;
+
+use super::failure_cascade::role_style;
+use super::screen_layout::{draw_rows, section_heading};
+use crate::lab::incidents::{IncidentRun, Role, Step};
+use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+/// How far the table indents an error from a fault, and a failure from an error.
+const INDENT: usize = 3;
+const ROLE_WIDTH: usize = 2 * INDENT + "failure".len();
+const GAP: usize = 2;
+
+/// Lists the steps of the cascade that have occurred, in order.
+fn classified(day: &IncidentRun) -> impl Iterator<Item = (usize, &'static Step)> {
+    let incident = day.incident;
+    day.timeline()
+        .into_iter()
+        .map(move |it| (it.0, incident.step(it.0)))
+        .filter(|it| it.1.class.is_some())
+}
+
+/// Lays out the class of each of these steps, in the colour of its role.
+pub(super) fn trail<'a>(steps: &[&Step], theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    const LEAD: &str = "CLASSES ";
+    let mut rows = Vec::<Row<'a>>::new();
+    for step in steps.iter().filter(|it| it.class.is_some()) {
+        let class = step.class_title();
+        let fits = |row: &&mut Row<'_>| row.width() + class.len() + 3 <= width.into();
+        if let Some(row) = rows.last_mut().filter(fits) {
+            row.add(StyleRole::Border, " ► ");
+        } else {
+            let lead = if rows.is_empty() {
+                LEAD.to_owned()
+            } else {
+                format!("{:>1$}", "► ", LEAD.len())
+            };
+            rows.push(Row::new(theme).say(StyleRole::Muted, lead));
+        }
+        rows.last_mut().into_iter().for_each(|row| row.add(role_style(step), class));
+    }
+    rows
+}
+
+/// Lists each step with its time, its class and its role, beneath a heading.
+pub(super) fn table<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let classes = day.incident.time_width() + GAP;
+    let roles =
+        classes + classified(day).map(|it| it.1.class_title().len() + GAP).max().unwrap_or(0);
+    let texts = roles + ROLE_WIDTH + GAP;
+    let is_long = classified(day).all(|it| texts + it.1.says.width() <= width.into());
+    let row = |(index, step): (usize, &Step)| {
+        let mut row = Row::new(theme).say(StyleRole::Muted, day.plain_time(index));
+        row.tab(classes);
+        row.add(role_style(step), step.class_title());
+        let depth = [Role::Error, Role::Failure].iter().position(|it| step.role == Some(*it));
+        row.tab(roles + depth.map_or(0, |it| INDENT * (it + 1)));
+        row.add(role_style(step), step.role_title());
+        row.tab(texts);
+        let text = step.short.as_ref().filter(|_| !is_long).unwrap_or(&step.says);
+        row.say(StyleRole::Text, text.clone()).wrapped(width.into(), texts)
+    };
+    let is_fitted = day.incident.facts.iter().any(|it| it.fitted);
+    let note = if is_fitted { "simulated times, fitted to the sources" } else { "simulated times" };
+    let heading = section_heading("THE CASCADE BY CLASS", &[note], theme, width);
+    [heading].into_iter().chain(classified(day).flat_map(row)).collect()
+}
+
+/// Lists what the sources say against a second account, each beside the class that it gives.
+pub(super) fn differences<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let incident = day.incident;
+    let all: Vec<_> =
+        day.timeline().into_iter().filter_map(|it| incident.step(it.0).told_as.as_ref()).collect();
+    let Some(by) = incident.retold_by.as_ref().filter(|_| !all.is_empty()) else {
+        return Vec::new();
+    };
+    let heading = format!("WHERE THE SOURCES DIFFER FROM {}", by.to_uppercase());
+    let mut rows = vec![section_heading(&heading, &[], theme, width)];
+    let column = all.iter().map(|it| it.subject().len() + GAP).max().unwrap_or(0);
+    for told in all {
+        let mut row = Row::new(theme).say(StyleRole::Title, told.subject());
+        row.tab(column);
+        row.add(StyleRole::Text, told.short.as_ref().unwrap_or(&told.but).clone());
+        rows.extend(row.wrapped(width.into(), column));
+    }
+    rows
+}
+
+/// Draws the table in place of all else, and the differences if they fit. Returns the rows used.
+pub(in crate::tui) fn draw_cascade(
+    day: &IncidentRun,
+    theme: &Theme,
+    area: Rect,
+    buf: &mut Buffer,
+) -> u16 {
+    let (mut rows, more) = (table(day, theme, area.width), differences(day, theme, area.width));
+    if let Some(spare) = usize::from(area.height).checked_sub(rows.len() + more.len()) {
+        rows.extend((spare > 0 && !more.is_empty()).then(|| Row::new(theme)));
+        rows.extend(more);
+    }
+    Clear.render(area, buf);
+    buf.set_style(area, theme.ink(StyleRole::Text));
+    draw_rows(&rows, area, buf);
+    rows.len() as u16
+}
