@@ -28,14 +28,9 @@ pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
     }
     let scenario = replay.scenario.scenario()?;
     let goal = "Review the actions in this run and their effects.";
-    Ok(talk_from_commands(
-        &scenario.title.clone(),
-        goal,
-        scenario,
-        replay.seed,
-        &replay.acts,
-        replay.clock,
-    ))
+    let title =
+        if replay.acts.is_empty() { scenario.title.clone() } else { scenario.neutral_title() };
+    Ok(talk_from_commands(&title, goal, scenario, replay.seed, &replay.acts, replay.clock))
 }
 
 /// Generates a talk from a lesson, showing the run before and after each question. Tasks between

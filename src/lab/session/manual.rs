@@ -26,6 +26,17 @@ impl RunCommand {
     }
 }
 
+impl Scenario {
+    /// Returns a title that stays true whatever a user does to the run, unlike "…, no faults".
+    pub(crate) fn neutral_title(&self) -> String {
+        match (self.services(), self.nodes) {
+            (Some(_), _) => self.title.clone(),
+            (None, 1) => format!("{} with one node", self.protocol.entry().display_name()),
+            (None, nodes) => format!("{} with {nodes} nodes", self.protocol.entry().display_name()),
+        }
+    }
+}
+
 impl Session {
     pub(crate) fn director(&self) -> Option<&Director> {
         Director::of(self.current_snapshot().driver.world())
@@ -104,6 +115,9 @@ impl Session {
         here.forget_undone();
         let mut scenario = super::scenario_variant::as_written(&here);
         (scenario.cell, scenario.expect) = (None, Vec::new());
+        if !here.commands.is_empty() {
+            scenario.title = scenario.neutral_title();
+        }
         if here.director().is_some_and(|it| it.is_manual) {
             let at = Span(self.clock.0 + 1);
             scenario.switches.push(PlannedSwitch {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::background::Background;
 use super::format::{Member, Part, Step, View};
 use super::parts::Reader;
 use super::picture::{Actor, Row, Trouble};
@@ -26,6 +27,8 @@ pub(super) struct Messages {
     pub labels: BTreeSet<String>,
     /// The words that a `show` move has put in place of the cast's.
     pub words: Vec<String>,
+    /// The traffic to leave out, unless it is lost.
+    pub background: Option<Background>,
     /// The requests that have been sent at least once.
     sent: BTreeMap<(Address, u64), EventId>,
     /// The clients that one node of a store has sent on to another.
@@ -248,12 +251,22 @@ impl Messages {
             What::Message(passage) => {
                 let loss = if let End::Lost(point) = passage.end { Some(point) } else { None };
                 row.to = vec![(source.index(passage.to).filter(|it| *it != row.from)?, loss)];
+                let is_background =
+                    |it: &Background| loss.is_none() && it.includes(source.session, passage.sent);
                 is_chosen
+                    && !self.background.as_ref().is_some_and(is_background)
                     && !source.is_unseen(passage.to)
                     && !(loss.is_some() && source.is_unseen(who))
             }
             What::Life(_) if source.actors[row.from].id != "store" => !source.is_unseen(who),
-            _ => is_chosen && !source.is_unseen(who),
+            _ => {
+                is_chosen
+                    && !source.is_unseen(who)
+                    && !self
+                        .background
+                        .as_ref()
+                        .is_some_and(|it| it.includes(source.session, record.id))
+            }
         };
         is_shown.then(|| self.add(row))
     }

@@ -5,6 +5,7 @@
 //! `player` leads a learner through the beats. The released `Lesson` type cannot hold any of this,
 //! so `carrier` wraps a story in one.
 
+mod background;
 mod carrier;
 pub(crate) mod claim;
 mod conditions;

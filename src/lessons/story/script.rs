@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use super::background::Background;
 use super::format::{Member, Part, Step, View};
 use super::picture::{Picture, Row, Scene};
 use super::recorder::Recorder;
@@ -12,7 +13,7 @@ use super::runs;
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::exchanges::What;
 use crate::lab::{Scenario, Session};
-use crate::sim::kernel::director::{Clock, Director};
+use crate::sim::kernel::director::{Clock, Director, Waiting};
 use crate::sim::script::directive::Cue;
 use crate::sim::script::{Fate, Sentence};
 use crate::sim::{Address, FaultId, Input, Instant, ProcessState, Span};
@@ -312,6 +313,35 @@ impl Cursor {
         }
     }
 
+    /// A demo that begins with a request leaves out the other clients' requests, apart from the
+    /// messages that the user acts on. One that begins with a fault is about those requests.
+    fn set_apart_from_background(&mut self, next: &Subject) {
+        let Subject::Line(next) = next else { return };
+        if self.played == 0 && matches!(next, Sentence::Request { .. }) {
+            self.capture();
+            self.recorder.begin_step(&self.session);
+            self.scenes.clear();
+            let start = self.session.next_record();
+            self.recorder.messages.background =
+                Some(Background { start, adopted: BTreeSet::new() });
+            self.capture();
+        }
+        let Some(background) = &mut self.recorder.messages.background else { return };
+        let naming = self.session.naming();
+        let is_named = |it: &Waiting| match next {
+            Sentence::Deliver(named) | Sentence::Intercept(_, named) => {
+                named.matches((it.from, it.to, &it.detail), naming)
+            }
+            Sentence::CrashAfter { node, name, .. } => {
+                it.to == *node && naming.means(name, &it.detail)
+            }
+            _ => false,
+        };
+        background
+            .adopted
+            .extend(self.session.waiting().into_iter().filter(is_named).map(|it| it.sent));
+    }
+
     /// Plays the next thing that a user did at a set time.
     fn next_input(&mut self) -> Option<Action> {
         let (_, last) = self.timed?;
@@ -333,6 +363,7 @@ impl Cursor {
             if is_over || !self.run_to(eve) {
                 break;
             }
+            self.set_apart_from_background(&subject);
             // A crash after a message is two lines: the rule, and then the delivery.
             let is_due = |it: &Session| it.is_next_step_an_input();
             self.play(is_due);
