@@ -1,6 +1,7 @@
 //! Grades homework submitted as a replay token, by replaying the run and checking its verdicts.
 
 use super::format::Homework;
+use super::near_miss;
 use crate::faults;
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::scenario::{Expectation, Scenario, builtin};
@@ -12,6 +13,9 @@ use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, State, Verdict};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{EventId, Span};
+
+/// The scenarios of exercises that 0.4.0 set on `steady`. Runs from then must keep their marks.
+const SET_ON_STEADY_BEFORE: [&str; 2] = ["round-robin-clients", "slow-disks"];
 
 /// The result of grading a submitted run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +71,10 @@ pub(super) fn mark_with(
     let broken = verdicts.iter().filter(|verdict| is_broken(verdict.grade, verdict.state));
     let broke: Vec<&'static str> = broken.map(|verdict| verdict.property).collect();
     let reasons = match homework {
-        Some(homework) => unmet_requirements(&session, homework, how.len(), evidence),
+        Some(homework) => unmet_requirements(&session, homework, how.len(), evidence)
+            .into_iter()
+            .flat_map(Unmet::sentences)
+            .collect(),
         None if broke.is_empty() => vec!["The run violates no guarantee.".to_owned()],
         None => Vec::new(),
     };
@@ -76,14 +83,34 @@ pub(super) fn mark_with(
 }
 
 impl Homework {
-    /// Returns whether a run of the exercise's scenario would pass if it were handed in now.
-    pub(crate) fn is_solved_by(&self, session: &Session) -> bool {
+    /// Returns `None` if a run of the exercise's scenario would pass if it were handed in now.
+    /// Otherwise returns what to tell the student, which is nothing before their first action.
+    pub(crate) fn shortfall(&self, session: &Session) -> Option<String> {
         let by_hand =
             session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
         let switches =
             session.commands().iter().filter_map(|(_, command)| describe_switch(command));
         let actions = by_hand.count() + switches.count();
-        unmet_requirements(session, self, actions, Evidence::Required).is_empty()
+        let first =
+            unmet_requirements(session, self, actions, Evidence::Required).into_iter().next()?;
+        Some(if session.commands().is_empty() {
+            String::new()
+        } else {
+            first.missing.map_or(first.rule, str::to_owned)
+        })
+    }
+}
+
+/// A requirement that a run does not meet.
+struct Unmet {
+    rule: String,
+    /// What the run still lacks for it, if that is known.
+    missing: Option<&'static str>,
+}
+
+impl Unmet {
+    fn sentences(self) -> impl Iterator<Item = String> {
+        [self.rule].into_iter().chain(self.missing.map(str::to_owned))
     }
 }
 
@@ -111,25 +138,27 @@ pub(crate) fn normalize_scenario(scenario: Scenario) -> Scenario {
 
 fn scenario_mismatch(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
     let found = normalize_scenario(replay.scenario.scenario()?);
-    let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
     // Accept the run if its scenario has the required name or the required contents. A matching
     // name is enough, because the replay may have been recorded with an earlier version of that
     // scenario.
-    let is_wrong =
-        replay.name() != Some(name) && asked.is_ok_and(|it| normalize_scenario(it) != found);
+    let differs = |name: &str| {
+        let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
+        replay.name() != Some(name) && asked.is_ok_and(|it| normalize_scenario(it) != found)
+    };
+    let is_wrong = differs(name) && (!SET_ON_STEADY_BEFORE.contains(&name) || differs("steady"));
     Ok(is_wrong.then(|| {
         let used = replay.name().map_or("another scenario".to_owned(), |it| format!("`{it}`"));
         format!("The exercise is about the scenario `{name}`, but the run uses {used}.")
     }))
 }
 
-/// Returns a sentence for each requirement that the run does not meet.
+/// Lists the requirements that the run does not meet.
 fn unmet_requirements(
     session: &Session,
     homework: &Homework,
     actions: usize,
     evidence: Evidence,
-) -> Vec<String> {
+) -> Vec<Unmet> {
     let mut reasons = Vec::new();
     // Stopped timers and chosen timeouts could do the work of faults without being counted.
     if session.commands().iter().any(|(_, command)| command.sentence().is_some()) {
@@ -155,18 +184,23 @@ fn unmet_requirements(
         homework.expect.iter().filter_map(|it| it.judge(session.panel(), session.clock()).doubt());
     let doubts = doubts.take(usize::from(evidence == Evidence::Required));
     reasons.extend(doubts.map(|why| format!("The run cannot be judged, because {why}.")));
+    let mut unmet: Vec<_> = reasons.into_iter().map(|rule| Unmet { rule, missing: None }).collect();
     for expected in homework.expect.iter().filter(|expected| !expected.is_met(&verdicts)) {
         let verdict = verdicts.iter().find(|verdict| verdict.property == expected.property());
-        reasons.extend(match (expected, verdict) {
+        let rule = match (expected, verdict) {
             (Expectation::Deviation(name), _) if name == gray_failure::KIND.property => {
                 why_not_gray(session, &verdicts)
                     .map(|why| format!("The exercise requires a gray failure, but {why}."))
             }
             (_, Some(verdict)) => Some(describe_unmet(expected, verdict)),
             (_, None) => Some(format!("The run does not check `{}`.", expected.property())),
-        });
+        };
+        let is_wanted = actions > 0 && matches!(expected, Expectation::Violated(_));
+        let missing =
+            is_wanted.then(|| near_miss::of(expected.property(), session, &verdicts)).flatten();
+        unmet.extend(rule.map(|rule| Unmet { rule, missing }));
     }
-    reasons
+    unmet
 }
 
 /// Returns the reason why a submitted run does not show a gray failure, or `None` if it does.

@@ -22,6 +22,7 @@ pub(crate) mod from_incident;
 pub mod from_replay_or_lesson;
 pub mod homework_grading;
 pub mod navigation;
+mod near_miss;
 pub mod saved_state;
 mod validate;
 mod validate_commands;

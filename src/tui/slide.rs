@@ -9,7 +9,9 @@ use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes::answer_letter;
 use crate::talks::deck::Shown;
 use crate::talks::{Answer, Phase};
-use crate::tui::cast::{self, motion};
+use crate::tui::cast::{STAGE_INKS, motion};
+use crate::tui::lab::Lab;
+use crate::tui::page::text;
 use crate::tui::screen_context::Context;
 use crate::tui::story::figure::{Figure, Shortfall, Spans, rows};
 use crate::tui::talk::presenter::Presenter;
@@ -22,7 +24,7 @@ use crate::tui::widgets::theme::StyleRole;
 const PAGE: (u16, u16) = (140, 44);
 /// The sentence goes beside the headline if it gets this many columns there.
 const SENTENCE_COLUMNS_MIN: u16 = 34;
-/// The rows that every slide keeps for a poll, so that one does not move the picture.
+/// The rows that a slide keeps for the poll of the next, so that the question does not move the picture.
 const POLL_ROWS: u16 = 3;
 const GAP: u16 = 4;
 
@@ -39,10 +41,8 @@ fn draw_rows(rows: &[Spans], area: Rect, canvas: &mut Canvas<'_>) {
     area.rows().zip(rows).for_each(|(at, spans)| canvas.line(at, spans));
 }
 
-fn bold(phrase: &Phrase, points: bool, width: u16) -> Vec<Spans> {
-    let pointers = phrase.pointers.iter().enumerate().filter(|_| points);
-    let inks: Vec<_> = pointers.map(|(index, claims)| cast::ink(index, claims)).collect();
-    let mut rows = rows(&phrase.pieces, Vec::new(), &inks, width);
+fn bold(phrase: &Phrase, inks: &[StyleRole], width: u16) -> Vec<Spans> {
+    let mut rows = rows(&phrase.pieces, Vec::new(), inks, width);
     rows.iter_mut()
         .flatten()
         .filter(|it| it.0 == StyleRole::Text)
@@ -50,43 +50,96 @@ fn bold(phrase: &Phrase, points: bool, width: u16) -> Vec<Spans> {
     rows
 }
 
-/// Draws the headline and the sentence. Returns what is left below.
-fn draw_head(show: &Presenter, slide: &Shown, area: Rect, canvas: &mut Canvas<'_>) -> Rect {
-    let is_moving = show.played_us.is_some_and(|it| it < motion::end_us(&slide.frames));
-    let word = &slide.headline;
-    let is_big = !canvas.theme.ascii && word.chars().all(|c| c.is_ascii_alphanumeric() || c == ' ');
-    let largest = if area.height >= 27 { Size::Tall } else { Size::Small };
-    let fits = |size: &Size| {
-        is_big && big_text::width(word, *size) + GAP + SENTENCE_COLUMNS_MIN <= area.width
+/// The headline, and the sentence beside it.
+struct Head<'a> {
+    slide: &'a Shown,
+    letters: Vec<String>,
+    /// The columns to the left of the sentence.
+    left: u16,
+    area: Rect,
+}
+
+impl<'a> Head<'a> {
+    /// Lays it out at the top of `area`.
+    fn new(slide: &'a Shown, is_ascii: bool, area: Rect) -> Head<'a> {
+        let word = &slide.headline;
+        let is_big = !is_ascii && word.chars().all(|c| c.is_ascii_alphanumeric() || c == ' ');
+        let largest = if area.height >= 27 { Size::Tall } else { Size::Small };
+        let fits = |size: &Size| {
+            is_big && big_text::width(word, *size) + GAP + SENTENCE_COLUMNS_MIN <= area.width
+        };
+        let size = [largest, Size::Small].into_iter().find(fits);
+        let letters = size.map_or_else(|| vec![word.clone()], |it| big_text::big(word, it));
+        let left = if word.is_empty() {
+            0
+        } else {
+            (letters[0].width() as u16 + GAP).min(area.width / 3 * 2)
+        };
+        let lines = bold(&slide.sentence, &[], area.width - left).len() as u16;
+        Head { slide, letters, left, area: split_top(area, largest.rows().max(lines)).0 }
+    }
+
+    /// `inks` are those of what the sentence points at, so that the headline, the words and the
+    /// picture share a colour.
+    fn draw(&self, show: &Presenter, inks: &[StyleRole], canvas: &mut Canvas<'_>) {
+        let (slide, area) = (self.slide, self.area);
+        let is_moving = show.played_us.is_some_and(|it| it < motion::end_us(&slide.frames));
+        let centred =
+            |rows: usize| split_top(area, area.height.saturating_sub(rows as u16).div_ceil(2)).1;
+        // What has yet to happen is not announced, and an answer is not told before the run has shown it.
+        if !is_moving {
+            let ink = inks
+                .first()
+                .copied()
+                .or(slide.stage.map(|it| STAGE_INKS[it]))
+                .unwrap_or(StyleRole::Accent);
+            let letters: Vec<_> = self.letters.iter().map(|it| vec![(ink, it.clone())]).collect();
+            draw_rows(&letters, centred(letters.len()), canvas);
+        }
+        if !is_moving || slide.question.is_none() {
+            let (x, width) = (area.x + self.left, area.width - self.left);
+            let text = bold(&slide.sentence, if is_moving { &[] } else { inks }, width);
+            draw_rows(&text, Rect { x, width, ..centred(text.len()) }, canvas);
+        }
+    }
+}
+
+/// Draws a rule that sets a new run apart from the slides before it.
+fn draw_new_run(title: &str, at: Rect, canvas: &mut Canvas<'_>) {
+    const BADGE: &str = " NEW RUN ";
+    let title = Some(format!(" {title} "))
+        .filter(|it| !title.is_empty() && BADGE.len() + it.width() <= at.width.into());
+    let title = title.unwrap_or_default();
+    let rule = "─".repeat(usize::from(at.width).saturating_sub(BADGE.len() + title.width()));
+    canvas.line(
+        at,
+        &[
+            (StyleRole::Selection, BADGE.to_owned()),
+            (StyleRole::Text, title),
+            (StyleRole::Border, rule),
+        ],
+    );
+}
+
+/// Lays out the homework, if this is the last stop of a talk that has one.
+fn homework(show: &Presenter, width: u16) -> Vec<Spans> {
+    let Some(homework) =
+        show.talk.homework.as_ref().filter(|_| show.talk.after(show.stop).is_none())
+    else {
+        return Vec::new();
     };
-    let letters = [largest, Size::Small]
-        .into_iter()
-        .find(fits)
-        .map_or_else(|| vec![word.clone()], |it| big_text::big(word, it));
-    let left =
-        if word.is_empty() { 0 } else { (letters[0].width() as u16 + GAP).min(area.width / 3 * 2) };
-    let text = bold(&slide.sentence, show.played_us.is_none(), area.width - left);
-    let (own, rest) = split_top(area, largest.rows().max(text.len() as u16));
-    let centred =
-        |rows: usize| split_top(own, (own.height.saturating_sub(rows as u16)).div_ceil(2)).1;
-    // What has yet to happen is not announced, and an answer is not told before the run has shown it.
-    if !is_moving {
-        let ink = slide.sentence.pointers.first().map_or(StyleRole::Accent, |it| cast::ink(0, it));
-        let letters: Vec<_> = letters.into_iter().map(|it| vec![(ink, it)]).collect();
-        draw_rows(&letters, centred(letters.len()), canvas);
-    }
-    if !is_moving || slide.question.is_none() {
-        draw_rows(
-            &text,
-            Rect { x: own.x + left, width: own.width - left, ..centred(text.len()) },
-            canvas,
-        );
-    }
-    split_top(rest, 1).1
+    // A student has the file under a path of their own.
+    let name = show.name.rsplit(['/', '\\']).next().unwrap_or_default();
+    let spans = [
+        (StyleRole::Accent, "Homework: ".to_owned()),
+        (StyleRole::Text, format!("{} Start with ", homework.task)),
+        (StyleRole::Title, format!("faultlab lab --talk {name}")),
+    ];
+    text::wrap(&spans, 0, width)
 }
 
 /// Lays out the question and its answers, side by side if they fit.
-fn poll(show: &Presenter, slide: &Shown, width: u16) -> Vec<Spans> {
+fn poll(show: &Presenter, slide: &Shown, inks: &[StyleRole], width: u16) -> Vec<Spans> {
     let (Some(question), Some(asks)) = (&slide.question, &show.talk.beats[show.stop.beat].asks)
     else {
         return Vec::new();
@@ -110,11 +163,12 @@ fn poll(show: &Presenter, slide: &Shown, width: u16) -> Vec<Spans> {
     let answers: Vec<Spans> = asks.answers.iter().enumerate().map(answer).collect();
     let joined = answers.join(&(StyleRole::Text, "  ".to_owned()));
     let is_one_row = joined.iter().map(|it| it.1.width()).sum::<usize>() <= width.into();
-    [
-        bold(question, show.stop.phase == Phase::Begins, width),
-        if is_one_row { vec![joined] } else { answers },
-    ]
-    .concat()
+    [bold(question, inks, width), if is_one_row { vec![joined] } else { answers }].concat()
+}
+
+/// Returns the question while it is open, if it points at the picture in place of the sentence.
+fn pointing_question<'a>(show: &Presenter, slide: &'a Shown) -> Option<&'a Phrase> {
+    slide.question.as_ref().filter(|it| show.stop.phase == Phase::Begins && !it.pointers.is_empty())
 }
 
 /// Draws the picture in the middle of the canvas, or at its top, with blank rows if they fit.
@@ -125,11 +179,7 @@ pub(crate) fn draw_picture(
     canvas: &mut Canvas<'_>,
 ) -> Shortfall {
     let area = canvas.area;
-    let asked = slide
-        .question
-        .as_ref()
-        .filter(|it| show.stop.phase == Phase::Begins && !it.pointers.is_empty());
-    let pointing = asked.unwrap_or(&slide.sentence);
+    let pointing = pointing_question(show, slide).unwrap_or(&slide.sentence);
     let scene = |is_roomy| Figure {
         frames: &slide.frames,
         cast: &slide.cast,
@@ -139,14 +189,42 @@ pub(crate) fn draw_picture(
         is_roomy,
         is_centred: true,
     };
-    let trial = scene(true)
-        .draw(context, &mut Canvas { buf: &mut Buffer::empty(area), theme: canvas.theme, area });
+    let theme = canvas.theme;
+    let at_rest = |is_roomy| {
+        scene(is_roomy).draw(context, &mut Canvas { buf: &mut Buffer::empty(area), theme, area })
+    };
+    let trial = at_rest(true);
     let is_roomy = !trial.overflows && trial.height <= area.height;
     let is_growing = matches!(slide.picture().view, View::Sequence | View::SequenceAndTable);
     if is_roomy && !is_growing && !is_at_top {
         canvas.area = split_top(area, (area.height - trial.height) / 2).1;
     }
-    Figure { played_us: show.played_us, ..scene(is_roomy) }.draw(context, canvas)
+    let drawn = Figure { played_us: show.played_us, ..scene(is_roomy) }.draw(context, canvas);
+    // Nothing is pointed at while a request crosses the map, but the headline is already there.
+    Shortfall { inks: if is_roomy { trial.inks } else { at_rest(false).inks }, ..drawn }
+}
+
+/// Draws the talk's title and the slide's number in the first row, and the keys in the last.
+fn draw_margins(context: &Context<'_>, show: &Presenter, lab: &Lab, canvas: &mut Canvas<'_>) {
+    let page = canvas.area;
+    let count = format!("{} of {}", show.stop.beat + 1, show.talk.beats.len());
+    let x = page.right().saturating_sub(count.len() as u16);
+    canvas.line(
+        Rect { width: x.saturating_sub(page.x + 2), height: 1, ..page },
+        &[(StyleRole::Muted, show.talk.title.clone())],
+    );
+    canvas.put(x, page.y, &count, StyleRole::Muted);
+    let keys = split_top(page, page.height.saturating_sub(1)).1;
+    let (mut hints, mut used) = (Spans::new(), 0);
+    for (key, word) in show.hints(lab, context.keymap).into_iter().filter(|it| !it.1.is_empty()) {
+        used += key.width() + word.width() + 3;
+        hints.extend(
+            [(StyleRole::Title, key), (StyleRole::Muted, format!(" {word}  "))]
+                .into_iter()
+                .filter(|_| used <= keys.width.into()),
+        );
+    }
+    canvas.line(keys, &hints);
 }
 
 /// Draws the slide. Returns what it could not show, with the rows above the poll as its picture.
@@ -159,39 +237,40 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Short
         area.height.saturating_sub(PAGE.1) / 2,
     ));
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
-    let count = format!("{} of {}", show.stop.beat + 1, show.talk.beats.len());
-    let x = page.right().saturating_sub(count.len() as u16);
-    canvas.line(
-        Rect { width: x.saturating_sub(page.x + 2), height: 1, ..page },
-        &[(StyleRole::Muted, show.talk.title.clone())],
-    );
-    canvas.put(x, page.y, &count, StyleRole::Muted);
-    let (rest, keys) = split_top(page, page.height.saturating_sub(1));
-    let (mut hints, mut used) = (Spans::new(), 0);
-    for (key, word) in show.hints(lab, context.keymap).into_iter().filter(|it| !it.1.is_empty()) {
-        used += key.width() + word.width() + 3;
-        hints.extend(
-            [(StyleRole::Title, key), (StyleRole::Muted, format!(" {word}  "))]
-                .into_iter()
-                .filter(|_| used <= keys.width.into()),
-        );
-    }
-    canvas.line(keys, &hints);
-    let rest = draw_head(show, slide, split_top(rest, 1).1, &mut canvas);
-    let poll = poll(show, slide, page.width);
-    let has_polls = show.talk.beats.iter().any(|it| it.asks.is_some());
-    let below = 1 + (poll.len() as u16 + 1).max(POLL_ROWS) * u16::from(has_polls);
+    draw_margins(context, show, lab, &mut canvas);
+    let body = split_top(split_top(page, page.height.saturating_sub(1)).0, 1).1;
+    let head = Head::new(slide, context.theme.ascii, body);
+    let (rule, rest) = split_top(split_top(body, head.area.height).1, 1);
+    slide.new_run.iter().for_each(|title| draw_new_run(title, rule, &mut canvas));
+    let foot = |inks| [poll(show, slide, inks, page.width), homework(show, page.width)].concat();
+    let is_next_a_poll =
+        show.talk.beats.get(show.stop.beat + 1).is_some_and(|it| it.asks.is_some());
+    let below = match foot(&[]).len() as u16 {
+        0 if !is_next_a_poll => 0,
+        rows => 1 + (rows + 1).max(POLL_ROWS),
+    };
     let (picture, bottom) = split_top(rest, rest.height.saturating_sub(below));
-    draw_rows(&poll, split_top(bottom, 1).1, &mut canvas);
+    let short = draw_picture(
+        context,
+        (show, slide),
+        false,
+        &mut Canvas { buf: canvas.buf, theme: context.theme, area: picture },
+    );
+    let (of_sentence, of_question): (&[_], &[_]) = if pointing_question(show, slide).is_some() {
+        (&[], &short.inks)
+    } else {
+        (&short.inks, &[])
+    };
+    head.draw(show, of_sentence, &mut canvas);
+    let foot = foot(of_question);
+    draw_rows(&foot, split_top(bottom, 1).1, &mut canvas);
     let notice = context.toast.map(|it| wrapped(it, page.width.into())).unwrap_or_default();
     for (line, y) in notice.iter().rev().zip((page.y..page.bottom()).rev()) {
         canvas.put(page.x, y, &format!("{line:0$}", usize::from(page.width)), StyleRole::Accent);
     }
-    let is_cut = poll
+    let is_cut = foot
         .iter()
         .any(|row| row.iter().map(|it| it.1.trim_end().width()).sum::<usize>() > page.width.into());
-    canvas.area = picture;
-    let short = draw_picture(context, (show, slide), false, &mut canvas);
     Shortfall {
         picture: Rect { height: picture.bottom() - page.y - 1, y: page.y + 1, ..page },
         overflows: short.overflows || is_cut,

@@ -8,7 +8,7 @@ use crate::cli::files;
 use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::{Result, idle_lines, print, print_error};
-use crate::talks::Phase;
+use crate::talks::{Phase, TalkStep};
 use crate::tui::app::talk_rehearsal::KeyTiming;
 use crate::tui::app::{recording, talk_rehearsal};
 use crate::tui::export::svg::{ExportPalette, svg};
@@ -61,7 +61,17 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         (false, true) => format!("![The system at the start of the talk]({DIAGRAM_FILE})"),
         (false, false) => format!("````text\n{}````", talk_rehearsal::text_of(&system)),
     };
+    let mut deck = talk.story_deck();
+    let context = |(index, step): (usize, &TalkStep)| {
+        deck.as_mut()
+            .filter(|_| step.asks.is_some())
+            .map(|it| it.context(index))
+            .unwrap_or_default()
+    };
+    let contexts = talk.beats.iter().enumerate().map(context).collect();
     let handout = Handout {
+        contexts,
+        solution: deck.map(|it| it.solution).unwrap_or_default(),
         talk: &talk,
         name,
         screens: &screens,

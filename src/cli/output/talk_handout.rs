@@ -30,6 +30,10 @@ pub(crate) struct Handout<'a> {
     pub(crate) name: &'a str,
     /// The screens at which the talk pauses, without the title slide.
     pub(crate) screens: &'a [RehearsedScreen],
+    /// What the question of each step takes for granted. It may be empty.
+    pub(crate) contexts: Vec<String>,
+    /// How to solve the homework. It may be empty.
+    pub(crate) solution: String,
     /// The diagram of the system, as Markdown.
     pub(crate) diagram: String,
     /// Whether the Markdown will be converted to HTML with the handout style sheet.
@@ -55,13 +59,13 @@ impl Handout<'_> {
         let room = ANSWER_LINES_TOTAL - self.incidents().len().min(1) * TIMELINE_TABLE_LINES;
         let lines = (room / (asked.len() + talk.discussion.len()).max(1)).clamp(1, LINES_MAX);
         blocks.extend((!asked.is_empty()).then(|| "## Questions".to_owned()));
-        for (number, (_, step, question)) in (1..).zip(&asked) {
+        for (number, (index, step, question)) in (1..).zip(&asked) {
             let answers = ('A'..).zip(&question.answers);
             let answers =
                 answers.map(|(letter, answer)| format!("[ ] {letter}. {}", escape(answer.text())));
             let run = talk.run(&step.run).filter(|run| !run.title.is_empty());
             let run = run.map(|run| format!(" ({})", escape(&run.title))).unwrap_or_default();
-            let stem = format!("**{number}. {}**{run}", escape(&question.question));
+            let stem = self.stem(number, *index, question) + &run;
             blocks.push(self.keep_on_one_page(&[
                 stem,
                 bullets(answers),
@@ -84,6 +88,7 @@ impl Handout<'_> {
         if asked.is_empty() && talk.discussion.is_empty() {
             blocks.push(self.ruled_lines("Notes:", room));
         }
+        blocks.extend(self.homework("##"));
         blocks.extend(self.sources());
         blocks.join("\n\n") + "\n"
     }
@@ -102,7 +107,7 @@ impl Handout<'_> {
                     Some(_) => format!("Not {letter} ({text}). {why}"),
                 }
             });
-            let stem = format!("**{number}. {}**", escape(&question.question));
+            let stem = self.stem(number, step_index, question);
             blocks.push(self.keep_on_one_page(&[
                 stem,
                 bullets(answers),
@@ -125,20 +130,36 @@ impl Handout<'_> {
                 });
             blocks.extend(section("### What-ifs", results.filter(|_| self.is_generated())));
         }
-        blocks.extend(self.other_results());
-        if let Some(homework) = &self.talk.homework {
-            blocks.push("### Homework".to_owned());
-            blocks.push(format!(
-                "{} Start with `faultlab lab --talk {}` and inject at most {}. Then press `s` and submit \
-                 the replay token.",
-                escape(&homework.task),
-                self.name,
-                count(homework.faults.into(), "fault")
-            ));
-        }
+        blocks.extend(self.steps());
+        blocks.extend(self.homework("###"));
+        blocks.extend(
+            (!self.solution.is_empty())
+                .then(|| format!("**Solution.** {}", escape(&self.solution))),
+        );
         blocks.extend(self.terms());
         blocks.extend(self.sources());
         blocks.join("\n\n") + "\n"
+    }
+
+    /// Returns a question with its number, after what it takes for granted.
+    fn stem(&self, number: usize, step: usize, question: &Question) -> String {
+        let question = escape(&question.question);
+        match self.contexts.get(step).filter(|it| !it.is_empty()) {
+            Some(context) => format!("**{number}.** {} **{question}**", escape(context)),
+            None => format!("**{number}. {question}**"),
+        }
+    }
+
+    fn homework(&self, level: &str) -> Vec<String> {
+        let Some(homework) = &self.talk.homework else { return Vec::new() };
+        let task = format!(
+            "{} Start with `faultlab lab --talk {}` and inject at most {}. Then press `s` and submit \
+             the replay token.",
+            escape(&homework.task),
+            self.name,
+            count(homework.faults.into(), "fault")
+        );
+        vec![format!("{level} Homework"), task]
     }
 
     /// Returns whether the talk was generated from an incident file. If so, its questions and
@@ -196,16 +217,13 @@ impl Handout<'_> {
         }
     }
 
-    /// Returns the "Other results" section: the outcomes of the talk's steps that ask no question.
-    fn other_results(&self) -> Vec<String> {
-        let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
-        let without_question = steps.filter(|(_, step)| step.asks.is_none());
-        let results: Vec<String> =
-            without_question.map(|(step_index, _)| self.step_outcome(step_index)).collect();
-        let title =
-            if self.question_steps().is_empty() { "### The steps" } else { "### Other results" };
-        let heading = (!results.is_empty()).then(|| title.to_owned());
-        heading.into_iter().chain(results).collect()
+    /// Lists the outcome of every step, if the talk has no questions to answer instead.
+    fn steps(&self) -> Vec<String> {
+        if self.is_generated() || !self.question_steps().is_empty() {
+            return Vec::new();
+        }
+        let outcomes = (0..self.talk.beats.len()).map(|it| self.step_outcome(it));
+        ["### The steps".to_owned()].into_iter().chain(outcomes).collect()
     }
 
     /// Returns the "Terms" section: the talk's own definitions, or else the glossary entries for

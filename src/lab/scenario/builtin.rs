@@ -187,6 +187,8 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
     "raft" / "raft-v7-zone-wiped",
     "raft" / "raft-v8-version-everywhere",
     "raft" / "raft-v9-retry-storm",
+    "basics" / "round-robin-clients",
+    "basics" / "slow-disks",
     "basics" / "slow-leader",
     "basics" / "steady",
     "swim" / "swim-s1-crash",

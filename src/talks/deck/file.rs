@@ -39,6 +39,9 @@ struct File {
     slides: Vec<Written>,
     #[serde(default)]
     homework: Option<Homework>,
+    /// How to solve the homework, for the answer sheet.
+    #[serde(default)]
+    solution: String,
     #[serde(default)]
     discussion: Vec<String>,
     #[serde(default)]
@@ -66,6 +69,13 @@ struct Written {
     #[serde(default)]
     view: Option<View>,
     #[serde(default)]
+    seats: Option<Vec<String>>,
+    #[serde(default)]
+    chain: Vec<(String, String)>,
+    /// What the poll takes for granted.
+    #[serde(default)]
+    context: String,
+    #[serde(default)]
     poll: Option<Question>,
     #[serde(default)]
     play: Vec<String>,
@@ -92,15 +102,18 @@ impl Written {
             with: self.with.clone(),
             seed: self.seed,
             runs: self.runs.clone(),
+            chain: self.chain.clone(),
             ..Step::default()
         };
         let is_same = kept.is_some()
             && step == Step::default()
             && self.view.is_none()
-            && self.names.is_none();
+            && self.names.is_none()
+            && self.seats.is_none();
         (!is_same).then(|| Step {
             cast: self.cast.as_ref().or(kept.map(|it| &it.cast)).cloned().unwrap_or_default(),
             names: self.names.as_ref().or(kept.map(|it| &it.names)).cloned().unwrap_or_default(),
+            seats: self.seats.as_ref().or(kept.map(|it| &it.seats)).cloned().unwrap_or_default(),
             view: self.view.or(kept.map(|it| it.view)).unwrap_or_default(),
             ..step
         })
@@ -174,6 +187,8 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
                 .collect(),
             index,
             continues: step.is_none(),
+            context: it.context.clone(),
+            stage: None,
         });
         steps.extend(step);
         steps.last_mut().expect("the first slide begins one").beats.push(it.beat());
@@ -219,9 +234,17 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
     .and_then(|()| talk.runs[0].scenario.put_in_place(&[Field("scenario"), Item(0)]))
     .and_then(|()| talk.runs[0].scenario().check().map_err(|it| it.under(&[Field("scenario")])))
     .and_then(|()| validate::first_problem(&talk).map_or(Ok(()), Err))
+    .and_then(|()| {
+        require(
+            talk.homework.is_some() || file.solution.is_empty(),
+            &[Field("solution")],
+            "there is nothing to solve",
+            "a `homework` too",
+        )
+    })
     .and_then(|()| story.prepare());
     checked.map_err(|problem| at_slide(problem, &story).report(name, text))?;
-    Ok((talk, Deck::of_story(story, slides, true)))
+    Ok((talk, Deck { solution: file.solution, ..Deck::of_story(story, slides, true) }))
 }
 
 pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {

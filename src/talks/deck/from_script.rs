@@ -12,6 +12,9 @@ use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::talks::{Run, Talk, TalkStep};
 
 const SLIDE_TIME: Span = Span::secs(30);
+/// Indices into the stages: fault, error and failure.
+const FAULT: usize = 0;
+const FAILURE: usize = 2;
 
 fn message(pattern: &Pattern) -> String {
     let name = if pattern.name == "*" {
@@ -68,6 +71,16 @@ fn describe(segment: &Segment) -> (&'static str, String) {
     }
 }
 
+const fn is_fault(subject: &Subject) -> bool {
+    matches!(
+        subject,
+        Subject::Fault(_)
+            | Subject::Line(
+                Sentence::Crash(_) | Sentence::CrashAfter { .. } | Sentence::Intercept(..)
+            )
+    )
+}
+
 pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
     let (run, names) = (Box::new(ScriptRun::new(scenario, seed)), Names::of(scenario));
     let (mut segments, end) = run.segments();
@@ -80,29 +93,32 @@ pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
     };
     let told = |(index, segment): (usize, &Segment)| {
         let (headline, sentence) = describe(segment);
-        slide(
-            index,
-            headline,
-            if segment.caption.is_empty() {
-                names.tell(&sentence)
-            } else {
-                segment.caption.clone()
-            },
-        )
+        let caption = if segment.caption.is_empty() {
+            names.tell(&sentence)
+        } else {
+            segment.caption.clone()
+        };
+        Slide {
+            stage: is_fault(&segment.subject).then_some(FAULT),
+            ..slide(index, headline, caption)
+        }
     };
     let mut slides: Vec<_> = segments.iter().enumerate().map(told).collect();
     if let Some(last) = segments.last().map(Segment::end) {
         let violated = Assessment::with_scene(&end, &end.scene()).violation().map(|it| it.property);
         if let Some(names) = violated.map(display_names::for_property) {
-            slides.push(slide(
-                segments.len(),
-                "VIOLATED",
-                format!("The run has violated {}: {}.", names.guarantee, names.violation),
-            ));
+            let caption = format!("The run has violated {}: {}.", names.guarantee, names.violation);
+            slides
+                .push(Slide { stage: Some(FAILURE), ..slide(segments.len(), "VIOLATED", caption) });
             segments.push(last);
         }
     }
-    Deck { slides, source: Source::Script(run, segments), is_authored: false }
+    Deck {
+        slides,
+        source: Source::Script(run, segments),
+        is_authored: false,
+        solution: String::new(),
+    }
 }
 
 /// Makes a talk of a scenario's script. It has no steps if the script does nothing.

@@ -22,7 +22,7 @@ pub(super) use self::serialised::is_serialised;
 use super::{Phase, Talk, TalkPosition};
 use crate::lab::Session;
 use crate::lessons::LessonProgress;
-use crate::lessons::story::format::Member;
+use crate::lessons::story::format::{Member, View};
 use crate::lessons::story::markup::Phrase;
 use crate::lessons::story::picture::Picture;
 use crate::lessons::story::player::Player;
@@ -32,6 +32,7 @@ use crate::sim::script::directive::{self, Payload};
 
 /// The headline of a question that no slide has led up to.
 const PREDICT: &str = "PREDICT";
+const NEW_RUN: &str = "NEW RUN";
 
 /// The texts of one slide, with their markup.
 #[derive(Clone, Debug, Default)]
@@ -46,6 +47,10 @@ struct Slide {
     index: usize,
     /// Whether it goes on with the picture of the slide before it.
     continues: bool,
+    /// What its question takes for granted.
+    context: String,
+    /// The index of the stage, such as the fault, that it is about although it points at nothing.
+    stage: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -60,11 +65,17 @@ pub(crate) struct Deck {
     source: Source,
     /// Whether its slides were written as slides, and not made from a lesson or a script.
     pub is_authored: bool,
+    /// How to solve the talk's homework. It may be empty.
+    pub solution: String,
 }
 
 /// What the audience sees at one stop.
 #[derive(Clone, Debug)]
 pub(crate) struct Shown {
+    /// See `Slide::stage`.
+    pub stage: Option<usize>,
+    /// The title of its scenario, if the slide before it showed another run.
+    pub new_run: Option<String>,
     pub headline: String,
     pub sentence: Phrase,
     pub question: Option<Phrase>,
@@ -85,6 +96,7 @@ impl Deck {
         Deck {
             slides,
             is_authored,
+            solution: String::new(),
             source: Source::Story(Box::new(Player::resume(
                 Arc::new(story),
                 LessonProgress::default(),
@@ -107,6 +119,8 @@ impl Deck {
                 let (headline, sentence) =
                     (slide.headline.clone(), Phrase::literal(&slide.caption));
                 return Shown {
+                    stage: slide.stage,
+                    new_run: None,
                     headline,
                     sentence,
                     question: None,
@@ -117,28 +131,77 @@ impl Deck {
             }
         };
         let (story, is_asking) = (player.story.clone(), stop.phase == Phase::Begins);
+        let before = self.slides[..stop.beat].last();
         let turn = player.solved_turn(slide.index);
+        let session = turn.session(is_asking).clone();
+        let is_new = before.is_some_and(|it| begins_run(&story, it.index, slide.index));
         let mut shown = Shown {
+            stage: slide.stage,
+            new_run: is_new.then(|| run_title(turn.picture(), &session)),
             headline: slide.headline.clone(),
             sentence: Phrase::of(&slide.caption, turn.picture()),
             question: slide.question.as_ref().map(|it| Phrase::of(it, &turn.subject)),
             frames: turn.frames.clone(),
             cast: story.steps[turn.place.0].cast.clone(),
-            session: turn.session(is_asking).clone(),
+            session,
         };
-        if is_asking {
-            // A question that points at something needs no sentence before it.
-            let points = shown.question.as_ref().is_some_and(|it| !it.pointers.is_empty());
-            let before = self.slides[..stop.beat].last().filter(|_| slide.continues && !points);
-            let headline = before
-                .map_or(if slide.headline.is_empty() { "" } else { PREDICT }, |it| &it.headline);
-            headline.clone_into(&mut shown.headline);
-            shown.sentence =
-                before.map(|it| Phrase::of(&it.caption, &turn.subject)).unwrap_or_default();
-            shown.frames = vec![turn.subject.clone()];
+        if !is_asking {
+            return shown;
         }
+        // A question that points at something needs no sentence before it.
+        let points = shown.question.as_ref().is_some_and(|it| !it.pointers.is_empty());
+        let before = before.filter(|_| !points && !is_new);
+        if before.is_some() && is_empty_diagram(&turn.subject) && !slide.continues {
+            let earlier = self.show(TalkPosition::stands(stop.beat - 1));
+            let (frames, Shown { question, session, .. }) =
+                (vec![earlier.picture().clone()], shown);
+            return Shown { new_run: None, question, frames, session, ..earlier };
+        }
+        let (headline, sentence) = match before.filter(|_| slide.continues) {
+            Some(it) => (&*it.headline, &it.caption),
+            None if slide.headline.is_empty() => ("", &slide.context),
+            None => (if is_new { NEW_RUN } else { PREDICT }, &slide.context),
+        };
+        headline.clone_into(&mut shown.headline);
+        shown.sentence = Phrase::of(sentence, &turn.subject);
+        shown.frames = vec![turn.subject.clone()];
         shown
     }
+
+    /// Returns what a reader without the slides must know to answer a slide's question.
+    #[cfg(feature = "terminal")]
+    pub fn context(&mut self, index: usize) -> String {
+        // The question of a lesson's slide has its picture in words.
+        if !self.is_authored {
+            return String::new();
+        }
+        let shown = self.show(TalkPosition::begins(index));
+        match &*self.slides[index].context {
+            "" => {
+                let title = run_title(shown.picture(), &shown.session);
+                let title = if title.is_empty() { title } else { format!("{title}. ") };
+                title + &shown.picture().describe()
+            }
+            own => Phrase::of(own, shown.picture()).plain(),
+        }
+    }
+}
+
+/// Returns whether a run begins after the beat `before`, up to and including `beat`.
+fn begins_run(story: &Story, before: usize, beat: usize) -> bool {
+    let mut places = story.beats().take(beat + 1).skip(before + 1).map(|it| it.0);
+    places.any(|(step, beat)| beat == 0 && story.steps[step].setup.is_some())
+}
+
+/// Runs that are side by side have their titles in the picture.
+fn run_title(picture: &Picture, session: &Session) -> String {
+    if picture.scenes.len() > 1 { String::new() } else { session.scenario().title.clone() }
+}
+
+/// Returns whether a picture is only lifelines, which give a question nothing to be about.
+fn is_empty_diagram(picture: &Picture) -> bool {
+    picture.view == View::Sequence
+        && picture.scenes.iter().all(|it| it.rows.as_ref().is_none_or(Vec::is_empty))
 }
 
 impl Talk {

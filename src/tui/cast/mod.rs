@@ -14,7 +14,7 @@ mod zones;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-pub(crate) use pointer::{Anchors, ink};
+pub(crate) use pointer::Anchors;
 
 use crate::lab::session::diagram::Cell;
 use crate::lessons::story::format::View;
@@ -26,7 +26,8 @@ use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::stage::{self, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
-const STAGE_INKS: [StyleRole; 3] = [StyleRole::Active, StyleRole::Error, StyleRole::Failure];
+pub(crate) const STAGE_INKS: [StyleRole; 3] =
+    [StyleRole::Active, StyleRole::Error, StyleRole::Failure];
 /// The columns between two runs.
 const GUTTER: u16 = 3;
 /// The free columns to the left of a picture that has room to spare.

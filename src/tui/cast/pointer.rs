@@ -42,7 +42,7 @@ pub(crate) struct Pointed {
 }
 
 /// Returns the colour of a pointer, unless what it names has one with a meaning.
-pub(crate) fn ink(index: usize, claims: &[Claim]) -> StyleRole {
+fn ink(index: usize, claims: &[Claim]) -> StyleRole {
     let stage = |it: &Claim| {
         let part = it.target.rsplit(['.', '/']).next();
         let is_fault = it.is_about_stopped_node() || part == Some("'╳'");

@@ -110,7 +110,8 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, rows_expected: usize, area: Re
         let mut changes = rows(scene).iter().filter(|it| it.from == actor && it.at.0 < at);
         let wrong = changes.clone().rfind(|it| it.stage.is_some());
         let latest = wrong.and_then(|wrong| changes.rfind(|it| it.part == wrong.part)?.stage);
-        let error = latest.map(|stage| Bar { glyph: '┃', ink: STAGE_INKS[stage], word: "" });
+        let error =
+            latest.map(|stage| Bar { glyph: '┃', ink: STAGE_INKS[stage], word: "", remark: "" });
         state.map(lifelines::bar).or(error)
     };
     let drawing = sequence.draw(&bars, options, area, painter.canvas);

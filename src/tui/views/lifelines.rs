@@ -16,7 +16,8 @@ pub(crate) const fn bar(state: Lasting) -> Bar {
         Lasting::StaleLeader => ('┃', StyleRole::Error, ""),
         Lasting::Leads => ('┃', StyleRole::Leader, ""),
     };
-    Bar { glyph, ink, word }
+    let remark = if matches!(state, Lasting::Stuck) { "holds a lock" } else { "" };
+    Bar { glyph, ink, word, remark }
 }
 
 /// Returns the mark on the lifeline of a node whose process enters a state.

@@ -64,6 +64,8 @@ pub(crate) struct Bar {
     pub ink: StyleRole,
     /// What is written beside it, unless it begins with a note. It may be empty.
     pub word: &'static str,
+    /// What is written beneath the word, if there is room. It may be empty.
+    pub remark: &'static str,
 }
 
 /// Returns the bar of a lifeline just after a time.
@@ -322,6 +324,11 @@ impl Painter<'_, '_> {
         }
     }
 
+    fn is_clear(&self, at: Rect) -> bool {
+        at.right() <= self.canvas.area.right()
+            && at.positions().all(|it| self.canvas.is_blank(it.x, it.y))
+    }
+
     /// Writes each bar's word at the first free place beside it.
     fn name_bars(&mut self, lines: &Lines) {
         for (index, x) in self.columns.xs.iter().copied().enumerate() {
@@ -350,6 +357,13 @@ impl Painter<'_, '_> {
                 let free = [Some(x + 2), left].into_iter().flatten().find(is_free);
                 if let Some(left) = free.filter(|_| !is_noted && named != bar.word) {
                     self.put(left, y, bar.word, bar.ink);
+                    let below = Rect::new(left, y + 1, width(bar.remark, self.canvas) + 1, 1);
+                    let lasts = lines
+                        .times(self.sequence)
+                        .any(|it| it.0 == y + 1 && (self.bars)(index, it.1) == Some(bar));
+                    if lasts && left > x && self.is_clear(below) {
+                        self.put(left, y + 1, bar.remark, bar.ink);
+                    }
                 }
                 if is_noted || free.is_some() {
                     named = bar.word;

@@ -105,7 +105,7 @@ fn a_message_that_outlives_its_sender_leaves_above_the_crash() {
         Entry { row: crash, timing: Timing::Life },
         Entry { row: arrow(9, (0, 1), Fate::Arrives, "ok"), timing },
     ];
-    let bar = Bar { glyph: '┇', ink: StyleRole::Active, word: "crashed" };
+    let bar = Bar { glyph: '┇', ink: StyleRole::Active, word: "crashed", remark: "" };
     let bars = |lifeline, at| (lifeline == 0 && at >= 5).then_some(bar);
     let (lines, _) = screen(&of(2, &entries), &bars, Options::default(), (60, 20));
     let line = |text: &str| lines.iter().position(|it| it.contains(text)).expect(text);
