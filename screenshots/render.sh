@@ -7,4 +7,4 @@ folder=${1:-$here}
 run() { cargo run --quiet --locked --manifest-path "$here/../Cargo.toml" --profile slow "$@"; }
 run --example screenshots -- "$folder"
 run -- render leader-crash --from 4960ms --to 5260ms --svg "$folder/demo.svg"
-run -- render facebook-2021 --size 100x29 --svg "$folder/facebook.svg"
+run -- render facebook-2021 --brief --from 15:37 --to 15:55 --size 100x29 --svg "$folder/facebook.svg"

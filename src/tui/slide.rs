@@ -104,21 +104,16 @@ impl<'a> Head<'a> {
     }
 }
 
-/// Draws a rule that sets a new run apart from the slides before it.
-fn draw_new_run(title: &str, at: Rect, canvas: &mut Canvas<'_>) {
-    const BADGE: &str = " NEW RUN ";
-    let title = Some(format!(" {title} "))
-        .filter(|it| !title.is_empty() && BADGE.len() + it.width() <= at.width.into());
-    let title = title.unwrap_or_default();
-    let rule = "─".repeat(usize::from(at.width).saturating_sub(BADGE.len() + title.width()));
-    canvas.line(
-        at,
-        &[
-            (StyleRole::Selection, BADGE.to_owned()),
-            (StyleRole::Text, title),
-            (StyleRole::Border, rule),
-        ],
-    );
+/// Announces a new run at the right of a row, with its title if that fits. Returns the columns used.
+fn draw_new_run(title: &str, at: Rect, canvas: &mut Canvas<'_>) -> u16 {
+    let mut spans = vec![(StyleRole::Selection, " NEW RUN ".to_owned())];
+    let width = |spans: &Spans| spans.iter().map(|it| it.1.width()).sum::<usize>();
+    if !title.is_empty() && width(&spans) + 1 + title.width() <= (at.width / 2).into() {
+        spans.push((StyleRole::Text, format!(" {title}")));
+    }
+    let width = (width(&spans) as u16).min(at.width);
+    canvas.line(Rect { x: at.right() - width, width, ..at }, &spans);
+    width + 2
 }
 
 /// Lays out the homework, if this is the last stop of a talk that has one.
@@ -209,10 +204,11 @@ fn draw_margins(context: &Context<'_>, show: &Presenter, lab: &Lab, canvas: &mut
     let page = canvas.area;
     let count = format!("{} of {}", show.stop.beat + 1, show.talk.beats.len());
     let x = page.right().saturating_sub(count.len() as u16);
-    canvas.line(
-        Rect { width: x.saturating_sub(page.x + 2), height: 1, ..page },
-        &[(StyleRole::Muted, show.talk.title.clone())],
-    );
+    let mut row = Rect { width: x.saturating_sub(page.x + 2), height: 1, ..page };
+    if let Some(title) = show.slide.as_ref().and_then(|it| it.new_run.as_ref()) {
+        row.width = row.width.saturating_sub(draw_new_run(title, row, canvas));
+    }
+    canvas.line(row, &[(StyleRole::Muted, show.talk.title.clone())]);
     canvas.put(x, page.y, &count, StyleRole::Muted);
     let keys = split_top(page, page.height.saturating_sub(1)).1;
     let (mut hints, mut used) = (Spans::new(), 0);
@@ -240,13 +236,10 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Short
     draw_margins(context, show, lab, &mut canvas);
     let body = split_top(split_top(page, page.height.saturating_sub(1)).0, 1).1;
     let head = Head::new(slide, context.theme.ascii, body);
-    let (rule, rest) = split_top(split_top(body, head.area.height).1, 1);
-    slide.new_run.iter().for_each(|title| draw_new_run(title, rule, &mut canvas));
+    let rest = split_top(body, head.area.height + 1).1;
     let foot = |inks| [poll(show, slide, inks, page.width), homework(show, page.width)].concat();
-    let is_next_a_poll =
-        show.talk.beats.get(show.stop.beat + 1).is_some_and(|it| it.asks.is_some());
     let below = match foot(&[]).len() as u16 {
-        0 if !is_next_a_poll => 0,
+        0 if !slide.stays_for_question => u16::from(page.height >= 30),
         rows => 1 + (rows + 1).max(POLL_ROWS),
     };
     let (picture, bottom) = split_top(rest, rest.height.saturating_sub(below));

@@ -63,6 +63,7 @@ mod tui {
     mod custom_protocol;
     mod explanation;
     mod home_and_taxonomy;
+    mod homework;
     mod incident;
     mod keys;
     mod lesson_screen;

@@ -56,6 +56,9 @@ impl Handout<'_> {
         blocks.splice(2..2, self.simulation_notice());
         blocks.extend(self.terms());
         let asked = self.question_steps();
+        // The steps of a cascade would give away the answers to questions about it.
+        let incidents = if asked.is_empty() { self.incidents() } else { Vec::new() };
+        // An incident's sources take room too.
         let room = ANSWER_LINES_TOTAL - self.incidents().len().min(1) * TIMELINE_TABLE_LINES;
         let lines = (room / (asked.len() + talk.discussion.len()).max(1)).clamp(1, LINES_MAX);
         blocks.extend((!asked.is_empty()).then(|| "## Questions".to_owned()));
@@ -72,7 +75,7 @@ impl Handout<'_> {
                 self.ruled_lines("Why?", lines),
             ]));
         }
-        for incident in self.incidents() {
+        for incident in incidents {
             let task = format!(
                 "Give each step its role (latent fault, fault, error or failure) and its class ({}).",
                 Class::ALL.map(Class::title).join(", ")

@@ -76,6 +76,8 @@ pub(crate) struct Shown {
     pub stage: Option<usize>,
     /// The title of its scenario, if the slide before it showed another run.
     pub new_run: Option<String>,
+    /// Whether the next slide asks about the same run.
+    pub stays_for_question: bool,
     pub headline: String,
     pub sentence: Phrase,
     pub question: Option<Phrase>,
@@ -121,6 +123,7 @@ impl Deck {
                 return Shown {
                     stage: slide.stage,
                     new_run: None,
+                    stays_for_question: false,
                     headline,
                     sentence,
                     question: None,
@@ -138,6 +141,9 @@ impl Deck {
         let mut shown = Shown {
             stage: slide.stage,
             new_run: is_new.then(|| run_title(turn.picture(), &session)),
+            stays_for_question: self.slides.get(stop.beat + 1).is_some_and(|next| {
+                next.question.is_some() && !begins_run(&story, slide.index, next.index)
+            }),
             headline: slide.headline.clone(),
             sentence: Phrase::of(&slide.caption, turn.picture()),
             question: slide.question.as_ref().map(|it| Phrase::of(it, &turn.subject)),

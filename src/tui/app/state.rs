@@ -246,6 +246,9 @@ impl State {
             self.place == OpenScreen::Lab && it.session().scenario() == lab.session().scenario()
         });
         lab.homework = lab.homework.take().or_else(|| before?.homework.clone());
+        if lab.homework.is_some() {
+            lab.skip_startup();
+        }
         lab.cue_script();
         self.make_way_for_run();
         self.lab = Some(Box::new(lab));

@@ -13,7 +13,7 @@ const LINKS: [&str; 2] = [" ━━► ", " ──► "];
 const COLUMN: u16 = "FAILURE ".len() as u16;
 
 /// Returns the rows that a scene's chain takes, with the blank one above it.
-pub(super) fn height(scene: &Scene, room: u16) -> u16 {
+pub(in crate::tui) fn height(scene: &Scene, room: u16) -> u16 {
     let Some(chain) = &scene.chain else { return 0 };
     let entry = |(name, stage): (&Option<String>, &str)| {
         width(stage) + 1 + width(name.as_deref().unwrap_or(PENDING))

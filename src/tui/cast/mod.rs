@@ -2,7 +2,7 @@
 
 mod arrows;
 mod cards;
-mod chain;
+pub(super) mod chain;
 mod heartbeats;
 mod models;
 pub(crate) mod motion;

@@ -63,7 +63,10 @@ pub(super) fn table<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<
         row.add(role_style(step), step.role_title());
         row.tab(texts);
         let text = step.short.as_ref().filter(|_| !is_long).unwrap_or(&step.says);
-        row.say(StyleRole::Text, text.clone()).wrapped(width.into(), texts)
+        let mark = if step.source.is_none() { " (inferred)" } else { "" };
+        row.say(StyleRole::Text, text.clone())
+            .say(StyleRole::Muted, mark)
+            .wrapped(width.into(), texts)
     };
     let is_fitted = day.incident.facts.iter().any(|it| it.fitted);
     let note = if is_fitted { "simulated times, fitted to the sources" } else { "simulated times" };

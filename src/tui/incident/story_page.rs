@@ -172,7 +172,8 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
         Block::Map(map) => map.height(theme, width),
     };
     let needed: u16 = blocks.iter().map(rows).sum();
-    let has_chart = view.baseline.is_some() || height >= needed + if is_over { ROWS_FOR_LAST_CHART } else { ROWS_FOR_CHART };
+    let has_chart = view.baseline.is_some()
+        || height >= needed + if is_over { ROWS_FOR_LAST_CHART } else { ROWS_FOR_CHART };
     let chart_rows = if has_chart { chart::min_height(&view.curves()) + 1 } else { 0 };
     let mut spare = height.saturating_sub(needed + chart_rows);
     let kept = if is_over { blocks.len() as u16 } else { 1 };

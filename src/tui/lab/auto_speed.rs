@@ -80,6 +80,20 @@ fn is_starting_up(lab: &Lab) -> bool {
     is_early && lab.faults.is_empty() && lab.guide.is_none() && !served()
 }
 
+impl Lab {
+    /// Runs until the cluster has started up, so that even a key pressed at once finds it working.
+    pub(crate) fn skip_startup(&mut self) {
+        while is_starting_up(self) {
+            let before = self.session.clock();
+            self.session.advance_to(before + Span::millis(10), u64::MAX);
+            self.refresh();
+            if self.session.clock() == before {
+                break;
+            }
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -18,8 +18,6 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The fewest and the most rows for the chart of an incident.
 const HISTORY_ROWS: (u16, u16) = (4, 10);
-/// The most rows that a chain takes.
-const CHAIN_ROWS: u16 = 4;
 
 pub(crate) type Spans = Vec<(StyleRole, String)>;
 
@@ -76,8 +74,7 @@ impl Figure<'_> {
         let map = Map { labels, subjects: Some(&subjects), trip_us: trip, ..Map::of(&day.run) };
         map.draw(context.theme, area, canvas.buf);
         let rows = map.height(context.theme, area.width);
-        let free =
-            area.height.saturating_sub(rows + if scene.chain.is_some() { CHAIN_ROWS } else { 0 });
+        let free = area.height.saturating_sub(rows + cast::chain::height(scene, area.width));
         if !self.cast.contains(&Member::History) || free < HISTORY_ROWS.0 {
             return gap + rows;
         }

@@ -290,11 +290,13 @@ fn no_single_fault_and_no_two_digits_solve_a_builtin_homework() {
     for pressed in variants.chain(pairs) {
         let commands: Vec<_> =
             pressed.iter().map(|(digit, letter)| keys(*digit, *letter)).collect();
-        let replay = play("steady", 1, &commands, 7_000);
-        let passed = exercises.iter().filter(|it| mark(&replay, Some(it)).unwrap().lacks.is_none());
+        let passed = exercises.iter().filter(|it| {
+            mark(&play(&it.scenario, 1, &commands, 7_000), Some(it)).unwrap().lacks.is_none()
+        });
         solved.extend(passed.map(|it| format!("{pressed:?}: {}", it.task)));
     }
     assert_eq!(solved, [""; 0]);
+    // This run is on `steady`, on which 0.4.0 set the exercise.
     assert_eq!(mark(&stale_read(), Some(&exercises[0])).unwrap().lacks, None);
 }
 

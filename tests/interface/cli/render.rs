@@ -38,7 +38,7 @@ fn shows_in_order(screens: &[(f64, String)], texts: &[&str]) {
 
 #[test]
 #[ignore = "slow"]
-fn facebook_is_a_story_of_about_two_minutes() {
+fn facebook_is_a_story_of_under_four_minutes() {
     let screens = screens(&render("story.cast", &["facebook-2021", "--size", "80x23"]));
     shows_in_order(
         &screens,
@@ -56,8 +56,20 @@ fn facebook_is_a_story_of_about_two_minutes() {
         ],
     );
     let time = |text: &str| screens.iter().find(|it| it.1.contains(text)).unwrap().0;
-    assert!((100.0..=140.0).contains(&time("CONCLUSIONS")), "{}", time("CONCLUSIONS"));
-    assert!(time("15:50 UTC") > 35.0 && time("20:50 UTC") - time("investigating") < 15.0);
+    assert!((150.0..=240.0).contains(&time("CONCLUSIONS")), "{}", time("CONCLUSIONS"));
+    assert!(time("15:50 UTC") > 35.0 && time("20:50 UTC") - time("hard to enter") < 15.0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_brief_recording_moves_at_once_and_reaches_the_loss_of_dns_in_thirty_seconds() {
+    let range =
+        ["facebook-2021", "--brief", "--from", "15:37", "--to", "15:55", "--size", "100x29"];
+    let screens = screens(&render("brief.cast", &range));
+    shows_in_order(&screens, &["links cut", "no response", "withdrawn", "no route to DNS"]);
+    assert!(screens.iter().any(|it| it.0 < 0.5 && it.1 != screens[0].1));
+    assert!(screens.iter().any(|it| it.0 < 5.0 && it.1.contains("links cut")));
+    assert!(screens[screens.len() - 1].0 <= 27.0);
 }
 
 #[test]

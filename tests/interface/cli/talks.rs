@@ -397,6 +397,14 @@ fn handout_puts_questions_before_answers() {
     let (questions, after) = page.split_once("## Answers").unwrap();
     assert!(questions.contains("- [ ] B. Neither") && !questions.contains("FAILOVER"));
     assert!(after.contains("*FAILOVER*") && after.contains("faultlab lab --talk silence"));
+    assert!(questions.contains("Cause a stale read") && !questions.contains("ReadIndex"));
+    assert!(after.contains("turn ReadIndex off"));
+    let (_, page) = faultlab(&data, &["handout", "assumptions", "--questions"]);
+    let asks_of_pbft = |line: &&str| line.starts_with("**3.") || line.starts_with("**4.");
+    assert_eq!(
+        page.lines().filter(asks_of_pbft).filter(|it| it.contains("Four PBFT nodes")).count(),
+        2
+    );
     let pictures = data.join("pictures");
     let (code, _) =
         faultlab(&data, &["handout", "silence", "--pictures", pictures.to_str().unwrap()]);

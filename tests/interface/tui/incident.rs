@@ -112,36 +112,130 @@ fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
     }
 }
 
+/// Returns the screen at each stop that `]` reaches, up to the last page.
+fn stops(state: &mut State) -> Vec<String> {
+    let mut stops = vec![text(state)];
+    while !stops[stops.len() - 1].contains("THE CASCADE BY CLASS") {
+        assert!(stops.len() < 60, "the story does not end");
+        press(state, "]");
+        stops.push(text(state));
+    }
+    stops
+}
+
+/// Lists the sentences of an incident's story, as its file has them.
+fn sentences(name: &str) -> Vec<String> {
+    let path = format!("{}/assets/incidents/{name}.ron", env!("CARGO_MANIFEST_DIR"));
+    let file = std::fs::read_to_string(path).expect("it is built in");
+    let (mut sentences, mut is_in_tour) = (Vec::new(), false);
+    for line in file.lines().map(str::trim) {
+        is_in_tour = line == "tour: [" || is_in_tour && line != "],";
+        let is_meanwhile =
+            line.starts_with('"') && line.ends_with(".\",") && !line.contains("\": ");
+        if line.starts_with("tells:") || is_in_tour && line.starts_with("says:") || is_meanwhile {
+            let quoted = line.split_once('"').map_or("", |it| it.1).trim_end_matches(['"', ',']);
+            sentences.push(quoted.replace('\\', ""));
+        }
+    }
+    sentences.retain(|it| !it.starts_with("Fitted") && !it.starts_with("Assumed"));
+    sentences
+}
+
 #[test]
 #[ignore = "slow"]
-fn every_step_has_a_stop_of_its_own_in_both_directions() {
+fn stepping_skips_no_sentence_in_either_direction() {
+    for name in ["facebook-2021", "github-2018", "dynamodb-2015", "crowdstrike-2024"] {
+        let mut state = open(builtin_content::named(name).expect("it is built in"));
+        press(&mut state, "] [");
+        let (stops, sentences) = (stops(&mut state), sentences(name));
+        assert!(sentences.len() > 12, "{name}");
+        for sentence in sentences {
+            assert!(stops.iter().any(|it| it.contains(&sentence)), "{name}: {sentence}");
+        }
+        for stop in stops.iter().rev().skip(1) {
+            press(&mut state, "[");
+            assert_eq!(&text(&state), stop, "{name}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_map_changes_at_the_stop_that_tells_of_the_change() {
+    for (name, changes) in [
+        (
+            "facebook-2021",
+            &[
+                ("11 announced", "If one site"),
+                ("links cut", "A command meant"),
+                ("0 reachable", "ERROR: partition"),
+                ("no service", "no page arrives"),
+                ("no response", "no page arrives"),
+                ("withdrawn", "All routes to the DNS servers are gone"),
+                ("SERVFAIL", "The cached answers expire"),
+                ("× load", "keep retrying"),
+                ("remote access ╳", "spare network"),
+                ("cold caches", "as after a restart"),
+                ("turned away", "let back in"),
+            ][..],
+        ),
+        (
+            "github-2018",
+            &[
+                ("no service", "separates the East"),
+                ("diverged", "never reached the West"),
+                ("slow pages", "so pages are slow"),
+                ("dropped", "past their time limit"),
+            ],
+        ),
+        (
+            "dynamodb-2015",
+            &[("disrupted", "network disruption drops"), ("out of service", "take themselves out")],
+        ),
+        (
+            "crowdstrike-2024",
+            &[
+                ("bad update offered", "publishes"),
+                ("00 down", "Windows crashes"),
+                ("update withdrawn", "withdraws the update"),
+            ],
+        ),
+    ] {
+        let stops = stops(&mut open(builtin_content::named(name).expect("it is built in")));
+        for (drawn, told) in changes {
+            let first = stops.iter().find(|it| it.contains(drawn)).expect(drawn);
+            assert!(first.contains(told), "`{drawn}` is first drawn in {first}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_story_keeps_its_classes_in_view_and_ends_with_them() {
     let mut state = replay();
-    let stops = [
-        "AT STAKE",
-        "LATENT FAULT",
-        "A command meant",
-        "ERROR: partition",
-        "no page arrives",
-        "withdraws its BGP route",
-        "The name is gone",
-        "keep retrying",
-        "must go on site",
-        "reconnect the backbone",
-        "idle for hours",
-        "21:00 UTC",
-        "resolves again",
-        "let back in",
-        "nearly everyone",
-    ];
-    for stop in stops {
-        shows(&state, &[stop]);
-        press(&mut state, "]");
+    let stops = stops(&mut state);
+    let supposed = stops.iter().find(|it| it.contains("SUPPOSE")).expect("the tour has one");
+    assert!(supposed.contains("✓ page") && !supposed.contains("CLASSES"), "{supposed}");
+    let waiting = stops.iter().find(|it| it.contains("hard to enter")).expect("it is told");
+    for class in ["ERROR: correlated", "software bug ► configuration ► partition ► omission"]
+    {
+        assert!(waiting.contains(class), "{waiting}");
     }
-    for stop in stops.iter().rev() {
-        press(&mut state, "[");
-        shows(&state, &[stop]);
-    }
-    press(&mut state, "] ] ] ] ] ] w");
+    shows(
+        &state,
+        &[
+            "15:39 configuration fault",
+            "15:39 partition error",
+            "15:50 omission failure",
+            "restart (inferred)",
+            "SOURCES DIFFER",
+            "gray It has",
+            "six hours",
+            "3 The repair took hours",
+        ],
+    );
+    go_to(&mut state, "15:50");
+    press(&mut state, "w");
     shows(&state, &["15:50 UTC", "Caused by", "Prevented by", "DNS stays up", "Cloudflare"]);
     assert!(!text(&state).contains("circuit breakers"), "breakers do not keep DNS up");
 }

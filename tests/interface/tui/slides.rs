@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
+use std::collections::HashSet;
+
 use faultlab::lab::Replay;
 use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
 use faultlab::tui::app::controllers::navigate_talk::stand;
@@ -10,6 +12,8 @@ use faultlab::tui::input::keymap::parse;
 use faultlab::tui::screen_context::builtin_content;
 use faultlab::tui::screen_context::startup_options::{Options, Shared};
 use faultlab::tui::{State, app};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 
 use crate::common::text;
 
@@ -73,7 +77,7 @@ fn each_check_of_a_slide_can_fail() {
     let long = format!("{}The leader copies", "word ".repeat(20));
     for (right, wrong, found) in [
         ("it](c1.result = ok)", "it](n1.disk)", "points at `n1.disk`, which is not on the screen"),
-        ("it](c1.result = ok)", "it]('AppendEntries')", "which is not on the screen"),
+        ("it](c1.result = ok)", "it]('RequestVote')", "which is not on the screen"),
         ("it](c1.result = ok)", "it](c1.result = waiting)", "`c1.result = waiting` is not true"),
         ("The leader copies", "[The leader](n1) copies", "2 highlights"),
         ("The leader copies", &long, "at most 25"),
@@ -191,7 +195,7 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
         "{shown}"
     );
     let session = &mut state.lab.as_mut().unwrap().session;
-    session.advance_to(faultlab::sim::Instant(781_000), u64::MAX);
+
     session.apply(faultlab::lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
     state.lab.as_mut().unwrap().refresh();
     press(&mut state, "8 c");
@@ -199,4 +203,88 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
     assert!(words(&mut state).contains("✓ SOLVED"));
     press(&mut state, "r r");
     assert!(words(&mut state).contains("NOT SOLVED"));
+}
+
+/// Returns the colour of the first large letter.
+fn headline_colour(link: &str, slide: usize) -> ratatui::style::Color {
+    let mut state = open(link);
+    stand(&mut state, TalkPosition::stands(slide - 1));
+    let mut buffer = Buffer::empty(Rect::new(0, 0, 100, 30));
+    app::draw::draw(&state, buffer.area, &mut buffer);
+    buffer.content.iter().find(|it| it.symbol() == "█").unwrap().fg
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_headline_has_the_colour_of_its_stage() {
+    let [healthy, fault, error, failure] =
+        [1, 2, 5, 7].map(|it| headline_colour("talk/silence", it));
+    assert_eq!(HashSet::from([healthy, fault, error, failure]).len(), 4);
+    for (talk, slide, colour) in [
+        ("silence", 10, failure),
+        ("blocking", 2, fault),
+        ("blocking", 3, error),
+        ("assumptions", 7, failure),
+        ("assumptions", 10, failure),
+        ("facebook-2021", 5, failure),
+    ] {
+        assert_eq!(headline_colour(&format!("talk/{talk}"), slide), colour, "{talk} {slide}");
+    }
+}
+
+#[test]
+fn a_question_keeps_the_picture_and_a_new_run_is_announced() {
+    let mut state = open("talk/blocking");
+    let mut shown = |stop| {
+        stand(&mut state, stop);
+        text(&mut state, 100, 30).lines().map(str::to_owned).collect::<Vec<_>>()
+    };
+    let (before, asking) = (shown(TalkPosition::stands(1)), shown(TalkPosition::begins(2)));
+    assert_eq!(before[1..25], asking[1..25]);
+    assert!(
+        asking.concat().contains("holds a lock") && asking.concat().contains("What will n2 do?")
+    );
+    let is_new = [0, 1, 2, 3, 4].map(|it| shown(TalkPosition::stands(it))[0].contains("NEW RUN"));
+    assert_eq!(is_new, [false, true, false, false, true]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_talk_ends_on_a_picture_and_its_homework() {
+    for (name, drawn) in [
+        ("silence", "ALARM"),
+        ("blocking", "FAILURE blocked"),
+        ("assumptions", "FAILURE disagreement"),
+        ("facebook-2021", "SOURCES DIFFER"),
+    ] {
+        let mut state = open(&format!("talk/{name}"));
+        let talk = state.show.as_ref().unwrap().talk.clone();
+        stand(&mut state, talk.stops().next_back().unwrap());
+        let shown = words(&mut state);
+        assert!(shown.contains(drawn), "{shown}");
+        assert!(talk.homework.iter().all(|it| shown.contains(&it.task)), "{shown}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
+    for waited_ms in [600, 1_007, 2_013, 4_001, 4_009] {
+        let mut state = open("two-phase-commit");
+        let lab = state.lab.as_mut().unwrap();
+        lab.session.advance_to(faultlab::sim::Instant(waited_ms * 1_000), u64::MAX);
+        lab.refresh();
+        press(&mut state, "m");
+        assert!(words(&mut state).contains("clean start"), "{}", words(&mut state));
+        press(&mut state, "W");
+        let seen = words(&mut state);
+        (0..60).for_each(|_| press(&mut state, "."));
+        press(&mut state, "1 s pagedown");
+        stand(&mut state, TalkPosition::stands(0));
+        let slide = words(&mut state);
+        let at = |label| slide.find(label).unwrap_or(usize::MAX);
+        assert!(seen.contains("write A") && at("write A") < at("Prepare A"), "{slide}");
+        assert!(at("Prepare A") < at("Commit").min(at("vote")).min(slide.len()), "{slide}");
+        assert!(!slide.contains("no faults"), "{slide}");
+    }
 }

@@ -40,6 +40,12 @@ pub(crate) fn toggle(state: &mut State) {
     change(state, |lab| {
         if lab.is_stopped() { lab.resume() } else { lab.say(&Sentence::Stop.to_string()) }
     });
+    let has_leftovers =
+        |it: &Lab| it.is_stopped() && it.session().commands().len() == 1 && !it.is_quiet();
+    if state.lab.as_deref().is_some_and(has_leftovers) {
+        let key = state.keymap.key(Action::Again);
+        state.say(format!("Earlier messages are still in flight. For a clean start, press {key}."));
+    }
 }
 
 /// Opens the protocol's first textbook moment, or the one after that which is open.

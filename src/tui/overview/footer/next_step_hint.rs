@@ -82,6 +82,13 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
         };
         return next(Action::Heal, asks);
     }
+    // A prompt for one fault, followed by the scenario's own, would look like cause and effect.
+    let first = summary.moment.session.scenario().faults.iter().map(|it| it.at).min();
+    if let Some(at) = first
+        .filter(|it| it.0 > summary.moment.session.clock().0 && summary.moment.faults.is_empty())
+    {
+        return Next { asks: format!("This scenario injects a fault at {at}."), ..Next::default() };
+    }
     untried_class(summary, selected, key)
 }
 

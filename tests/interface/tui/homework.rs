@@ -1,0 +1,108 @@
+//! Tests of the built-in homework, played with keys as a student plays it.
+
+#![allow(clippy::unwrap_used)]
+
+use faultlab::lab::Replay;
+use faultlab::sim::{Address, Span};
+use faultlab::talks::{self, homework_grading::mark};
+use faultlab::tui::input::keymap::parse;
+use faultlab::tui::screen_context::builtin_content;
+use faultlab::tui::screen_context::startup_options::Options;
+use faultlab::tui::views::view_inputs::Selection;
+use faultlab::tui::{State, app};
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
+
+use crate::common::text;
+
+const READ_INDEX_OFF: &str = "M down down enter esc";
+const FSYNC_OFF: &str = "M down down down down enter esc";
+
+fn wait(state: &mut State, millis: u64) {
+    let lab = state.lab.as_mut().unwrap();
+    lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
+    lab.refresh();
+}
+
+/// Presses each group of keys after a pause, and then lets the run settle. `n2` selects that node.
+fn play(talk: &str, groups: &[&str], mut pause_ms: impl FnMut() -> u64) -> State {
+    let start = builtin_content::named(&format!("homework/{talk}")).unwrap();
+    let mut state = State::new(start, Options::default()).unwrap();
+    for keys in groups {
+        wait(&mut state, pause_ms());
+        for key in keys.split(' ') {
+            match key.strip_prefix('n') {
+                Some(node) => state
+                    .lab
+                    .as_mut()
+                    .unwrap()
+                    .select(Selection::Member(Address::Node(node.parse().unwrap()))),
+                None => _ = app::input(&mut state, parse(key).unwrap()),
+            }
+        }
+    }
+    wait(&mut state, 4_000);
+    state
+}
+
+/// Returns why `grade` would fail the run.
+fn lacks(talk: &str, state: &State) -> Option<String> {
+    let homework = talks::find(talk).unwrap().unwrap().homework;
+    mark(&Replay::of(state.lab.as_ref().unwrap().session()), homework.as_ref()).unwrap().lacks
+}
+
+fn words(state: &mut State) -> String {
+    text(state, 100, 30).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Plays with 24 timings, from the shortest pauses allowed up to some of three seconds.
+fn assert_always_solves(talk: &str, groups: &[&str], least_ms: u64) {
+    let mut failed = Vec::new();
+    for seed in 0..24 {
+        let longest = if seed == 0 { 0 } else { [5, 50, 500, 3_000][seed as usize % 4] };
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
+        let mut state = play(talk, groups, || least_ms + random.random_range(0..=longest));
+        let reason = lacks(talk, &state);
+        assert_eq!(words(&mut state).contains("✓ SOLVED"), reason.is_none(), "timing {seed}");
+        failed.extend(reason.map(|it| (seed, it)));
+    }
+    assert_eq!(failed, [], "{groups:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stale_read_needs_no_timing_and_no_order() {
+    assert_always_solves("silence", &[READ_INDEX_OFF, "8 c"], 0);
+    assert_always_solves("silence", &["8 c", READ_INDEX_OFF], 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lost_write_needs_no_timing() {
+    for wiped in [
+        ["n1 8 c", "n2 8 c", "n1 2 w", "n2 2 w", "n3 2 w", "0 0"],
+        ["n3 8 c", "n2 8 c", "n3 2 w", "n1 2 w", "n2 2 w", "0 0"],
+    ] {
+        assert_always_solves("assumptions", &wiped, 0);
+    }
+    // This answer has to wait for a write that is acknowledged without an fsync.
+    assert_always_solves("assumptions", &[FSYNC_OFF, "7 r", "0 0"], 150);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_near_miss_says_what_is_missing_in_the_lab_and_in_the_grades() {
+    for (talk, groups, missing) in [
+        ("silence", &[READ_INDEX_OFF][..], "No node has gone on leading"),
+        ("silence", &["8 c"], "it checks with a quorum"),
+        ("silence", &["8 c", "0 0", READ_INDEX_OFF], "and now there is none"),
+        ("assumptions", &[FSYNC_OFF], "No node has crashed"),
+        ("assumptions", &[FSYNC_OFF, "7 r"], "there is none yet"),
+        ("assumptions", &["7 r", "0 0"], "some node still had a copy"),
+        ("assumptions", &["2 w"], "some node still had a copy"),
+    ] {
+        let mut state = play(talk, groups, || 1_500);
+        assert!(words(&mut state).contains(missing), "{groups:?}: {}", words(&mut state));
+        assert!(lacks(talk, &state).unwrap().contains(missing), "{groups:?}");
+    }
+}
