@@ -220,13 +220,18 @@ impl Handout<'_> {
         }
     }
 
-    /// Lists the outcome of every step, if the talk has no questions to answer instead.
+    /// Lists the outcome of every step. A talk with questions has only its comparisons listed,
+    /// because a caption says little without its picture.
     fn steps(&self) -> Vec<String> {
-        if self.is_generated() || !self.question_steps().is_empty() {
-            return Vec::new();
-        }
-        let outcomes = (0..self.talk.beats.len()).map(|it| self.step_outcome(it));
-        ["### The steps".to_owned()].into_iter().chain(outcomes).collect()
+        let has_questions = !self.question_steps().is_empty();
+        let is_listed =
+            |it: &TalkStep| !has_questions || it.asks.is_none() && !it.compares.is_empty();
+        let listed =
+            self.talk.beats.iter().enumerate().filter(|it| !self.is_generated() && is_listed(it.1));
+        let heading = if has_questions { "### Comparisons" } else { "### The steps" };
+        let mut blocks: Vec<_> = listed.map(|it| self.step_outcome(it.0)).collect();
+        blocks.splice(0..0, (!blocks.is_empty()).then(|| heading.to_owned()));
+        blocks
     }
 
     /// Returns the "Terms" section: the talk's own definitions, or else the glossary entries for

@@ -395,8 +395,8 @@ fn handout_puts_questions_before_answers() {
     let (code, page) = faultlab(&data, &["handout", "silence"]);
     assert_eq!(code, Some(0));
     let (questions, after) = page.split_once("## Answers").unwrap();
-    assert!(questions.contains("- [ ] B. Neither") && !questions.contains("FAILOVER"));
-    assert!(after.contains("*FAILOVER*") && after.contains("faultlab lab --talk silence"));
+    assert!(questions.contains("- [ ] B. Neither") && !questions.contains("REPLACED"));
+    assert!(after.contains("*REPLACED*") && after.contains("faultlab lab --talk silence"));
     assert!(questions.contains("Cause a stale read") && !questions.contains("ReadIndex"));
     assert!(after.contains("turn ReadIndex off"));
     let (_, page) = faultlab(&data, &["handout", "assumptions", "--questions"]);
@@ -410,5 +410,5 @@ fn handout_puts_questions_before_answers() {
         faultlab(&data, &["handout", "silence", "--pictures", pictures.to_str().unwrap()]);
     assert_eq!(code, Some(0));
     let page = std::fs::read_to_string(pictures.join("handout.md")).unwrap();
-    assert!(page.contains("](screen-1.svg)") && pictures.join("screen-1.svg").is_file());
+    assert!(page.contains("](screen-3.svg)") && pictures.join("screen-3.svg").is_file());
 }

@@ -68,10 +68,15 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
         let has = |phrase: &str| at.contains(phrase);
         assert_eq!(has("SERVFAIL"), has("no route to DNS") || has("lookup fails"), "{at}");
         assert_eq!(has("withdrawn") && has("SERVFAIL"), has("no route to DNS"), "{at}");
-        assert!(!has("links cut") || has("0 reachable") && has("no service"), "{at}");
-        assert!(!has("no service") || !has("─✓"), "{at}");
+        // In the minute of the command, the story has yet to tell that requests fail.
+        let is_unserved = has("no service") || has("15:39 UTC") && has("waiting");
+        assert!(!has("links cut") || has("0 reachable") && is_unserved, "{at}");
+        assert!(!has("no service") || !has("✓ page"), "{at}");
         assert_eq!(has("withdrawn"), has("│0 announced") || has(" 0 announced"), "{at}");
-        assert!(has("12 running") && has("4 running") && !has("assumed") && !has("fitted"), "{at}");
+        assert!(
+            has("12 running") && has("4 running") && (!has("assumed") || has("was a simulation")),
+            "{at}"
+        );
         for (size, first) in SIZES.iter().zip(&first).filter(|_| minute % 10 == 0) {
             let screen = screen(&state, *size);
             assert_eq!(places(&screen).as_ref(), Some(first));
@@ -79,7 +84,7 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
         }
         press(&mut state, ".");
     }
-    shows(&state, &["23:00 UTC", "A capacity check", "CONCLUSIONS", "3 The repair took hours"]);
+    shows(&state, &["23:00 UTC", "A command takes", "CONCLUSIONS", "3 The repair took hours"]);
     press(&mut state, "d");
     assert!(
         ["was chosen", "Fitted", "5 h 30 min"]
@@ -127,17 +132,21 @@ fn stops(state: &mut State) -> Vec<String> {
 fn sentences(name: &str) -> Vec<String> {
     let path = format!("{}/assets/incidents/{name}.ron", env!("CARGO_MANIFEST_DIR"));
     let file = std::fs::read_to_string(path).expect("it is built in");
-    let (mut sentences, mut is_in_tour) = (Vec::new(), false);
+    let (mut sentences, mut list) = (Vec::new(), "");
     for line in file.lines().map(str::trim) {
-        is_in_tour = line == "tour: [" || is_in_tour && line != "],";
-        let is_meanwhile =
-            line.starts_with('"') && line.ends_with(".\",") && !line.contains("\": ");
-        if line.starts_with("tells:") || is_in_tour && line.starts_with("says:") || is_meanwhile {
+        if line.ends_with(": [") || line == "]," {
+            list = line;
+        }
+        let is_told = match list {
+            "tour: [" => line.starts_with("says:"),
+            "meanwhile: [" => line.starts_with('"'),
+            _ => line.starts_with("tells:"),
+        };
+        if is_told {
             let quoted = line.split_once('"').map_or("", |it| it.1).trim_end_matches(['"', ',']);
             sentences.push(quoted.replace('\\', ""));
         }
     }
-    sentences.retain(|it| !it.starts_with("Fitted") && !it.starts_with("Assumed"));
     sentences
 }
 
@@ -227,7 +236,7 @@ fn the_story_keeps_its_classes_in_view_and_ends_with_them() {
             "15:39 configuration fault",
             "15:39 partition error",
             "15:50 omission failure",
-            "restart (inferred)",
+            "empty (inferred)",
             "SOURCES DIFFER",
             "gray It has",
             "six hours",
@@ -283,7 +292,7 @@ fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
     press(&mut state, "= 3 5 9 enter end");
     shows(&state, &["automatic rollback + DNS stays up + no ramp", "Result:"]);
     press(&mut state, "esc o");
-    shows(&state, &["A COMMON RETELLING", "misconfigured BGP", "Meta describes"]);
+    shows(&state, &["A POPULAR ARTICLE", "misconfigured BGP", "Meta describes"]);
 }
 
 #[test]

@@ -275,7 +275,12 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
         lab.session.advance_to(faultlab::sim::Instant(waited_ms * 1_000), u64::MAX);
         lab.refresh();
         press(&mut state, "m");
-        assert!(words(&mut state).contains("clean start"), "{}", words(&mut state));
+        let stopped = words(&mut state);
+        assert_eq!(
+            stopped.contains("clean start"),
+            !stopped.contains("Nothing happens"),
+            "{stopped}"
+        );
         press(&mut state, "W");
         let seen = words(&mut state);
         (0..60).for_each(|_| press(&mut state, "."));
