@@ -226,7 +226,8 @@ async function aFile(page) {
 async function anIncident(page, address) {
   await page.goto(`${address}?incident#facebook-2021`);
   await sees(page, "screen", /DNS RESOLVERS[^]*BACKBONE/);
-  for (const key of "]]]") await page.keyboard.press(key);
+  // Five stops of the tour come before the first step.
+  for (const key of "]".repeat(8)) await page.keyboard.press(key);
   await sees(page, "screen", /15:39 UTC[^]*ERROR: partition/);
   await page.keyboard.press("=");
   await sees(page, "screen", /WHAT IF[^]*DNS stays up/);
@@ -237,7 +238,7 @@ async function anIncident(page, address) {
   ]) {
     await page.goto(`${address}?${name}#${name}`);
     await sees(page, "screen", /all values are simulated/);
-    for (const key of "]]") await page.keyboard.press(key);
+    for (const key of "]]]]") await page.keyboard.press(key);
     await sees(page, "screen", step);
   }
   await page.goto(`${address}?after`);

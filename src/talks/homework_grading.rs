@@ -84,7 +84,7 @@ pub(super) fn mark_with(
 
 impl Homework {
     /// Returns `None` if a run of the exercise's scenario would pass if it were handed in now.
-    /// Otherwise returns what to tell the student, which is nothing before their first action.
+    /// Otherwise returns what to tell the student.
     pub(crate) fn shortfall(&self, session: &Session) -> Option<String> {
         let by_hand =
             session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
@@ -94,7 +94,7 @@ impl Homework {
         let first =
             unmet_requirements(session, self, actions, Evidence::Required).into_iter().next()?;
         Some(if session.commands().is_empty() {
-            String::new()
+            "Try something. This row will say what is still missing.".to_owned()
         } else {
             first.missing.map_or(first.rule, str::to_owned)
         })

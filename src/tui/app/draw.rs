@@ -115,14 +115,13 @@ fn draw_incident(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer) -> bool
     incident::is_shown(lab) && incident::draw(lab, &controls(), &state.theme, area, buf)
 }
 
-/// Draws the task of an exercise above its run, and what that still lacks. Returns the rest.
+/// Draws the task of an exercise above its run. Returns the rest.
 fn draw_homework(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
     let lab = state.lab.as_deref().filter(|_| state.place == OpenScreen::Lab && !is_board(state));
     let Some((lab, homework)) = lab.and_then(|lab| Some((lab, lab.homework.as_ref()?))) else {
         return area;
     };
-    let shortfall = homework.shortfall(lab.session());
-    let (style, status) = if shortfall.is_none() {
+    let (style, status) = if homework.shortfall(lab.session()).is_none() {
         (
             StyleRole::Contained,
             format!("✓ SOLVED: {} hands it in.", state.keymap.key(Action::Share)),
@@ -133,21 +132,12 @@ fn draw_homework(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
             format!("NOT SOLVED (up to {}).", count(homework.faults as usize, "fault")),
         )
     };
-    let width = usize::from(area.width) - 2;
-    let mut lines = wrapped(&format!("{status} {}", homework.task), width);
-    let task_rows = lines.len() as u16;
-    lines.extend(shortfall.filter(|it| !it.is_empty()).iter().flat_map(|it| wrapped(it, width)));
+    let lines = wrapped(&format!("{status} {}", homework.task), usize::from(area.width) - 2);
     let (own, rest) = split_top(area, (lines.len() as u16).min(area.height - HEIGHT_MIN));
     let own = own.inner(Margin::new(1, 0));
-    (0..own.height).zip(&lines).for_each(|(row, line)| {
-        put(
-            buf,
-            own,
-            row,
-            line,
-            state.theme.ink(if row < task_rows { StyleRole::Text } else { StyleRole::Accent }),
-        )
-    });
+    (0..own.height)
+        .zip(&lines)
+        .for_each(|(row, line)| put(buf, own, row, line, state.theme.ink(StyleRole::Text)));
     if !own.is_empty() && status.width() <= own.width.into() {
         put(buf, own, 0, &status, state.theme.ink(style));
     }

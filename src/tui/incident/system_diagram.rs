@@ -32,6 +32,8 @@ pub(super) struct SystemDiagram<'a> {
     user_faults: &'a [UserFault],
     /// Whether a talk's question is open, whose answer the status could give away.
     hides_status: bool,
+    /// A part of the map does not say what its elements are for, which may involve the others.
+    is_whole: bool,
     day: &'a IncidentRun,
     theme: &'a Theme,
     is_short: bool,
@@ -117,6 +119,7 @@ impl<'a> SystemDiagram<'a> {
             focus: (&[], StyleRole::Accent),
             user_faults,
             hides_status,
+            is_whole: labels.is_empty(),
             day,
             theme,
             is_short,
@@ -216,7 +219,7 @@ impl<'a> SystemDiagram<'a> {
                     let text = short.as_ref().filter(|_| long.width() > usize::from(*width));
                     self.draw_label(element, text.unwrap_or(long), label, buf);
                     let does = Line::styled(
-                        self.fitting(does, width - 2),
+                        self.purpose(does, width - 2),
                         self.theme.ink(StyleRole::Muted),
                     );
                     self.draw_component(
@@ -250,10 +253,10 @@ impl<'a> SystemDiagram<'a> {
         }
     }
 
-    /// Returns the text if it fits, with a blank on each side if those do too.
-    fn fitting(&self, text: &str, width: u16) -> String {
+    /// Returns what an element is for, if that fits, with a blank on each side if those do too.
+    fn purpose(&self, text: &str, width: u16) -> String {
         let text = self.theme.tell(text);
-        let fits = |it: &String| !text.is_empty() && it.width() <= width.into();
+        let fits = |it: &String| self.is_whole && !text.is_empty() && it.width() <= width.into();
         [format!(" {text} "), text.to_string()].into_iter().find(fits).unwrap_or_default()
     }
 
@@ -310,7 +313,7 @@ impl<'a> SystemDiagram<'a> {
             Row::new(self.theme).say(ink, mark).draw(place, buf);
             buf.set_style(place, Modifier::REVERSED | Modifier::BOLD);
         }
-        let does = self.fitting(does, area.width);
+        let does = self.purpose(does, area.width);
         self.draw_label(element, label, row(u16::from(does.is_empty())), buf);
         if !does.is_empty() {
             self.draw_centred(&Row::new(self.theme).say(StyleRole::Muted, does), row(1), buf);

@@ -81,7 +81,9 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
             keys.splice(0..0, of_talk.into_iter().filter_map(hint));
         }
     }
-    let notice = context.toast.map(str::to_owned);
+    // What an exercise still lacks takes the place of the usual suggestion, which would lead away from it.
+    let homework = lab.homework.as_ref().filter(|_| lab.event.is_none());
+    let notice = context.toast.map(str::to_owned).or_else(|| homework?.shortfall(lab.session()));
     if lab.guide.is_some() && lesson.is_none() {
         keys.insert(0, (context.hints().name(Command::FreePlay), "back to the lesson".to_owned()));
     }
