@@ -110,7 +110,7 @@ fn slides_are_recorded_and_can_be_only_their_picture() {
     let whole = render("slide.svg", &["blocking", "--at", "2"]);
     let bare = render("picture.svg", &["blocking", "--at", "2", "--picture-only"]);
     assert!(
-        whole.contains("This time") && !bare.contains("This time") && bare.contains("vote yes")
+        whole.contains("Both vote") && !bare.contains("Both vote") && bare.contains("vote yes")
     );
 }
 

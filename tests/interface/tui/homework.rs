@@ -102,6 +102,8 @@ fn a_near_miss_says_what_is_missing_in_the_lab_and_in_the_grades() {
         ("assumptions", &["2 w"], "some node still had a copy"),
     ] {
         let mut state = play(talk, groups, || 1_500);
+        // A notice about the latest key has the row for a while.
+        (0..300).for_each(|_| app::tick(&mut state, 0, &mut || true));
         assert!(words(&mut state).contains(missing), "{groups:?}: {}", words(&mut state));
         assert!(lacks(talk, &state).unwrap().contains(missing), "{groups:?}");
     }

@@ -44,11 +44,15 @@ fn builtin_slides_are_short_true_and_whole() {
         let talk = talks::find(name).unwrap().unwrap();
         let (screens, problems) = rehearse(&talk, 3);
         assert_eq!(problems, [""; 0], "{name}");
+        // An incident's map and chart are on every slide, so the room reads their labels only once.
+        let first =
+            Some(screens[1].text()).filter(|it| it.contains("UTC, simulated")).unwrap_or_default();
+        let labels: HashSet<_> = first.lines().skip(6).flat_map(str::split_whitespace).collect();
         let count = |text: String| {
             text.lines()
                 .take(28)
                 .flat_map(str::split_whitespace)
-                .filter(|it| it.contains(char::is_alphanumeric))
+                .filter(|it| it.contains(char::is_alphanumeric) && !labels.contains(it))
                 .count()
         };
         let mut counts: Vec<_> = screens.iter().map(|it| count(it.text())).collect();
@@ -262,6 +266,8 @@ fn each_talk_ends_on_a_picture_and_its_homework() {
         stand(&mut state, talk.stops().next_back().unwrap());
         let shown = words(&mut state);
         assert!(shown.contains(drawn), "{shown}");
+        let smallest = text(&mut state, 80, 24).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(smallest.contains(drawn), "{smallest}");
         assert!(talk.homework.iter().all(|it| shown.contains(&it.task)), "{shown}");
     }
 }
