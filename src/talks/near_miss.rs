@@ -26,10 +26,10 @@ fn for_stale_read(session: &Session, verdicts: &[Verdict]) -> Option<&'static st
     })
 }
 
-fn for_lost_write(session: &Session) -> Option<&'static str> {
+fn for_lost_write(session: &Session) -> &'static str {
     let truth = session.panel().truth();
     let has_leader = truth.members().any(|it| it.1.role.leads() && it.1.life != ProcessState::Down);
-    Some(if truth.logs().acknowledged() == 0 {
+    if truth.logs().acknowledged() == 0 {
         "No write has been acknowledged yet."
     } else if truth.members().all(|it| it.1.changed == EventId::default()) {
         "No node has crashed, so none has had to rely on its disk."
@@ -37,7 +37,7 @@ fn for_lost_write(session: &Session) -> Option<&'static str> {
         "A loss would show only in the log of a new leader, and there is none yet."
     } else {
         "The leader has every acknowledged write, so some node still had a copy of each."
-    })
+    }
 }
 
 /// Says what is missing for a violation of `property`, if that is known.
@@ -45,7 +45,7 @@ pub(super) fn of(property: &str, session: &Session, verdicts: &[Verdict]) -> Opt
     if property == linearizable::KIND.property {
         for_stale_read(session, verdicts)
     } else if property == durable::KIND.property {
-        for_lost_write(session)
+        Some(for_lost_write(session))
     } else {
         None
     }

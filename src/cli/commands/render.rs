@@ -43,6 +43,7 @@ const BACKWARDS: &str = "--to is before --from; expected the same position or a 
 
 /// The arguments of `render`.
 #[derive(Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command")]
 pub struct Args {
     /// A scenario, incident, script or talk by name or file, or a replay token
     #[arg(value_name = "RUN|TALK")]

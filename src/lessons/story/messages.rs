@@ -253,10 +253,9 @@ impl Messages {
                 row.to = vec![(source.index(passage.to).filter(|it| *it != row.from)?, loss)];
                 let is_background =
                     |it: &Background| loss.is_none() && it.includes(source.session, passage.sent);
-                is_chosen
-                    && !self.background.as_ref().is_some_and(is_background)
-                    && !source.is_unseen(passage.to)
-                    && !(loss.is_some() && source.is_unseen(who))
+                let is_unseen =
+                    source.is_unseen(passage.to) || loss.is_some() && source.is_unseen(who);
+                is_chosen && !is_unseen && !self.background.as_ref().is_some_and(is_background)
             }
             What::Life(_) if source.actors[row.from].id != "store" => !source.is_unseen(who),
             _ => {

@@ -93,6 +93,23 @@ pub(in crate::talks) fn is_deck(text: &str) -> bool {
 }
 
 impl Written {
+    fn slide(&self, index: usize, continues: bool) -> Slide {
+        let answers = self.poll.iter().flat_map(|it| &it.answers);
+        Slide {
+            name: self.name.clone(),
+            headline: self.headline.to_uppercase(),
+            caption: self.caption.clone(),
+            question: self.poll.as_ref().map(|it| it.question.clone()),
+            answers: answers
+                .map(|it| (it.text().to_owned(), it.misconception().is_none()))
+                .collect(),
+            index,
+            continues,
+            context: self.context.clone(),
+            stage: None,
+        }
+    }
+
     /// Returns the step that this slide begins, if it changes the run or how it is drawn.
     fn step(&self, before: Option<&Step>) -> Option<Step> {
         let kept = before.filter(|_| self.cast.is_none());
@@ -176,20 +193,7 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
     let (mut steps, mut slides) = (Vec::<Step>::new(), Vec::new());
     for (index, it) in file.slides.iter().enumerate() {
         let step = it.step(steps.last());
-        let answers = it.poll.iter().flat_map(|it| &it.answers);
-        slides.push(Slide {
-            name: it.name.clone(),
-            headline: it.headline.to_uppercase(),
-            caption: it.caption.clone(),
-            question: it.poll.as_ref().map(|it| it.question.clone()),
-            answers: answers
-                .map(|it| (it.text().to_owned(), it.misconception().is_none()))
-                .collect(),
-            index,
-            continues: step.is_none(),
-            context: it.context.clone(),
-            stage: None,
-        });
+        slides.push(it.slide(index, step.is_none()));
         steps.extend(step);
         steps.last_mut().expect("the first slide begins one").beats.push(it.beat());
     }

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 use faultlab::lab::Replay;
 use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
@@ -47,7 +47,7 @@ fn builtin_slides_are_short_true_and_whole() {
         // An incident's map and chart are on every slide, so the room reads their labels only once.
         let first =
             Some(screens[1].text()).filter(|it| it.contains("UTC, simulated")).unwrap_or_default();
-        let labels: HashSet<_> = first.lines().skip(6).flat_map(str::split_whitespace).collect();
+        let labels: BTreeSet<_> = first.lines().skip(6).flat_map(str::split_whitespace).collect();
         let count = |text: String| {
             text.lines()
                 .take(28)
@@ -223,7 +223,7 @@ fn headline_colour(link: &str, slide: usize) -> ratatui::style::Color {
 fn a_headline_has_the_colour_of_its_stage() {
     let [healthy, fault, error, failure] =
         [1, 2, 5, 7].map(|it| headline_colour("talk/silence", it));
-    assert_eq!(HashSet::from([healthy, fault, error, failure]).len(), 4);
+    assert_eq!(BTreeSet::from([healthy, fault, error, failure].map(|it| it.to_string())).len(), 4);
     for (talk, slide, colour) in [
         ("silence", 10, failure),
         ("blocking", 2, fault),
@@ -275,7 +275,8 @@ fn each_talk_ends_on_a_picture_and_its_homework() {
 #[test]
 #[ignore = "slow"]
 fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
-    for waited_ms in [600, 1_007, 2_013, 4_001, 4_009] {
+    let mut with_leftovers = 0;
+    for waited_ms in (600..1_000).step_by(23) {
         let mut state = open("two-phase-commit");
         let lab = state.lab.as_mut().unwrap();
         lab.session.advance_to(faultlab::sim::Instant(waited_ms * 1_000), u64::MAX);
@@ -287,15 +288,17 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
             !stopped.contains("Nothing happens"),
             "{stopped}"
         );
+        with_leftovers += usize::from(stopped.contains("clean start"));
         press(&mut state, "W");
         let seen = words(&mut state);
         (0..60).for_each(|_| press(&mut state, "."));
         press(&mut state, "1 s pagedown");
         stand(&mut state, TalkPosition::stands(0));
-        let slide = words(&mut state);
-        let at = |label| slide.find(label).unwrap_or(usize::MAX);
-        assert!(seen.contains("write A") && at("write A") < at("Prepare A"), "{slide}");
-        assert!(at("Prepare A") < at("Commit").min(at("vote")).min(slide.len()), "{slide}");
+        let slide = text(&mut state, 140, 44);
+        assert!(seen.contains("write A") && slide.contains("write A"), "{slide}");
+        let count = |label| slide.matches(label).count();
+        assert_eq!([count("Prepare"), count("Prepare A"), count("vote ")], [1, 1, 3], "{slide}");
         assert!(!slide.contains("no faults"), "{slide}");
     }
+    assert!(with_leftovers >= 5, "{with_leftovers}");
 }
