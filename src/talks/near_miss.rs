@@ -6,6 +6,7 @@ use crate::lab::Session;
 use crate::oracles::errors::stale_leader;
 use crate::oracles::failures::{durable, linearizable};
 use crate::oracles::{State, Verdict};
+
 use crate::sim::{EventId, ProcessState};
 
 const READ_INDEX: &str = "read_index";
@@ -42,7 +43,10 @@ fn for_lost_write(session: &Session) -> &'static str {
 
 /// Says what is missing for a violation of `property`, if that is known.
 pub(super) fn of(property: &str, session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
-    if property == linearizable::KIND.property {
+    // Other protocols lose writes and serve stale reads in other ways.
+    if session.scenario().protocol.entry().name != "raft" {
+        None
+    } else if property == linearizable::KIND.property {
         for_stale_read(session, verdicts)
     } else if property == durable::KIND.property {
         Some(for_lost_write(session))

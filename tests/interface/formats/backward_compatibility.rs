@@ -78,7 +78,10 @@ const SCENARIO_CHANGED_HELP: &str = "differs from the released scenario, so toke
 
 #[test]
 fn every_released_scenario_version_is_found() {
-    let named = include_str!("../../stored/named.txt");
+    let named = concat!(
+        include_str!("../../stored/named.txt"),
+        include_str!("../../stored/named-homework.txt")
+    );
     let mut lost = Vec::new();
     for line in named.lines() {
         let (name, hash) = line.split_once(' ').expect("a name and a hash");
@@ -97,8 +100,8 @@ fn every_released_scenario_version_is_found() {
     let unlisted: Vec<String> = unlisted.collect();
     assert!(
         unlisted.is_empty(),
-        "from its release on each of these has to be found: add to tests/stored/named.txt (and \
-         take out the lines that were never released)\n{}",
+        "from its release on each of these has to be found: list them in a new file in \
+         tests/stored, and include that file in this test\n{}",
         unlisted.join("\n")
     );
 }

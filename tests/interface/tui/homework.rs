@@ -108,3 +108,17 @@ fn a_near_miss_says_what_is_missing_in_the_lab_and_in_the_grades() {
         assert!(lacks(talk, &state).unwrap().contains(missing), "{groups:?}");
     }
 }
+
+#[test]
+fn another_protocol_gets_no_hint_about_raft() {
+    let mut homework = talks::find("assumptions").unwrap().unwrap().homework.unwrap();
+    "quorum-store-steady".clone_into(&mut homework.scenario);
+    let mut state =
+        State::new(builtin_content::named(&homework.scenario).unwrap(), Options::default())
+            .unwrap();
+    wait(&mut state, 700);
+    app::input(&mut state, parse("1").unwrap());
+    let replay = Replay::of(state.lab.as_ref().unwrap().session());
+    let reason = mark(&replay, Some(&homework)).unwrap().lacks.unwrap();
+    assert!(!reason.contains("acknowledged") && !reason.contains("leader"), "{reason}");
+}
