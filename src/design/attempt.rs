@@ -35,7 +35,7 @@ impl Attempt {
     }
 
     pub fn step(&mut self) {
-        let defeat = self.evaluation.first_defeat();
+        let defeat = self.evaluation.worst_defeat();
         match &mut self.stage {
             Stage::Attacking if self.evaluation.current_attack().is_some() => {
                 self.evaluation.step();
@@ -65,7 +65,7 @@ impl Attempt {
         self
     }
 
-    /// Returns the run of the first defeat, at the moment of the defeat.
+    /// Returns the run of the worst defeat, at the moment of the defeat.
     pub fn defeating_run(&self) -> Option<&Session> {
         self.postmortem().map(|it| &it.session)
     }

@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
+use super::symptoms::Symptom;
 use crate::lab::parse::name_lookup;
 use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::{Scenario, read_ron, read_scenario};
@@ -88,6 +89,9 @@ pub(crate) struct Value {
     /// Another option, and a further cost for each of its values.
     #[serde(default)]
     cost_by: Option<(String, Vec<u32>)>,
+    /// How this value loses: what a defeat's run must show, and a sentence that gives the mechanism.
+    #[serde(default)]
+    pub loses: Vec<(Symptom, String)>,
     #[serde(default)]
     set: Variables,
 }

@@ -63,10 +63,10 @@ impl Credits {
         if value == 0 {
             let defeated = test.results.iter().enumerate().filter(|(_, it)| it.defeat.is_some());
             credit.stops = defeated.map(|(attack, _)| attack).collect();
-        } else if let Some((attack, _)) = test.first_defeat() {
+        } else if let Some((attack, _)) = test.worst_defeat() {
             credit.nearest = Some((value, attack));
         }
-        if test.first_defeat().is_none() && test.cost() < test.brief.cost(&self.design) {
+        if test.worst_defeat().is_none() && test.cost() < test.brief.cost(&self.design) {
             credit.cheaper = Some(value);
             self.pending.retain(|(other, _)| *other != index);
         }

@@ -25,6 +25,10 @@ pub(crate) enum Breach {
 }
 
 impl Breach {
+    pub const fn is_unsafe(&self) -> bool {
+        matches!(self, Breach::Unsafe(_))
+    }
+
     /// Returns the name under which a brief lists the check.
     pub fn check(&self) -> &str {
         match self {
@@ -45,8 +49,9 @@ pub(crate) struct Defeat {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AttackResult {
-    /// The seeds that the design has survived.
-    pub survived: u64,
+    /// The number of seeds that have been run.
+    pub runs: u64,
+    /// The first violation of safety, or else the first defeat.
     pub defeat: Option<Defeat>,
 }
 
@@ -101,25 +106,32 @@ impl Evaluation {
         design: Design,
         (attack, check): (usize, &str),
     ) -> Evaluation {
-        let mut results = vec![AttackResult { survived: SEEDS, defeat: None }; brief.attacks.len()];
-        results[attack].survived = 0;
+        let mut results = vec![AttackResult { runs: SEEDS, defeat: None }; brief.attacks.len()];
+        results[attack].runs = 0;
         Evaluation { results, only: brief.requirement(check), ..Evaluation::new(brief, design) }
     }
 
     /// Returns the index of the attack in progress, or `None` if the evaluation is complete.
     pub fn current_attack(&self) -> Option<usize> {
-        let is_open = |it: &AttackResult| it.defeat.is_none() && it.survived < self.seeds;
-        let next = self.results.iter().position(is_open);
-        next.filter(|_| !self.stops_early || self.first_defeat().is_none())
+        let next = (0..self.results.len()).find(|attack| self.is_open(*attack));
+        next.filter(|_| !self.stops_early || self.worst_defeat().is_none())
+    }
+
+    fn is_open(&self, attack: usize) -> bool {
+        let result = &self.results[attack];
+        // A missed SLO must not hide a violation of safety with a later seed.
+        let may_be_unsafe = self.only.is_none() && !self.brief.attacks[attack].allows_stale_reads;
+        result.runs < self.seeds
+            && result.defeat.as_ref().is_none_or(|it| may_be_unsafe && !it.breach.is_unsafe())
     }
 
     /// Returns the number of runs that are done or no longer needed, and of all runs.
     pub fn progress(&self) -> (usize, usize) {
-        let done = |it: &AttackResult| if it.defeat.is_some() { self.seeds } else { it.survived };
-        (
-            self.results.iter().map(done).sum::<u64>() as usize,
-            self.results.len() * self.seeds as usize,
-        )
+        let done = |attack: usize| {
+            if self.is_open(attack) { self.results[attack].runs } else { self.seeds }
+        };
+        let attacks = self.results.len();
+        ((0..attacks).map(done).sum::<u64>() as usize, attacks * self.seeds as usize)
     }
 
     #[cfg(test)]
@@ -136,7 +148,7 @@ impl Evaluation {
         let (attack, result) = (&self.brief.attacks[index], &mut self.results[index]);
         let scenario =
             self.scenario.get_or_insert_with(|| self.brief.scenario(&self.design, attack));
-        let (seed, end) = (result.survived + 1, Instant(scenario.until.0));
+        let (seed, end) = (result.runs + 1, Instant(scenario.until.0));
         let run = self.run.get_or_insert_with(|| Run {
             trial: Trial::new(scenario, seed, TraceLevel::Milestones),
             recorder: Recorder::new(scenario),
@@ -158,17 +170,26 @@ impl Evaluation {
             None if run.now < end => return,
             None => run.breach(scenario, &is_tested),
         };
-        result.defeat = breach.map(|(at, breach)| Defeat { seed, breach, at });
-        result.survived += u64::from(result.defeat.is_none());
+        if let Some((at, breach)) =
+            breach.filter(|(_, it)| result.defeat.is_none() || it.is_unsafe())
+        {
+            result.defeat = Some(Defeat { seed, breach, at });
+        }
+        result.runs += 1;
         self.run = None;
         if self.current_attack() != Some(index) {
             self.scenario = None;
         }
     }
 
-    /// Returns the first attack that defeats the design, by its index.
-    pub fn first_defeat(&self) -> Option<(usize, &Defeat)> {
-        self.results.iter().enumerate().find_map(|(index, it)| Some((index, it.defeat.as_ref()?)))
+    /// Returns the first attack that violates safety or else the first that wins at all, by its index.
+    pub fn worst_defeat(&self) -> Option<(usize, &Defeat)> {
+        let defeats = self
+            .results
+            .iter()
+            .enumerate()
+            .filter_map(|(index, it)| Some((index, it.defeat.as_ref()?)));
+        defeats.min_by_key(|(_, defeat)| !defeat.breach.is_unsafe())
     }
 
     pub fn cost(&self) -> u32 {
@@ -177,7 +198,7 @@ impl Evaluation {
 
     /// Returns whether the complete evaluation found no defeat, and the design is within budget.
     pub fn passes(&self) -> bool {
-        self.first_defeat().is_none() && self.cost() <= self.brief.budget
+        self.worst_defeat().is_none() && self.cost() <= self.brief.budget
     }
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod credits;
 pub(crate) mod evaluation;
 pub(crate) mod postmortem;
 pub(crate) mod records;
+pub(crate) mod symptoms;
 #[cfg(test)]
 pub(crate) mod tests;
 

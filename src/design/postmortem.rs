@@ -1,10 +1,11 @@
-//! Explains a defeat: the choices that allowed it, and the lab's explanation of the broken requirement.
+//! Explains a defeat: the choices that allowed it, their mechanisms, and the lab's explanation.
 
 use super::evaluation::{Breach, Defeat, Evaluation};
+use super::symptoms::{Examination, Measurement};
 use super::{Brief, Design};
-use crate::causes::{self, CauseAnalysis, episodes};
+use crate::causes::{self, CauseAnalysis};
 use crate::lab::Session;
-use crate::oracles::client_harm::Harm;
+
 use crate::oracles::{Finding, Signal};
 
 /// The events that one step simulates.
@@ -16,17 +17,28 @@ enum Stage {
     Analysing(Box<CauseAnalysis>),
     /// Tests whether the repaired design still meets it with the learner's value of this option.
     Blaming(usize, Box<Evaluation>),
+    Examining(Box<Examination>),
     Done,
+}
+
+/// A value that allowed the defeat, by a mechanism that the run shows.
+#[derive(Clone, Debug)]
+pub(crate) struct Loss {
+    pub option: usize,
+    pub mechanism: &'static str,
+    pub measurement: Measurement,
 }
 
 #[derive(Debug)]
 pub(crate) struct Postmortem {
     /// The lab's own run of the defeat.
     pub session: Session,
-    /// The finding that breaks the requirement, with its explanation. An SLO can be missed without one.
+    /// The finding that breaks the requirement, with its explanation. A missed SLO has none:
+    /// it sums up many requests, and the lab would explain just one episode of them.
     pub explanation: Option<(Finding, causes::Brief)>,
     /// The learner's design with as few changes as it needs to meet the requirement in that attack.
     pub repaired: Design,
+    pub losses: Vec<Loss>,
     brief: &'static Brief,
     design: Design,
     attack: usize,
@@ -43,6 +55,7 @@ impl Postmortem {
             session,
             explanation: None,
             repaired,
+            losses: Vec::new(),
             brief,
             design,
             attack,
@@ -55,7 +68,8 @@ impl Postmortem {
         matches!(self.stage, Stage::Done)
     }
 
-    /// Lists the options whose values allowed the defeat.
+    /// Lists the options that must change for the design to meet the requirement. The run may not
+    /// show every one at fault: without a second zone, the distance between zones costs nothing.
     pub fn blamed(&self) -> impl Iterator<Item = usize> {
         (0..self.design.0.len()).filter(|option| self.design.0[*option] != self.repaired.0[*option])
     }
@@ -76,7 +90,7 @@ impl Postmortem {
             }
             Stage::Blaming(_, test) if test.current_attack().is_some() => test.step(),
             Stage::Blaming(option, test) => {
-                let next = if test.first_defeat().is_some() {
+                let next = if test.worst_defeat().is_some() {
                     *option + 1
                 } else {
                     // An earlier change may have been needed only together with this one.
@@ -85,14 +99,33 @@ impl Postmortem {
                 };
                 self.stage = self.blame_from(next);
             }
+            Stage::Examining(examination) => {
+                if examination.step()
+                    && let Stage::Examining(examination) =
+                        std::mem::replace(&mut self.stage, Stage::Done)
+                {
+                    self.losses = self
+                        .blamed()
+                        .filter_map(|option| self.loss(option, &examination))
+                        .collect();
+                }
+            }
             Stage::Running | Stage::Done => {}
         }
+    }
+
+    fn loss(&self, option: usize, examination: &Examination) -> Option<Loss> {
+        self.brief.value(&self.design, option).loses.iter().find_map(|(symptom, mechanism)| {
+            let measurement = examination.measure(*symptom, &self.session)?;
+            Some(Loss { option, mechanism, measurement })
+        })
     }
 
     fn blame_from(&self, first: usize) -> Stage {
         let next =
             self.blamed().find(|option| *option >= first).filter(|_| self.blamed().count() > 1);
-        next.map_or(Stage::Done, |option| {
+        let examine = || Stage::Examining(Box::new(Examination::new(&self.session)));
+        next.map_or_else(examine, |option| {
             let design = self.repaired.with(option, self.design.0[option]);
             Stage::Blaming(
                 option,
@@ -109,32 +142,7 @@ impl Postmortem {
         let property = match &self.defeat.breach {
             Breach::Unsafe(finding) => finding.property,
             Breach::Unexpected(property) => property,
-            Breach::Slo(missed) => {
-                let since = missed.window.as_ref().map(|it| it.start).unwrap_or_default();
-                let counts = |it: &&Finding| {
-                    it.at >= since && Harm::of(it).is_some_and(|harm| !harm.is_unsafe())
-                };
-                let sizes = episodes(&self.session).into_iter().map(|it| {
-                    (
-                        it.also
-                            .iter()
-                            .chain([&it.finding])
-                            .filter(counts)
-                            .cloned()
-                            .collect::<Vec<_>>(),
-                        it,
-                    )
-                });
-                let (missed, episode) =
-                    sizes.filter(|it| !it.0.is_empty()).max_by_key(|it| it.0.len())?;
-                let is_whole = Harm::of(&episode.finding).is_some_and(|harm| !harm.is_unsafe());
-                let (first, also) = if is_whole {
-                    (&episode.finding, &episode.also[..])
-                } else {
-                    (&missed[0], &missed[1..])
-                };
-                return Some(CauseAnalysis::of_episode(&self.session, first, also));
-            }
+            Breach::Slo(_) => return None,
         };
         let finding =
             self.session.signals().filter_map(Signal::raised).find(|it| it.property == property)?;

@@ -19,6 +19,10 @@ pub(crate) fn designs(brief: &Brief) -> Vec<Design> {
     (0..brief.options.len()).fold(vec![brief.first_design()], extend)
 }
 
+pub(crate) fn solution(brief: &Brief) -> Design {
+    brief.design(brief.solution.split(' ')).expect("the brief has these options")
+}
+
 fn settings(choices: &Choices) -> Vec<String> {
     choices.iter().map(|(option, value)| format!("{option}={value}")).collect()
 }
@@ -106,18 +110,18 @@ fn flaws(brief: &'static Brief) -> Vec<String> {
     std::io::stderr().write_all(line.as_bytes()).expect("written");
     let passes = |design: &Design| passing.iter().any(|test| test.design == *design);
     let obvious = design(brief, &settings(&brief.obvious));
-    let solution = brief.design(brief.solution.split(' ')).expect("the brief has these options");
+
     let checks = [
         (par == Some(brief.par), format!("par is {par:?}")),
         (brief.cost(&obvious) <= brief.budget, "the obvious design is over budget".to_owned()),
-        (passes(&solution), "the solution does not pass".to_owned()),
+        (passes(&solution(brief)), "the solution does not pass".to_owned()),
         (!passes(&obvious), "the obvious design passes".to_owned()),
         (!everything.is_some_and(|it| passes(&it)), "the dearest design passes".to_owned()),
     ];
     let mut flaws: Vec<String> = checks.into_iter().filter(|it| !it.0).map(|it| it.1).collect();
     for test in longer {
         let chosen = brief.settings(&test.design);
-        flaws.extend(test.first_defeat().map(|defeat| format!("{chosen:?} was lucky: {defeat:?}")));
+        flaws.extend(test.worst_defeat().map(|defeat| format!("{chosen:?} was lucky: {defeat:?}")));
     }
     flaws.into_iter().map(|flaw| format!("{name}: {flaw}")).collect()
 }
@@ -141,7 +145,7 @@ fn no_design_that_is_known_to_be_unsafe_survives() {
         designs.retain(|design| brief.known_unsafe.iter().any(|choices| has(design, choices)));
         parallel_map(designs.len(), 2, |index| {
             let test = Evaluation::quick(brief, designs[index].clone()).finished();
-            assert!(test.first_defeat().is_some(), "{:?}", brief.settings(&test.design));
+            assert!(test.worst_defeat().is_some(), "{:?}", brief.settings(&test.design));
         });
     }
 }

@@ -1,15 +1,20 @@
 //! The debrief of a case: the marks, and reruns that show what else could have happened.
 
-use super::case::Case;
 use super::case::fault::Kind;
 use super::case::story::Story;
+use super::case::{Answer, Case};
+use super::follow_up::{self, FollowUp};
 use super::investigation::Investigation;
-use super::marks::{self, Mark, Marked, Response};
-use super::mitigation::Plan;
+use super::marks::{Mark, Marked};
+use super::mitigation::{Action, Plan, completed_at};
+use super::observe::probe::PROBE_TIME;
 use super::observe::telemetry::Telemetry;
-use super::scoring::{self, Outcome};
+use super::response::{self, Flaw, Yardsticks};
+use super::runbook::{self, Step};
+use super::schedule;
+use super::scoring::Outcome;
 use crate::lab::Session;
-use crate::sim::Span;
+use crate::sim::{Instant, Span};
 
 /// The simulated time that the lab's copy of the run advances in one step.
 const SESSION_STEP: Span = Span::secs(5);
@@ -19,10 +24,11 @@ const SESSION_STEP: Span = Span::secs(5);
 pub(crate) struct Comparison {
     /// Waiting comes first.
     pub outcomes: Vec<Outcome>,
-    /// The index of the best outcome.
+    /// The index of the recommended response's outcome.
     pub best: usize,
-    /// The index of the learner's outcome and its mark, if anybody played.
-    pub own: Option<(usize, Response)>,
+    pub recommended: Vec<Step>,
+    /// The index of the learner's outcome and its flaws, if anybody played.
+    pub own: Option<(usize, Vec<Flaw>)>,
 }
 
 #[derive(Clone, Debug)]
@@ -34,14 +40,17 @@ pub(crate) struct Debrief {
     pub telemetry: Telemetry,
     /// The same run in the lab, at the moment of decision.
     pub session: Session,
+    /// The run with the learner's actions, if there were any, and the time at which they have worked.
+    played: Option<(Session, Instant)>,
     /// Empty until the debrief is complete.
     pub comparison: Comparison,
     /// The real story, and then one for each twin.
     stories: Vec<Story>,
     /// The twins that still looked the same when the learner ended the case.
     twins_left: Vec<(usize, Kind)>,
-    /// The candidates, and then the learner's plan unless it is one of them.
-    plans: Vec<Plan>,
+    /// The candidates, and then the learner's response unless it is one of them. Each has a plan
+    /// for each story, because a step may depend on the effect of an earlier one.
+    plans: Vec<Vec<Plan>>,
     candidates: usize,
     own: Option<usize>,
     /// For each plan in turn, its outcome with each story.
@@ -52,20 +61,28 @@ impl Debrief {
     /// Marks the diagnoses. Call [`Debrief::step`] until the reruns are done.
     pub fn begin(investigation: &Investigation) -> Debrief {
         let (case, done) = (investigation.case.clone(), &investigation.dashboard);
-        let mut plans = scoring::candidates(&case);
+        let twins = case.twins().into_iter().map(|(index, kind)| case.story.with_twin(index, kind));
+        let stories: Vec<Story> = [case.story.clone()].into_iter().chain(twins).collect();
+        let mut plans = candidates(&case, &stories);
         let candidates = plans.len();
         let plan = done.is_diagnosed().then_some(&done.actions);
-        plans.extend(plan.filter(|own| !plans.contains(own)).cloned());
-        let twins = case.twins().into_iter().map(|(index, kind)| case.story.with_twin(index, kind));
+        let custom = plan.filter(|own| plans.iter().all(|it| it[0] != **own));
+        plans.extend(custom.map(|own| vec![own.clone(); stories.len()]));
+        let played = completed_at(&done.actions).map(|at| {
+            let scenario = schedule::scenario(&case.story, &done.actions);
+            (Session::new(scenario, case.story.seed), done.telemetry.now.max(at + PROBE_TIME))
+        });
         Debrief {
             marks: investigation.marks(),
             telemetry: investigation.decision().telemetry(),
             session: Session::new(case.story.scenario(), case.story.seed),
             comparison: Comparison::default(),
-            stories: [case.story.clone()].into_iter().chain(twins).collect(),
+
             twins_left: case.twins_left(&done.actions, done.telemetry.now),
-            own: plans.iter().position(|it| Some(it) == plan),
+            own: plans.iter().position(|it| it.first() == plan),
             reruns: Vec::new(),
+            played,
+            stories,
             plans,
             candidates,
             case,
@@ -92,17 +109,22 @@ impl Debrief {
 
     pub fn step(&mut self) {
         let (done, count) = (self.reruns.len(), self.stories.len());
-        if self.session.clock() < self.telemetry.now {
-            let until = (self.session.clock() + SESSION_STEP).min(self.telemetry.now);
-            self.session.advance_to(until, u64::MAX);
-        } else if let Some(plan) = self.plans.get(done / count) {
-            self.reruns.push(Outcome::of(&self.case, &self.stories[done % count], plan.clone()));
+        let played = self.played.as_mut().map(|(session, end)| (session, *end));
+        let sessions = [Some((&mut self.session, self.telemetry.now)), played];
+        let behind = sessions.into_iter().flatten().find(|(session, end)| session.clock() < *end);
+        if let Some((session, end)) = behind {
+            session.advance_to((session.clock() + SESSION_STEP).min(end), u64::MAX);
+        } else if let Some(plans) = self.plans.get(done / count) {
+            let (story, plan) = (&self.stories[done % count], plans[done % count].clone());
+            self.reruns.push(Outcome::of(&self.case, story, plan));
         } else {
             // A first action is chosen with every twin possible, and stopping with those that are
             // left. The response is sound if it is so by either measure.
             let both = [self.compare(&self.case.twins()), self.compare(&self.twins_left)];
-            self.comparison =
-                both.into_iter().max_by_key(|it| it.own.map(|own| own.1)).unwrap_or_default();
+            let merit = |it: &Comparison| {
+                it.own.as_ref().map(|(_, flaws)| (flaws.is_empty(), flaws.first().copied()))
+            };
+            self.comparison = both.into_iter().max_by_key(merit).unwrap_or_default();
         }
     }
 
@@ -113,14 +135,33 @@ impl Debrief {
         let mean =
             |reruns: &[Outcome]| Outcome::mean(&chosen().map(|it| &reruns[it]).collect::<Vec<_>>());
         let outcomes: Vec<Outcome> = self.reruns.chunks(self.stories.len()).map(mean).collect();
-        let best = scoring::best(&outcomes[..self.candidates]).unwrap_or(0);
+        let [full, plain] = runbooks(&self.case.story).map(|steps| {
+            let plan = runbook::plan(&self.case.story, &steps, self.case.solved_at());
+            (self.plans.iter().position(|it| it[0] == plan).unwrap_or(0), steps)
+        });
+        // Stopping the harm is recommended only if the real rerun shows that it does no harm itself.
+        let (best, recommended) =
+            if self.real(full.0).harms_more(self.real(plain.0)) { plain.clone() } else { full };
         let stories: Vec<&Story> = chosen().map(|it| &self.stories[it]).collect();
-        let mark =
-            |own: usize| match marks::response(&stories, [own, 0, best].map(|it| &outcomes[it])) {
-                Response::Good if self.real(own).harms_more(self.real(0)) => Response::Unlucky,
-                mark => mark,
-            };
-        Comparison { own: self.own.map(|own| (own, mark(own))), best, outcomes }
+        let others =
+            Yardsticks { wait: &outcomes[0], best: &outcomes[best], plain: &outcomes[plain.0] };
+        let mark = |own: usize| {
+            let mut flaws = response::flaws(&stories, &outcomes[own], &others);
+            let is_unlucky = flaws.is_empty() && self.real(own).harms_more(self.real(0));
+            flaws.extend(is_unlucky.then_some(Flaw::Unlucky));
+            (own, flaws)
+        };
+        Comparison { own: self.own.map(mark), best, recommended, outcomes }
+    }
+
+    /// Returns the run with the learner's actions, unless there were none.
+    pub fn played(&self) -> Option<&Session> {
+        self.played.as_ref().map(|(session, _)| session)
+    }
+
+    /// Lists what the learner's response leaves open or, if nobody played, the recommended one.
+    pub fn follow_ups(&self) -> Vec<FollowUp> {
+        follow_up::of(&self.case.story, self.real(self.own.unwrap_or(self.comparison.best)))
     }
 
     /// Returns the outcome of the plan at `index` with the real faults.
@@ -136,4 +177,36 @@ impl Debrief {
     pub fn is_right(&self) -> bool {
         self.marks.iter().all(|it| it.mark == Mark::Right)
     }
+}
+
+/// Returns the steps for all faults, with and without those that only stop the harm.
+fn runbooks(story: &Story) -> [Vec<Step>; 2] {
+    let faults: Vec<usize> = (0..story.faults.len()).collect();
+    [true, false].map(|stops_harm| runbook::steps(story, &faults, stops_harm))
+}
+
+/// Lists the responses that the debrief compares, with waiting first, each as a plan for each of
+/// `stories`. They begin when the reference procedure has its diagnosis.
+fn candidates(case: &Case, stories: &[Story]) -> Vec<Vec<Plan>> {
+    let (story, start) = (&case.story, case.solved_at());
+    let mut runbooks = [vec![Vec::new()], runbooks(story).into()].concat();
+    let mut actions = Vec::new();
+    if let [Answer { suspect, .. }] = case.answers[..] {
+        actions.extend([Action::Restart, Action::Remove, Action::Replace].map(|it| it(suspect)));
+    } else {
+        runbooks.extend([0, 1].map(|fault| runbook::steps(story, &[fault], false)));
+    }
+    actions.extend(story.deploy.is_some().then_some(Action::RollBack));
+    actions.extend([Action::Escalate, Action::Shed]);
+    let plans_of = |steps: &Vec<Step>| -> Vec<Plan> {
+        stories.iter().map(|it| runbook::plan(it, steps, start)).collect()
+    };
+    let single = actions.into_iter().map(|action| vec![vec![(start, action)]; stories.len()]);
+    let mut distinct: Vec<Vec<Plan>> = Vec::new();
+    for plans in runbooks.iter().map(plans_of).chain(single) {
+        if distinct.iter().all(|it| it[0] != plans[0]) {
+            distinct.push(plans);
+        }
+    }
+    distinct
 }

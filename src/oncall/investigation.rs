@@ -8,10 +8,12 @@ use super::observe::probe::{PROBE_TIME, Probe, Reading};
 use super::observe::run::Run;
 use super::observe::telemetry::{Deploy, Telemetry};
 
-use super::{Class, Node, System};
+use super::scoring::INCIDENT_LENGTH;
+use super::{Class, Node, System, schedule};
 use crate::sim::Instant;
 
-/// The number of probes, actions and waits that the learner has time for.
+/// The number of probes, actions and waits that the learner has time for. After them, time passes
+/// only for repairs, so that a late response can still be made in the right order.
 pub(crate) const STEPS: usize = 8;
 
 /// Everything that the learner may see before the debrief: telemetry, and what they did themselves.
@@ -32,6 +34,18 @@ impl Dashboard {
     /// Returns whether the learner has named as many faults as the case has.
     pub fn is_diagnosed(&self) -> bool {
         self.diagnoses.len() == self.number.level().faults()
+    }
+
+    /// Returns whether the incident goes on, so that an action still takes time.
+    pub fn has_overtime(&self) -> bool {
+        self.telemetry.now < self.telemetry.paged_at + INCIDENT_LENGTH
+    }
+
+    /// Returns whether waiting is possible: steps are left, or a repair has yet to show its effect.
+    pub fn can_wait(&self) -> bool {
+        let shows_at = mitigation::completed_at(&self.actions).map(|at| at + PROBE_TIME);
+        self.steps_left > 0
+            || self.has_overtime() && shows_at.is_some_and(|at| self.telemetry.now < at)
     }
 
     pub fn is_out_of_service(&self, node: Node) -> bool {
@@ -108,18 +122,28 @@ impl Investigation {
     }
 
     pub fn wait(&mut self) -> Result<(), Refusal> {
-        let left = self.dashboard.steps_left.checked_sub(1).ok_or(Refusal::OutOfTime)?;
-        self.run.advance(PROBE_TIME);
-        (self.dashboard.steps_left, self.dashboard.telemetry) = (left, self.run.telemetry());
+        if !self.dashboard.can_wait() {
+            return Err(Refusal::OutOfTime);
+        }
+        self.take_step();
         Ok(())
+    }
+
+    fn take_step(&mut self) {
+        self.run.advance(PROBE_TIME);
+        self.dashboard.steps_left = self.dashboard.steps_left.saturating_sub(1);
+        self.dashboard.telemetry = self.run.telemetry();
     }
 
     pub fn probe(&mut self, probe: Probe) -> Result<(), Refusal> {
         if probe == Probe::Compare && self.case.story.system != System::Store {
             return Err(Refusal::NoReplicas);
         }
+        if self.dashboard.steps_left == 0 {
+            return Err(Refusal::OutOfTime);
+        }
         let reading = self.run.probe(probe);
-        self.wait()?;
+        self.take_step();
         self.dashboard.readings.push((self.run.now, reading));
         Ok(())
     }
@@ -145,11 +169,13 @@ impl Investigation {
         }
         self.before_acting.get_or_insert_with(|| self.run.clone());
         self.dashboard.actions.push((now, action));
-        self.run.schedule(mitigation::inputs_of_last(story, &self.dashboard.actions));
+        self.run.schedule(schedule::inputs_of_last(story, &self.dashboard.actions));
         if let Some(deploy) = story.deploy.clone().filter(|_| action == Action::RollBack) {
             self.run.announce(Deploy { is_rolled_back: true, ..deploy }, now + action.takes());
         }
-        _ = self.wait();
+        if action != Action::Escalate && self.dashboard.has_overtime() {
+            self.take_step();
+        }
         Ok(())
     }
 

@@ -1,13 +1,11 @@
-//! The two marks of a case: one for each diagnosis, and one for the response.
+//! Marks each diagnosis.
 
 use super::Class;
 use super::case::fault::Kind;
-use super::case::story::Story;
+
 use super::case::{Answer, Case};
 use super::evidence::Clue;
 use super::investigation::Diagnosis;
-use super::mitigation::Action;
-use super::scoring::{Outcome, exceeds};
 
 /// How good a diagnosis is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,41 +89,4 @@ fn diagnosis(case: &Case, index: usize, (given, twins): &Given) -> Marked {
         (false, true) => (Mark::Wrong, reason),
     };
     Marked { given: *given, mark, reason }
-}
-
-/// How good a response is, from the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Response {
-    /// Clients suffered more than if nobody had acted.
-    Harmful,
-    /// The best plan leaves less broken.
-    Unfinished,
-    /// This action was aimed at something that was not broken.
-    Needless(Action),
-    /// The best plan costs clearly less, even with some time to think.
-    Slow,
-    /// It is good on average, but with the real fault it does more harm than waiting.
-    Unlucky,
-    Good,
-}
-
-/// Marks the outcome `own`. `stories` are those that it is the mean of.
-pub(super) fn response(stories: &[&Story], [own, wait, best]: [&Outcome; 3]) -> Response {
-    let faults = || stories.iter().flat_map(|story| &story.faults);
-    let mut broken = faults().filter(|fault| fault.needs_repair()).peekable();
-    let is_broken = broken.peek().is_some();
-    let is_needed = |action: &Action| match action {
-        Action::Escalate => faults().any(|fault| action.cures(fault)),
-        // Nobody can know that a recent deploy is innocent.
-        Action::RollBack => is_broken,
-        Action::Shed => faults().any(|fault| fault.kind == Kind::Surge),
-        _ => broken.clone().any(|fault| fault.nodes.iter().any(|it| Some(*it) == action.node())),
-    };
-    match own.actions().into_iter().find(|action| !is_needed(action)) {
-        _ if own.harms_more(wait) => Response::Harmful,
-        _ if own.leftovers() > best.leftovers() => Response::Unfinished,
-        Some(action) => Response::Needless(action),
-        None if exceeds(own.during, best.during + wait.in_grace) => Response::Slow,
-        None => Response::Good,
-    }
 }

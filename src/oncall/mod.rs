@@ -1,20 +1,26 @@
 //! On-call cases: the lab hides a fault, and the learner finds it from the symptoms.
 //!
-//! `case` knows the truth. `observe` turns a run into what an operator could see, and neither it
-//! nor `diagnosis` may import `case`. Everything here is typed data, which `tui::oncall` turns into
-//! English.
+//! `case` knows the truth. `observe` turns a run into what an operator could see, and neither
+//! it, `diagnosis` nor `risk` may import `case`. Everything here is typed data, which `tui::oncall`
+//! turns into English.
 
 pub(crate) mod case;
 mod class;
 pub(crate) mod course;
+pub(crate) mod damage;
 pub(crate) mod debrief;
 pub(crate) mod diagnosis;
 pub(crate) mod evidence;
+pub(crate) mod follow_up;
 pub(crate) mod history;
 pub(crate) mod investigation;
 pub(crate) mod marks;
 pub(crate) mod mitigation;
 pub(crate) mod observe;
+pub(crate) mod response;
+pub(crate) mod risk;
+pub(crate) mod runbook;
+mod schedule;
 pub(crate) mod scoring;
 pub(crate) mod system;
 #[cfg(test)]

@@ -10,6 +10,9 @@ pub(crate) const USUAL_RATE: u32 = 40;
 /// The software version of the nodes without and with the latest deploy.
 pub(crate) const VERSIONS: [&str; 2] = ["1.0", "1.1"];
 
+/// The replicas that the store needs to commit.
+pub(crate) const QUORUM: usize = STORE.len() / 2 + 1;
+
 /// The name and zone of each node, in the order of their addresses.
 const STORE: [(&str, &str); 5] = [("n1", "a"), ("n2", "b"), ("n3", "c"), ("n4", "a"), ("n5", "b")];
 const SERVICES: [(&str, &str); 6] =
@@ -72,6 +75,19 @@ impl System {
         match self {
             System::Store => 0,
             System::Services => node.0 / 2,
+        }
+    }
+
+    /// Returns the store's other replicas, or the other instance of the node's service.
+    pub fn peers(self, node: Node) -> Vec<Node> {
+        self.nodes().filter(|it| *it != node && self.depth(*it) == self.depth(node)).collect()
+    }
+
+    /// Returns how many of a node's peers must work for the system to do without that node.
+    pub const fn peers_needed(self) -> usize {
+        match self {
+            System::Store => QUORUM,
+            System::Services => 1,
         }
     }
 

@@ -223,6 +223,7 @@ fn on_call_observers_cannot_see_the_fault() {
         "src/oncall/observe/",
         "src/oncall/diagnosis.rs",
         "src/oncall/evidence.rs",
+        "src/oncall/risk.rs",
         "src/tui/oncall/charts.rs",
         "src/tui/oncall/controls.rs",
         "src/tui/oncall/dashboard.rs",

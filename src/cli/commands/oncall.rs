@@ -78,13 +78,20 @@ fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
         out += "\nWhat could not be told apart\n";
         out.extend(report.lookalikes.iter().map(|text| paragraph(text)));
     }
-    let _ = write!(out, "\n{}", paragraph(&format!("Each action, rerun: {}", report.measure[0])));
+    out += "\nThe recommended response\n";
+    let advice = report.recommendation.iter();
+    let advice =
+        advice.map(|it| (it.purpose, format!("{}. {}", capitalised(&it.actions), it.reason)));
+    out += &definitions(2, &advice.collect::<Vec<_>>());
+    let _ = write!(out, "\n{}", paragraph(&format!("Each response, rerun: {}", report.measure[0])));
     let actions = report
         .actions
         .iter()
         .map(|it| (&it.label, format!("{}, {}  {}", it.result(), it.ending, it.tag)));
     out += &definitions(2, &actions.collect::<Vec<_>>());
     out.extend(report.notes.iter().map(|text| paragraph(text)));
+    let _ =
+        write!(out, "\n{}", paragraph(&format!("Still open: {}", report.follow_up().join(" "))));
     let lesson = format!("faultlab learn {}  ({})", report.lesson, lessons::label(report.lesson));
     format!("{out}\nLesson: {lesson}\nThis run in the lab:\nfaultlab replay {token}\n")
 }

@@ -31,6 +31,8 @@ pub fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
         "decoys": report.decoys,
         "lookalikes": report.lookalikes,
         "actions": actions(debrief, report),
+        "recommendation": report.steps(),
+        "follow_up": report.follow_up(),
         "lesson": report.lesson,
         "token": token,
         "rejected_draws": case.rejected.len(),

@@ -9,6 +9,10 @@ use crate::sim::{Address, Content, CrashDurability, Domain, LieKind, Rate, Span}
 pub(crate) const REBOOT_TIME: Span = Span::millis(2_500);
 pub(crate) const MONITOR: Address = Address::Monitor(1);
 
+/// The faults with which a node answers nothing at all.
+const SILENT: [Kind; 5] =
+    [Kind::MachineDied, Kind::LongReboot, Kind::SendsNothing, Kind::Hang, Kind::Unplugged];
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     MachineDied,
@@ -99,6 +103,38 @@ impl Fault {
         self.kind != Kind::Reboot && self.kind.class() != Class::FalseAlarm
     }
 
+    /// Returns whether one node answers nothing, for a reason that cannot be seen.
+    pub fn is_silent(&self) -> bool {
+        SILENT.contains(&self.kind) && self.nodes.len() == 1
+    }
+
+    /// Returns whether its nodes do no useful work: they serve no request, and count for no quorum.
+    pub fn disables(&self, system: System) -> bool {
+        match self.kind {
+            // An instance still serves the callers on its own side.
+            Kind::Split | Kind::ZoneUplink => system == System::Store,
+            Kind::Reboot => false,
+            Kind::ZonePowerLoss | Kind::VersionCrashes => true,
+            kind => {
+                SILENT.contains(&kind)
+                    || matches!(kind.class(), Class::CrashStop | Class::CrashRecovery)
+            }
+        }
+    }
+
+    pub const fn blinds_monitor(&self) -> bool {
+        matches!(self.kind, Kind::MonitorLink | Kind::MonitorLoss | Kind::MonitorUnplugged)
+    }
+
+    /// Returns whether others must be told: it is theirs to repair, or clients got wrong data.
+    pub fn needs_escalation(&self) -> bool {
+        match self.kind {
+            Kind::StaleCache | Kind::ForgesValues => true,
+            Kind::BusyHour => false,
+            _ => self.passes() && !self.is_silent(),
+        }
+    }
+
     /// Returns whether the scenario must end the fault after `lasts`.
     pub fn passes(&self) -> bool {
         let has_own_end = matches!(self.kind, Kind::Reboot | Kind::LongReboot | Kind::LateRestart);
@@ -107,8 +143,6 @@ impl Fault {
 
     /// Lists the faults of other classes that should look the same from outside.
     pub fn lookalikes(&self, system: System) -> Vec<Kind> {
-        const SILENT: [Kind; 5] =
-            [Kind::MachineDied, Kind::LongReboot, Kind::SendsNothing, Kind::Hang, Kind::Unplugged];
         let is_zone = || system.nodes_in(system.zone(self.nodes[0])) == self.nodes;
         match self.kind {
             kind if SILENT.contains(&kind) => SILENT.into_iter().filter(|it| *it != kind).collect(),

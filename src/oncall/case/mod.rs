@@ -11,11 +11,11 @@ use self::number::CaseNumber;
 use self::story::Story;
 use super::diagnosis::{Finding, Solution};
 use super::evidence::Exclusion;
-use super::mitigation::{self, Plan};
+use super::mitigation::Plan;
 use super::observe::probe::PROBE_TIME;
 use super::observe::run::Run;
 use super::observe::telemetry::NodeMetrics;
-use super::{Class, Node};
+use super::{Class, Node, schedule};
 use crate::sim::{Instant, Span};
 
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ impl Case {
         // For each fault: does its node answer again and, if so, has it restarted?
         let signs = |story: &Story| -> Vec<Option<bool>> {
             let mut run = story.branch(&self.prelude, &story.faults);
-            run.schedule(mitigation::inputs(story, plan));
+            run.schedule(schedule::inputs(story, plan));
             run.advance_to(now);
             let seen = run.telemetry();
             let sign = |node: &NodeMetrics| {

@@ -72,6 +72,12 @@ impl Story {
         scenario
     }
 
+    /// Returns the number of faults in the story's scenario.
+    pub fn fault_count(&self) -> u32 {
+        let ids = (0..self.faults.len()).flat_map(|index| self.fault_ids(index));
+        ids.map(|id| id.0).max().unwrap_or(0)
+    }
+
     /// Returns the simulator's ids for the parts of the story's fault at `index`.
     pub fn fault_ids(&self, index: usize) -> impl Iterator<Item = FaultId> + use<> {
         let last = usize::from(self.restart.is_some())

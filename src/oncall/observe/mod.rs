@@ -2,6 +2,7 @@
 
 pub(crate) mod alerts;
 mod calls;
+pub(crate) mod ledger;
 mod logs;
 pub(crate) mod probe;
 mod recorder;

@@ -25,6 +25,8 @@ pub(crate) const CHECK_TIMEOUT: Span = Span::millis(200);
 /// A node's own metrics are no longer shown once they are this old.
 const STALE_AFTER: Span = Span::secs(2);
 
+const ONE_START: Span = Span::millis(5);
+
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     role: Role,
@@ -114,6 +116,12 @@ impl Recorder {
         let (node, at) = (&mut self.nodes[me.0], record.at);
         let mut event = logs::of_node(self.system, record);
         match record.what {
+            // The simulator needs two starts in quick succession to rebuild a node that was down.
+            EventKind::Booted
+                if node.restarts.last().is_some_and(|it| at.since(*it) < ONE_START) =>
+            {
+                event = None
+            }
             EventKind::Booted => {
                 node.restarts.push(at);
                 node.open_writes.clear();

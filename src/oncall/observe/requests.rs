@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::ledger::Ledger;
 use super::telemetry::{Traffic, tick_of};
 use crate::lab::Scenario;
 use crate::lab::session::read_checker::ReadChecker;
@@ -27,6 +28,7 @@ pub(crate) struct Requests {
     pub traffic: Vec<Traffic>,
     /// The start and end of each bad request.
     pub bad: Vec<(Instant, Instant)>,
+    pub ledger: Ledger,
 }
 
 impl Requests {
@@ -37,10 +39,12 @@ impl Requests {
             open: BTreeMap::new(),
             traffic: Vec::new(),
             bad: Vec::new(),
+            ledger: Ledger::default(),
         }
     }
 
     pub(super) fn observe(&mut self, record: &Record) {
+        self.ledger.observe(record);
         let EventKind::Client(report) = record.what else { return };
         let (call, op, outcome) = match report {
             ClientReport::Called { call, .. } => {

@@ -6,9 +6,12 @@ use ratatui::layout::Rect;
 use super::text::Report;
 use crate::design::attempt::Attempt;
 use crate::design::evaluation::{Breach, Evaluation};
-use crate::design::tests::designs;
-use crate::design::{self, records};
+use crate::design::postmortem::Loss;
+use crate::design::symptoms::Examination;
+use crate::design::tests::{designs, solution};
+use crate::design::{self, Brief, Design, records};
 use crate::experiments::harness::trials::parallel_map;
+use crate::lab::Session;
 use crate::lab::text::service_levels;
 use crate::share::share;
 use crate::tui::app::controllers::design as controller;
@@ -58,7 +61,7 @@ fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
         assert!(press(&mut state, "\n").contains("invented"));
         let defeat = press(&mut state, ">j>\n");
         assert!(
-            ["replicas=2", "CRASHED", "✗ seed 1"].iter().all(|it| defeat.contains(it)),
+            ["replicas=2", "CRASHED", "✗ SLO"].iter().all(|it| defeat.contains(it)),
             "{defeat}"
         );
         press(&mut state, "l");
@@ -90,7 +93,7 @@ fn every_question_and_form_fits_the_smallest_screen() {
 fn the_run_that_opens_shows_the_defeat() {
     for brief in design::all() {
         let attempt = Attempt::new(brief, brief.first_design()).finished();
-        let (_, defeat) = attempt.evaluation.first_defeat().expect("doing nothing fails");
+        let (_, defeat) = attempt.evaluation.worst_defeat().expect("doing nothing fails");
         let mut session = attempt.defeating_run().expect("it was defeated").clone();
         assert!(Report::of(&attempt).defeat.is_some());
         let property = match &defeat.breach {
@@ -107,53 +110,122 @@ fn the_run_that_opens_shows_the_defeat() {
     }
 }
 
+/// Checks the report of one design, and returns the losing values that it explains.
+fn check_defeat(brief: &'static Brief, design: &Design) -> Vec<&'static str> {
+    let mut attempt = Attempt::new(brief, design.clone());
+    while !attempt.is_decided() {
+        attempt.step();
+    }
+    let Some(((attack, defeat), postmortem)) =
+        attempt.evaluation.worst_defeat().zip(attempt.postmortem())
+    else {
+        return Vec::new();
+    };
+    let (report, name) = (Report::of(&attempt), brief.settings(design).join(" "));
+    let requirement = brief.requirement(defeat.breach.check()).expect(&name);
+    assert!(report.summary[0].contains(requirement), "{name}");
+    let mut defeats = attempt.evaluation.results.iter().filter_map(|it| it.defeat.as_ref());
+    assert_eq!(defeats.any(|it| it.breach.is_unsafe()), defeat.breach.is_unsafe(), "{name}");
+    let explained = postmortem.explanation.as_ref().map(|(finding, _)| finding);
+    let failure = report.defeat.expect("it was defeated").failures.concat();
+    match &defeat.breach {
+        Breach::Unsafe(finding) => {
+            assert!(
+                explained.is_some_and(|it| (it.property, it.at) == (finding.property, finding.at)),
+                "{name}"
+            );
+        }
+        Breach::Unexpected(property) => {
+            assert!(explained.is_some_and(|it| it.property == *property), "{name}");
+        }
+        Breach::Slo(missed) => {
+            assert!(failure.contains(&service_levels::limit(missed)), "{name}: {failure}");
+        }
+    }
+    assert!(!failure.is_empty() && !postmortem.losses.is_empty(), "{name}: {:?}", report.summary);
+    let rerun =
+        Evaluation::against(brief, postmortem.repaired.clone(), (attack, defeat.breach.check()));
+    assert!(rerun.finished().worst_defeat().is_none(), "{name}");
+    let named = |it: &Loss| {
+        assert!(report.summary[1].contains(it.mechanism), "{name}");
+        it.mechanism
+    };
+    postmortem.losses.iter().map(named).collect()
+}
+
 #[test]
 #[ignore = "slow"]
-fn every_defeat_explains_the_requirement_that_it_broke() {
+fn every_defeat_gives_a_mechanism_that_its_run_shows() {
     let all = design::all()
         .iter()
         .flat_map(|brief| designs(brief).into_iter().map(move |it| (brief, it)));
-    let all: Vec<_> = share(all).collect();
-    parallel_map(all.len(), 2, |index| {
-        let (brief, design) = &all[index];
-        let mut attempt = Attempt::new(brief, design.clone());
-        attempt.evaluation = Evaluation::quick(brief, design.clone());
-        while !attempt.is_decided() {
-            attempt.step();
-        }
-        let Some(((attack, defeat), postmortem)) =
-            attempt.evaluation.first_defeat().zip(attempt.postmortem())
-        else {
-            return;
-        };
-        let (report, name) = (Report::of(&attempt), brief.settings(design).join(" "));
-        let requirement = brief.requirement(defeat.breach.check()).expect(&name);
-        assert!(report.summary[0].contains(requirement), "{name}");
-        let explained = postmortem.explanation.as_ref().map(|(finding, _)| finding);
-        let failure = report.defeat.expect("it was defeated").failures.concat();
-        match &defeat.breach {
-            Breach::Unsafe(finding) => {
-                assert!(
-                    explained
-                        .is_some_and(|it| (it.property, it.at) == (finding.property, finding.at)),
-                    "{name}"
+    let (count, all): (_, Vec<_>) = (all.clone().count(), share(all).collect());
+    let used =
+        parallel_map(all.len(), 2, |index| check_defeat(all[index].0, &all[index].1)).concat();
+    let values = design::all().iter().flat_map(|it| &it.options).flat_map(|it| &it.values);
+    for (_, sentence) in values.flat_map(|it| &it.loses).filter(|_| all.len() == count) {
+        assert!(used.contains(&sentence.as_str()), "no defeat says: {sentence}");
+    }
+}
+
+/// A symptom that a passing design shows too would confirm any sentence.
+#[test]
+#[ignore = "slow"]
+fn no_solution_shows_the_symptom_of_a_losing_value() {
+    for brief in design::all() {
+        for (option, setting) in brief.options.iter().enumerate() {
+            for (value, it) in
+                setting.values.iter().enumerate().filter(|(_, it)| !it.loses.is_empty())
+            {
+                let design = solution(brief).with(option, value);
+                let attempt = Attempt::new(brief, design).finished();
+                let Some((attack, defeat)) = attempt.evaluation.worst_defeat() else { continue };
+                let mut session = Session::new(
+                    brief.scenario(&solution(brief), &brief.attacks[attack]),
+                    defeat.seed,
                 );
-            }
-            Breach::Unexpected(property) => {
-                assert!(explained.is_some_and(|it| it.property == *property), "{name}");
-            }
-            Breach::Slo(missed) => {
-                assert!(explained.is_none_or(|it| !it.is_safety()), "{name}");
-                assert!(failure.contains(&service_levels::limit(missed)), "{name}: {failure}");
+                session.advance_to(defeat.at, u64::MAX);
+                let mut examination = Examination::new(&session);
+                while !examination.step() {}
+                for (symptom, _) in &it.loses {
+                    assert_eq!(
+                        examination.measure(*symptom, &session),
+                        None,
+                        "{}: {}={}",
+                        brief.name,
+                        setting.name,
+                        it.name
+                    );
+                }
             }
         }
-        assert!(!failure.is_empty() && postmortem.blamed().count() > 0, "{name}");
-        let rerun = Evaluation::against(
-            brief,
-            postmortem.repaired.clone(),
-            (attack, defeat.breach.check()),
-        )
-        .finished();
-        assert!(rerun.first_defeat().is_none(), "{name}");
-    });
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn safety_comes_before_speed_and_no_tick_is_unearned() {
+    let attempt = |name, settings: &str| {
+        let brief = design::find(name).expect("it is built in");
+        Attempt::new(brief, brief.design(settings.split(' ')).expect("it has these options"))
+            .finished()
+    };
+    for (name, settings) in
+        [("restarts", "replicas=5 fsync=on catch-up=on"), ("two-sites", "repair=on-read")]
+    {
+        let evaluation = attempt(name, settings).evaluation;
+        assert!(evaluation.results[0].defeat.as_ref().is_some_and(|it| !it.breach.is_unsafe()));
+        assert!(evaluation.worst_defeat().is_some_and(|(_, it)| it.breach.is_unsafe()), "{name}");
+    }
+    for nodes in [4, 5, 7] {
+        let results =
+            attempt("consortium", &format!("protocol=Raft nodes={nodes}")).evaluation.results;
+        assert!(
+            results[..2].iter().all(|it| it.defeat.is_some()),
+            "Raft outlives a lie with {nodes} nodes"
+        );
+    }
+    let passed = attempt("restarts", "wait-for=majority fsync=on disk=1ms fencing=on catch-up=on");
+    assert_eq!(passed.evaluation.cost(), passed.evaluation.brief.par);
+    assert!(passed.credits().expect("it survives").found.iter().all(|it| it.cheaper.is_none()));
 }

@@ -4,7 +4,8 @@ use crate::causes::Stage;
 use crate::design::attempt::Attempt;
 use crate::design::credits::Credit;
 use crate::design::evaluation::{Breach, Evaluation};
-use crate::design::postmortem::Postmortem;
+use crate::design::postmortem::{Loss, Postmortem};
+use crate::design::symptoms::Measurement;
 use crate::design::{self, Attack, Brief, Design};
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
@@ -19,7 +20,8 @@ use crate::sim::{Instant, ProcessState, Span};
 
 pub(super) use crate::tui::widgets::styled_row::capitalised;
 
-use crate::tui::oncall::text::list;
+use crate::tui::oncall::text::{latency, list};
+use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const INTRODUCTION: &str = "Each brief describes an environment. Say which failure \
@@ -94,9 +96,16 @@ pub(crate) fn class(attack: &Attack) -> &'static str {
 pub(crate) fn result(evaluation: &Evaluation, attack: usize) -> (StyleRole, String) {
     let (result, seeds) = (&evaluation.results[attack], evaluation.seeds);
     match &result.defeat {
-        Some(defeat) => (StyleRole::Failure, format!("✗ seed {}", defeat.seed)),
-        None if result.survived == seeds => (StyleRole::Contained, format!("✓ {seeds} of {seeds}")),
-        None => (StyleRole::Muted, format!("  {} of {seeds}", result.survived)),
+        Some(defeat) => {
+            let word = match defeat.breach {
+                Breach::Unsafe(_) => "✗ unsafe",
+                Breach::Unexpected(_) => "✗ failed",
+                Breach::Slo(_) => "✗ SLO",
+            };
+            (StyleRole::Failure, word.to_owned())
+        }
+        None if result.runs == seeds => (StyleRole::Contained, format!("✓ {seeds} of {seeds}")),
+        None => (StyleRole::Muted, format!("  {} of {seeds}", result.runs)),
     }
 }
 
@@ -118,7 +127,7 @@ pub(crate) struct Report {
     pub credits: Vec<CreditLine>,
 }
 
-/// The run of the first defeat, with the explanation of the requirement that it broke.
+/// The run of the worst defeat, with the explanation of the requirement that it broke.
 #[derive(Debug)]
 pub(crate) struct Defeat {
     pub moment: String,
@@ -144,7 +153,7 @@ impl Report {
         let evaluation = &attempt.evaluation;
         let (brief, cost) = (evaluation.brief, evaluation.cost());
 
-        let defeat = evaluation.first_defeat().zip(attempt.postmortem());
+        let defeat = evaluation.worst_defeat().zip(attempt.postmortem());
         let first = match defeat {
             Some(((_, defeat), _)) => {
                 format!(
@@ -180,22 +189,82 @@ impl Report {
         Report {
             verdict,
             summary: vec![first, second],
-            defeat: defeat.map(|((_, defeat), postmortem)| Defeat::of(postmortem, &defeat.breach)),
+            defeat: defeat.map(|((attack, defeat), postmortem)| {
+                Defeat::of(postmortem, &brief.attacks[attack], &defeat.breach)
+            }),
             credits,
         }
     }
 }
 
-/// Names the choices that allowed a defeat, but not the values that would be right.
+/// Gives the mechanism of each choice that lost, but not the values that would be right.
 fn blame(evaluation: &Evaluation, attack: usize, postmortem: &Postmortem) -> String {
     let (brief, settings) = (evaluation.brief, evaluation.brief.settings(&evaluation.design));
-    let choices: Vec<&str> = postmortem.blamed().map(|option| settings[option].as_str()).collect();
-    let noun = if choices.len() == 1 { "choice" } else { "choices" };
+    let losses = postmortem
+        .losses
+        .iter()
+        .map(|it| format!("With {}, {}.", settings[it.option], it.mechanism));
     format!(
-        "Your {noun} {} allowed that in \"{}\". A rerun with other values meets it.",
-        list(choices, "and"),
-        brief.attacks[attack].title
+        "It lost in \"{}\". {}",
+        brief.attacks[attack].title,
+        losses.collect::<Vec<_>>().join(" ")
     )
+}
+
+fn measured(measurement: &Measurement) -> Option<String> {
+    let time = |span: &Span| latency(*span);
+    Some(match measurement {
+        Measurement::Nodes { left: 0, needed, .. } => {
+            format!("No sound node is left, and the protocol needs {needed}.")
+        }
+        Measurement::Nodes { left, of, needed } => {
+            format!("The faults leave {left} of {of} nodes, and the protocol needs {needed}.")
+        }
+        Measurement::Latency(span) => {
+            format!("Even before any fault, the median request takes {}.", time(span))
+        }
+        Measurement::LaterLatency(span) => {
+            format!("After the failover, the median request takes {}.", time(span))
+        }
+        Measurement::Fsync(span) => {
+            format!("The median write waits {} for the disk of each node.", time(span))
+        }
+        Measurement::Unsynced(writes) => {
+            format!("The nodes lose {writes} writes that had never reached their disks.")
+        }
+        Measurement::Failed { requests, attempts } => format!(
+            "Clients give up on {} after {}.",
+            count(*requests, "request"),
+            count(*attempts, "attempt")
+        ),
+        Measurement::RetryWait(span) => {
+            format!("The median retry comes {} after the attempt before it.", time(span))
+        }
+        Measurement::Timeouts { percent } => format!("{percent}% of all attempts time out."),
+        Measurement::Retries { retries, requests } => {
+            format!("Clients add {retries} retries to their {requests} requests.")
+        }
+        Measurement::Failover(span) => format!("The failover takes {}.", time(span)),
+        Measurement::Queue(length) => format!("{length} messages wait in one queue."),
+        Measurement::DroppedPeerMessages(dropped) => {
+            format!("Full queues drop {} between nodes.", count(*dropped, "message"))
+        }
+        Measurement::FailingClients(clients) => format!(
+            "Most requests of {} fail or still wait.",
+            list(clients.iter().map(ToString::to_string), "and")
+        ),
+        Measurement::StaleKeys(keys) => {
+            format!("Some replicas stay stale for {}.", count(*keys, "key"))
+        }
+        Measurement::Unnoticed { percent: 100 } => "The monitor never reports the node.".to_owned(),
+        Measurement::Unnoticed { percent } => {
+            format!("The monitor reports nothing for {percent}% of the time since the fault.")
+        }
+        Measurement::IgnoredAlarm(node) => {
+            format!("The monitor reports {node}, but no client avoids it.")
+        }
+        Measurement::Seen => return None,
+    })
 }
 
 fn missed(result: &ObjectiveResult) -> String {
@@ -253,7 +322,7 @@ fn credit(evaluation: &Evaluation, credit: &Credit) -> CreditLine {
 }
 
 impl Defeat {
-    fn of(postmortem: &Postmortem, breach: &Breach) -> Defeat {
+    fn of(postmortem: &Postmortem, attack: &Attack, breach: &Breach) -> Defeat {
         let (session, run) = (&postmortem.session, Assessment::of(&postmortem.session));
         let lines = postmortem.explanation.iter().flat_map(|(_, it)| &it.lines);
         let [faults, mut errors, mut failures] =
@@ -273,13 +342,22 @@ impl Defeat {
         if let (Breach::Unexpected(property), true) = (breach, failures.is_empty()) {
             failures.push(capitalised(display_names::error_name(property)) + ".");
         }
-        let no_fault = if run.faults.is_empty() {
-            "None was injected."
-        } else {
-            "The attack's faults are not to blame."
+        // A figure that was measured for the losing value is closer to the cause than the lab's steps.
+        let mut figures: Vec<String> =
+            postmortem.losses.iter().filter_map(|it| measured(&it.measurement)).collect();
+        figures.dedup();
+        if !figures.is_empty() {
+            errors = figures;
+        }
+        let is_slow_anyway =
+            |it: &Loss| matches!(it.measurement, Measurement::Latency(_) | Measurement::Fsync(_));
+        let no_fault = &match attack.class() {
+            None => "None was injected.".to_owned(),
+            Some(_) if postmortem.losses.iter().all(is_slow_anyway) => {
+                "None is to blame: the design is too slow by itself.".to_owned()
+            }
+            Some(class) => format!("{} ({}).", attack.title, class.title()),
         };
-        let no_fault =
-            if postmortem.explanation.is_none() { &session.scenario().title } else { no_fault };
         let or = |texts: Vec<String>, none: &str| {
             if texts.is_empty() { vec![none.to_owned()] } else { texts }
         };

@@ -1,27 +1,39 @@
-//! The charts of the dashboard. They share one time axis, which ends when the time runs out.
+//! The charts of the dashboard. They share one time axis, which ends with the last step.
+//!
+//! As everywhere else, a chart of outcomes shows successes, so a failure is a dip.
 
 use crate::lab::text::typography::bar_cell;
 use crate::oncall::Node;
 use crate::oncall::investigation::{Dashboard, STEPS};
 use crate::oncall::observe::probe::PROBE_TIME;
-use crate::oncall::observe::telemetry::{NodeTick, TICK, Telemetry, Traffic, WINDOW, tick_of};
+use crate::oncall::observe::telemetry::{
+    NodeTick, TICK, Tally, Telemetry, Traffic, WINDOW, tick_of,
+};
 use crate::oncall::system::USUAL_RATE;
 use crate::sim::Instant;
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The ticks on the time axis, before and after the page.
+/// The ticks on the time axis, before the page and, unless repairs go on for longer, after it.
 const BEFORE: usize = 30;
 const AFTER: usize = ((WINDOW.0 + STEPS as u64 * PROBE_TIME.0) / TICK.0) as usize;
 /// The width of the labels to the left of a chart.
 const LABEL: usize = 8;
+/// The share of successes, in percent, below which a bar has the colour of a warning.
+const HEALTHY: u32 = 90;
 
 /// A chart's value for each tick, its style, and the top of its scale with a unit.
 struct Series {
-    values: Vec<u32>,
+    values: Vec<Option<u32>>,
     style: StyleRole,
     top: (u32, &'static str),
+    /// Whether the values are shares of success, above which the rest is drawn as failure.
+    is_share: bool,
+}
+
+fn ticks(seen: &Telemetry) -> usize {
+    BEFORE + AFTER.max(tick_of(seen.now) - tick_of(seen.paged_at))
 }
 
 impl Series {
@@ -29,14 +41,39 @@ impl Series {
     fn new(values: Vec<u32>, style: StyleRole, (least, unit): (u32, &'static str)) -> Series {
         let top =
             least * values.iter().max().map_or(1, |it| it.div_ceil(least)).next_power_of_two();
-        Series { values, style, top: (top, unit) }
+        Series {
+            values: values.into_iter().map(Some).collect(),
+            style,
+            top: (top, unit),
+            is_share: false,
+        }
+    }
+
+    /// Charts the share that passed. It is rounded down, and missing where nothing was tried.
+    fn share(tallies: impl Iterator<Item = Tally>) -> Series {
+        let values = tallies.map(|it| (it.passed * 100).checked_div(it.of)).collect();
+        Series { values, style: StyleRole::Contained, top: (100, "%"), is_share: true }
+    }
+
+    fn cell(&self, value: u32, (level, height): (usize, usize)) -> (StyleRole, char) {
+        let eighths = value as usize * height * 8;
+        if self.is_share {
+            // A bar is full only if nothing failed.
+            return match (eighths / 100).checked_sub(level * 8) {
+                None | Some(0) => (StyleRole::Failure, '░'),
+                Some(_) if value < HEALTHY => (StyleRole::Active, bar_cell(eighths / 100, level)),
+                Some(_) => (self.style, bar_cell(eighths / 100, level)),
+            };
+        }
+        let style = if value == 0 { StyleRole::Border } else { self.style };
+        (style, bar_cell(eighths.div_ceil(self.top.0 as usize), level))
     }
 
     fn rows<'a>(&self, frame: &Frame<'a, '_>, seen: &Telemetry, height: usize) -> Vec<Row<'a>> {
         let (columns, (top, unit)) = (frame.width() - LABEL, self.top);
         let value = |column: usize| {
-            let tick = tick_of(seen.paged_at) + column * (BEFORE + AFTER) / columns;
-            self.values.get(tick.checked_sub(BEFORE)?).copied()
+            let tick = tick_of(seen.paged_at) + column * ticks(seen) / columns;
+            *self.values.get(tick.checked_sub(BEFORE)?)?
         };
         let row = |level: usize| {
             let label = match level {
@@ -46,9 +83,9 @@ impl Series {
             };
             let mut row = frame.row().say(StyleRole::Muted, format!("{label:>0$} ", LABEL - 1));
             for value in (0..columns).map(value) {
-                let cell = |it| bar_cell((it as usize * height * 8).div_ceil(top as usize), level);
-                let style = if value == Some(0) { StyleRole::Border } else { self.style };
-                row.add(style, value.map_or(' ', cell).to_string());
+                let (style, cell) =
+                    value.map_or((self.style, ' '), |it| self.cell(it, (level, height)));
+                row.add(style, cell.to_string());
             }
             row
         };
@@ -56,31 +93,24 @@ impl Series {
     }
 }
 
-fn percent(part: u32, whole: u32) -> u32 {
-    (part * 100).div_ceil(whole.max(1))
-}
-
-/// Returns the clients' bad requests and request rate. The first chart is `height` rows high.
+/// Returns the clients' good requests and request rate. The first chart is `height` rows high.
 pub(super) fn clients<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, height: usize) -> Vec<Row<'a>> {
     let telemetry = &seen.telemetry;
     // Each value covers a second, because half a second has too few requests for a steady line.
     let traffic = &telemetry.traffic;
     let seconds = (0..traffic.len()).map(|k| Traffic::sum(&traffic[k.saturating_sub(1)..=k]));
-    let bad = seconds.clone().map(|it| percent(it.bad(), it.ended())).collect();
+    let good = Series::share(seconds.clone().map(|it| Tally { passed: it.ok, of: it.ended() }));
     let rate = seconds.map(|it| it.started).collect();
     let recent = telemetry.recent_traffic();
     let counts = format!("{} slow, {} failed, {} wrong", recent.slow, recent.failed, recent.wrong);
     let notes = [
-        format!(
-            "requests that were slow, failed or wrong. Last 4 s: {counts} of {}",
-            recent.ended()
-        ),
-        format!("bad requests. Last 4 s: {counts} of {}", recent.ended()),
-        format!("{counts} of {}", recent.ended()),
+        format!("requests served correctly and in time. Last 4 s: {counts} of {}", recent.ended()),
+        format!("good requests. Last 4 s: {counts} of {}", recent.ended()),
+        "good requests".to_owned(),
     ];
     let mut rows =
         vec![frame.heading("CLIENTS", &[&notes[0], &notes[1], &notes[2]], frame.width())];
-    rows.extend(Series::new(bad, StyleRole::Failure, (25, "%")).rows(frame, telemetry, height));
+    rows.extend(good.rows(frame, telemetry, height));
     let note = format!("{} new requests/s; usually {USUAL_RATE}", telemetry.request_rate());
     let load = Series::new(rate, StyleRole::Muted, (60, "/s"));
     if height > 2 {
@@ -105,18 +135,12 @@ pub(super) fn node<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, node: Node) -> V
     let series = |value: fn(&NodeTick) -> u32, style, top| {
         Series::new(history.iter().map(value).collect(), style, top)
     };
-    let (muted, failure) = (StyleRole::Muted, StyleRole::Failure);
+    let muted = StyleRole::Muted;
     let charts = [
         ("calls to it", series(|it| it.calls.of * 2, muted, (30, "/s"))),
-        (
-            "calls that failed",
-            series(|it| percent(it.calls.missed(), it.calls.of), failure, (100, "%")),
-        ),
+        ("calls that succeeded", Series::share(history.iter().map(|it| it.calls))),
         ("slowest call", series(|it| (it.slowest.0 / 1_000) as u32, muted, (250, " ms"))),
-        (
-            "missed health checks",
-            series(|it| percent(it.checks.missed(), it.checks.of), failure, (100, "%")),
-        ),
+        ("health checks that passed", Series::share(history.iter().map(|it| it.checks))),
     ];
     let mut rows = Vec::new();
     for (title, series) in charts {
@@ -132,7 +156,7 @@ fn markers<'a>(frame: &Frame<'a, '_>, seen: &Dashboard) -> Row<'a> {
     let (telemetry, columns) = (&seen.telemetry, frame.width() - LABEL);
     let column = |at: Instant| {
         let tick = (tick_of(at) + BEFORE).saturating_sub(tick_of(telemetry.paged_at));
-        LABEL + ((tick * columns).div_ceil(BEFORE + AFTER)).min(columns - 1)
+        LABEL + ((tick * columns).div_ceil(ticks(telemetry))).min(columns - 1)
     };
     let mut row = frame.row();
     let mut put = |start: usize, style, text: &'static str| {

@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::text;
 use crate::oncall::investigation::Dashboard;
 
-use crate::oncall::{Class, Node, System};
+use crate::oncall::{Class, Node, System, risk};
 
 use crate::sim::collections::Sort;
 use crate::tui::input::action::Action;
@@ -51,10 +51,15 @@ pub(super) fn actions(seen: &Dashboard, selected: Node) -> [Key; 6] {
     } else {
         (Command::RemoveNode, "take out of service", "take out")
     };
+    let replace = if seen.telemetry.system == System::Store {
+        "replace (erases its disk)"
+    } else {
+        "replace"
+    };
     [
         (Command::RestartNode, "restart", "restart"),
         toggle,
-        (Command::ReplaceNode, "replace and rebuild", "replace"),
+        (Command::ReplaceNode, replace, "replace"),
         (Command::RollBack, "roll back", "roll back"),
         (Command::ShedLoad, "shed load", "shed load"),
         (Command::Escalate, "escalate", "escalate"),
@@ -82,6 +87,10 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
     };
     let mut rows =
         [labelled("PROBE", probes(system)), labelled("ACT", &actions(seen, selected))].concat();
+    if let Some(risk) = risk::of(seen, selected) {
+        let label = frame.row().say(StyleRole::Failure, "RISK  ");
+        rows.extend(frame.hanging(&label, StyleRole::Failure, &text::risk(system, selected, risk)));
+    }
     let gap = || (frame.area.height >= 34).then(|| frame.row());
     rows.extend(gap());
     match frame.toast {

@@ -3,11 +3,11 @@
 use ratatui::layout::Rect;
 
 use super::{charts, controls, node_table, text};
-use crate::oncall::Node;
 use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::alerts::ALERT_WINDOW;
 use crate::oncall::observe::probe::PROBE_TIME;
 use crate::oncall::observe::telemetry::{LogLine, before};
+use crate::oncall::{Node, risk};
 use crate::oracles::finding::format_exact;
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
@@ -29,9 +29,13 @@ pub(super) fn draw(frame: &mut Frame<'_, '_>, seen: &Dashboard, selected: Node, 
     let table = node_table::rows(frame, &seen.telemetry, selected);
     let controls = controls::rows(frame, seen, selected);
     let mut charts = charts::clients(frame, seen, (height / 11).clamp(1, 6));
-    // On a very small screen, keep only the heading of the charts.
-    if rows.len() + charts.len() + table.len() + controls.len() + PANEL_MIN > height + 1 {
-        charts.truncate(1);
+    // On a small screen the heading of the nodes gives way first, and then all but that of the charts.
+    match (rows.len() + charts.len() + table.len() + controls.len() + PANEL_MIN)
+        .saturating_sub(height + 1)
+    {
+        0 => {}
+        1 => _ = charts.pop(),
+        _ => charts.truncate(1),
     }
     rows.extend(charts);
     for node in seen.telemetry.system.nodes() {
@@ -63,6 +67,7 @@ pub(super) fn clock<'a>(frame: &Frame<'a, '_>, seen: &Dashboard) -> Row<'a> {
         );
     }
     let time = match seen.steps_left {
+        0 if seen.has_overtime() => "time for repairs only".to_owned(),
         0 => "no time left".to_owned(),
         left => format!("{} of {} left", count(left, "step"), format_exact(PROBE_TIME)),
     };
@@ -159,5 +164,6 @@ pub(super) fn aloud(seen: &Dashboard, selected: Node) -> String {
         cells.iter().map(|([name, _], cell)| format!("{name} {cell}")).collect();
     let latest = text::steps(seen).pop().map(|(_, title, result)| format!("{title}: {result}."));
     let lead = latest.unwrap_or_else(|| text::page(seen, true).join(" "));
-    format!("{lead} {}.", cells.join(", "))
+    let risk = risk::of(seen, selected).map(|it| text::risk(seen.telemetry.system, selected, it));
+    format!("{lead} {}. {}", cells.join(", "), risk.unwrap_or_default()).trim_end().to_owned()
 }

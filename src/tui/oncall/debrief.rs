@@ -3,7 +3,7 @@
 use unicode_width::UnicodeWidthStr;
 
 use super::controls::CHARTS;
-use super::text::{self, Grade, Report, Verdict};
+use super::text::{self, Advice, Grade, Report, Verdict};
 use crate::lessons;
 use crate::oncall::Class;
 use crate::oncall::history::History;
@@ -11,12 +11,24 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::{Row, padded};
+use crate::tui::widgets::styled_row::{Row, capitalised, padded};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The number of latest cases that the header counts.
 const RECENT: usize = 10;
 const BAR_MAX: usize = 60;
+/// The width of the labels that begin a section.
+const LABEL: usize = 13;
+
+/// How much the first page says.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Density {
+    Roomy,
+    /// Without the reasons for the recommended steps.
+    Tight,
+    /// Without the evidence either, and without unknown causes if something is still broken.
+    Tightest,
+}
 
 /// Draws the marks or the details, and returns how far they can be scrolled.
 pub(super) fn draw(
@@ -39,16 +51,18 @@ pub(super) fn draw(
         (&[Action::Share.into()], "share"),
         (&[Command::CaseLesson], if is_wide { &lesson } else { "lesson" }),
     ];
-    let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
     if is_detailed {
+        let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
         let notes = report.notes.iter().flat_map(|text| frame.paragraph(StyleRole::Muted, text));
-        let actions = actions(frame, report, usize::MAX, true).into_iter().chain(notes).collect();
+        let actions = actions(frame, report, usize::MAX).into_iter().chain(notes).collect();
         let mut sections = vec![
             chain,
             evidence(frame, report),
+            recommendation(frame, report),
             actions,
             lookalikes(frame, report),
             record(frame, history),
+            labelled(frame, "STILL OPEN", StyleRole::Active, &report.follow_up().join(" ")),
         ];
         sections.retain(|rows| !rows.is_empty());
         let footer = frame
@@ -59,22 +73,78 @@ pub(super) fn draw(
         frame.keys(frame.main_key(&format!("Next case, level {}", history.level() as u8)), &keys);
     let notice = frame.toast.map_or(0, |text| frame.paragraph(StyleRole::Accent, text).len());
     let room = usize::from(frame.area.height).saturating_sub(1 + notice + footer.len());
-    let mut findings =
-        vec![frame.heading("WHAT IT WAS", &["and the evidence that decided it"], frame.width())];
-    findings.extend(report.findings.iter().flat_map(|text| frame.paragraph(StyleRole::Text, text)));
+    let layouts = [Density::Roomy, Density::Tight, Density::Tightest];
+    let mut bodies = layouts.into_iter().map(|density| marks(frame, report, density, room));
+    let body = bodies.find(|rows| rows.len() <= room);
+    let body = body.unwrap_or_else(|| marks(frame, report, Density::Tightest, room));
+    frame.draw_scrolled((header, &body, footer), scroll)
+}
+
+/// Returns the first page. It always ends with what is still open.
+fn marks<'a>(
+    frame: &Frame<'a, '_>,
+    report: &Report,
+    density: Density,
+    room: usize,
+) -> Vec<Row<'a>> {
     let marks = [("DIAGNOSIS", &report.diagnosis), ("RESPONSE", &report.response)];
     let mut sections: Vec<_> =
         marks.iter().filter_map(|(name, it)| Some(verdict(frame, name, it.as_ref()?))).collect();
-    sections.push(findings);
-    sections.push(actions(frame, report, room.saturating_sub(sections.concat().len()), false));
+    let open = if density == Density::Tightest && !report.open.broken.is_empty() {
+        report.open.broken.clone()
+    } else {
+        report.follow_up()
+    };
+    let findings =
+        if density == Density::Tightest { &report.names } else { &report.findings.join(" ") };
+    sections.push(labelled(frame, "WHAT IT WAS", StyleRole::Title, findings));
+    sections.push(match density {
+        Density::Roomy => recommendation(frame, report),
+        _ => labelled(frame, "RECOMMENDED", StyleRole::Contained, &report.steps()),
+    });
+    let style = if report.open.broken.is_empty() { StyleRole::Active } else { StyleRole::Failure };
+    let open = labelled(frame, "STILL OPEN", style, &open.join(" "));
+
+    let gaps = if density == Density::Roomy { sections.len() + 1 } else { 0 };
+    let used = sections.concat().len() + open.len() + gaps;
+    sections.extend([actions(frame, report, room.saturating_sub(used)), open]);
     let spaced =
         |sections: &[Vec<Row<'_>>]| sections.iter().map(|rows| rows.len() + 1).sum::<usize>();
+    let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
     if spaced(&sections) + chain.len() <= room {
-        sections.insert(sections.len() - 1, chain);
+        sections.insert(sections.len() - 3, chain);
     }
-    let body =
-        if spaced(&sections) <= room + 1 { sections.join(&frame.row()) } else { sections.concat() };
-    frame.draw_scrolled((header, &body, footer), scroll)
+    if density == Density::Roomy || spaced(&sections) <= room + 1 {
+        sections.join(&frame.row())
+    } else {
+        sections.concat()
+    }
+}
+
+fn labelled<'a>(frame: &Frame<'a, '_>, label: &str, style: StyleRole, text: &str) -> Vec<Row<'a>> {
+    frame.hanging(&frame.row().say(style, padded(label, LABEL)), StyleRole::Text, text)
+}
+
+/// Returns the recommended steps, with one row and a reason for each purpose.
+fn recommendation<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
+    let mut rows =
+        vec![frame.heading("RECOMMENDED", &["in this order, at any pace"], frame.width())];
+    let left = report.recommendation.iter().map(|it| it.purpose.width()).max().unwrap_or(0) + 2;
+    for (number, Advice { purpose, actions, reason }) in (1..).zip(&report.recommendation) {
+        let label =
+            frame.row().say(StyleRole::Contained, format!("{number} {}", padded(purpose, left)));
+        let actions = capitalised(actions) + ".";
+        if label.width() + actions.width() + 1 + reason.width() <= frame.width() {
+            rows.push(
+                label.say(StyleRole::Title, actions).say(StyleRole::Muted, format!(" {reason}")),
+            );
+        } else {
+            let indent = frame.row().say(StyleRole::Text, " ".repeat(label.width()));
+            rows.extend(frame.hanging(&label, StyleRole::Title, &actions));
+            rows.extend(frame.hanging(&indent, StyleRole::Muted, reason));
+        }
+    }
+    rows
 }
 
 fn verdict<'a>(frame: &Frame<'a, '_>, name: &str, verdict: &Verdict) -> Vec<Row<'a>> {
@@ -133,15 +203,12 @@ fn lookalikes<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
 }
 
 /// Returns the table of actions in at most `room` rows. Waiting, the best and the learner's always stay.
-fn actions<'a>(
-    frame: &Frame<'a, '_>,
-    report: &Report,
-    room: usize,
-    has_later: bool,
-) -> Vec<Row<'a>> {
+fn actions<'a>(frame: &Frame<'a, '_>, report: &Report, room: usize) -> Vec<Row<'a>> {
     let notes = report.measure.each_ref().map(String::as_str);
-    let mut rows = vec![frame.heading("WHAT EACH ACTION WOULD HAVE DONE", &notes, frame.width())];
+    let mut rows = vec![frame.heading("EACH RESPONSE, RERUN", &notes, frame.width())];
     let mut lines: Vec<_> = report.actions.iter().collect();
+    // A long list of actions would leave no room for the figures of the rows that matter.
+    lines.retain(|it| !it.tag.is_empty() || it.label.width() + 42 <= frame.width());
     while let Some(last) = lines
         .iter()
         .rposition(|it| it.index > 0 && it.tag.is_empty())
@@ -149,10 +216,7 @@ fn actions<'a>(
     {
         lines.remove(last);
     }
-    let results: Vec<String> = lines
-        .iter()
-        .map(|it| if has_later { it.result() } else { it.during.to_string() })
-        .collect();
+    let results: Vec<String> = lines.iter().map(|it| it.result()).collect();
     let widest = |texts: &mut dyn Iterator<Item = &str>| {
         texts.map(UnicodeWidthStr::width).max().unwrap_or(0)
     };
@@ -162,11 +226,14 @@ fn actions<'a>(
     let tags = widest(&mut lines.iter().map(|it| it.tag));
     let bars = frame.width().saturating_sub(left + middle + right + tags + 3).min(BAR_MAX);
     // A few bad requests must not fill the width.
-    let most = lines.iter().map(|it| it.during).fold(text::ERROR_BUDGET, u32::max) as usize;
+    let most =
+        lines.iter().map(|it| it.during + it.later).fold(text::ERROR_BUDGET, u32::max) as usize;
     for (line, result) in lines.iter().zip(results) {
         let name = if line.is_own { StyleRole::Title } else { StyleRole::Text };
-        let style = if line.restores { StyleRole::Contained } else { StyleRole::Failure };
-        let bar = "█".repeat((line.during as usize * bars).div_ceil(most));
+        let style = if line.is_complete { StyleRole::Contained } else { StyleRole::Failure };
+        let [now, all] =
+            [line.during, line.during + line.later].map(|it| (it as usize * bars).div_ceil(most));
+        let bar = "█".repeat(now) + &"░".repeat(all - now);
         let row = frame
             .row()
             .say(name, padded(&line.label, left))

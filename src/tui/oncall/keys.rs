@@ -127,11 +127,14 @@ impl OnCall {
             }
             Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
             Command::OpenInLab => {
-                let (session, name) = (Box::new(debrief.session.clone()), self.name.clone());
-                let back = context.hints().name(Action::Back);
-                let notice = format!(
-                    "The run at your decision, without your actions. {back} returns to the debrief."
-                );
+                let (session, what) = match debrief.played() {
+                    Some(session) => {
+                        (session, "Your run. The lab lists the nodes that you stopped as faults.")
+                    }
+                    None => (&debrief.session, "The run at your decision."),
+                };
+                let (session, name) = (Box::new(session.clone()), self.name.clone());
+                let notice = format!("{what} {} returns.", context.hints().name(Action::Back));
                 vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)]
             }
             Command::CaseLesson => vec![Request::Open(Start::Lesson(report.lesson.to_owned()))],

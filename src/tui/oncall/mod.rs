@@ -156,7 +156,14 @@ impl Screen for OnCall {
         match &self.phase {
             Phase::Dealing(_) | Phase::Rerunning(_) => "Please wait.".to_owned(),
             Phase::Investigating(it) => dashboard::aloud(&it.dashboard, self.selected),
-            Phase::Debriefing(_, report) => report.summary(),
+            Phase::Debriefing(_, report) => {
+                format!(
+                    "{} Recommended: {} Still open: {}",
+                    report.summary(),
+                    report.steps(),
+                    report.follow_up().join(" ")
+                )
+            }
         }
     }
 

@@ -8,12 +8,13 @@ use ratatui::layout::Rect;
 use super::text::Report;
 use super::{OnCall, Phase};
 use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::fault::Kind;
+use crate::oncall::case::fault::{Fault, Kind};
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::case::{Answer, Case};
 use crate::oncall::debrief::Debrief;
 use crate::oncall::investigation::Investigation;
-use crate::oncall::tests::{case_of, sweep};
+use crate::oncall::tests::case_of;
+use crate::oncall::tests::sweep::sweep;
 use crate::oncall::{Class, Node, System};
 use crate::share::share;
 use crate::tui::app::controllers::on_call;
@@ -138,6 +139,7 @@ fn check_screens(number: u32) {
 fn check_fit(state: &mut State) {
     let text = screen(state, (80, 24));
     assert!(!text.contains("more below") && text.contains("wait"), "{text}");
+    assert!(["RECOMMENDED", " later", "STILL OPEN"].iter().all(|it| text.contains(it)), "{text}");
 }
 
 /// Wrong answers and a harmful response give the longest debriefs.
@@ -148,9 +150,14 @@ fn the_marks_of_a_bad_game_fit_the_smallest_screen() {
         let case = Dealer::deal(CaseNumber::new(3 * number).expect("in range"));
         let mut rows: Vec<usize> = case.answers.iter().map(|it| it.suspect.0).collect();
         rows[0] = (rows[0] + usize::from(rows[0] == rows[1])) % 5;
+        let harm = ["xjx", "njnjnjnjn", "RnbsjRn"][number as usize % 3];
         let mut state = playing(case);
-        let keys =
-            format!("xjx{0}{1}5{0}{2}6\n", "k".repeat(6), "j".repeat(rows[0]), "j".repeat(rows[1]));
+        let keys = format!(
+            "{harm}{0}{1}5{0}{2}6\n",
+            "k".repeat(6),
+            "j".repeat(rows[0]),
+            "j".repeat(rows[1])
+        );
         keys.chars().for_each(|key| press(&mut state, key));
         check_fit(&mut state);
     }
@@ -191,6 +198,35 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     assert!(state.app().top_as::<crate::tui::story::LessonScreen>().is_some());
     press(&mut state, '\x1b');
     assert!(screen(&mut state, (80, 24)).contains("debrief"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_risk_is_shown_before_the_action_and_the_lab_has_the_action() {
+    let mut state = playing(Dealer::deal(CaseNumber::new(8101).expect("in range")));
+    for (keys, warning) in
+        [("", None), ("njnj", Some("may lose the quorum")), ("njnj", Some("last copy"))]
+    {
+        keys.chars().for_each(|key| press(&mut state, key));
+        let text = screen(&mut state, (80, 24));
+        assert!(warning.map_or(!text.contains("RISK"), |it| text.contains(it)), "{text}");
+    }
+    "n5\n".chars().for_each(|key| press(&mut state, key));
+    let text = screen(&mut state, (80, 24));
+    assert!(
+        ["HARMFUL", "acknowledged writes", "data lost"].iter().all(|it| text.contains(it)),
+        "{text}"
+    );
+    press(&mut state, 'l');
+    let session = state.lab.as_ref().expect("the run is open").session();
+    assert_eq!(
+        session.faults().iter().filter(|(it, _)| it.at > crate::sim::Instant(16_000_000)).count(),
+        5
+    );
+    assert!(
+        session.signals().filter_map(|it| it.raised()).any(|it| it.is_safety()),
+        "the lab finds the loss too"
+    );
 }
 
 #[test]
@@ -246,6 +282,18 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
             "the clients' failure has a node's class",
         ),
         (labels.len() < report.actions.len(), "an action is listed twice"),
+        (
+            errors.contains("now over")
+                && debrief.case.story.faults.iter().any(Fault::needs_repair),
+            "an error is over while its fault goes on",
+        ),
+        (
+            report
+                .actions
+                .iter()
+                .any(|it| it.index == debrief.comparison.best && it.ending != "healthy"),
+            "the recommended response falls short",
+        ),
         (debrief.case.answers.iter().any(rules_out_right), "a right class is ruled out"),
     ];
     checks.into_iter().filter(|it| it.0).map(|it| it.1).collect()

@@ -14,7 +14,7 @@ fn only_a_design_that_survives_within_budget_exits_with_zero() {
     assert!(test(&["replicas=3", "retries=on"], 0).contains("PASSED"));
     assert!(test(&["replicas=5", "--set", "retries=ON"], 1).contains("OVER BUDGET"));
     let defeat = test(&["replicas=2, retries=on"], 1);
-    assert!(defeat.contains("DEFEATED") && defeat.contains("no leader"), "{defeat}");
+    assert!(defeat.contains("DEFEATED") && defeat.contains("leave 1 of 2 nodes"), "{defeat}");
     let token = defeat.split_whitespace().find(|word| word.starts_with("FL3-")).expect("a token");
     let run: Value = serde_json::from_str(&ends(&["run", token, "--json"], 1)).expect("JSON");
     assert!(run["parted_by_us"].is_null() && run["faults"].as_array().expect("a list").len() == 1);

@@ -1,9 +1,10 @@
 //! Help, hints and refusals.
 
-use crate::oncall::System;
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::diagnosis::Lead;
 use crate::oncall::investigation::Refusal;
+use crate::oncall::risk::Risk;
+use crate::oncall::{Node, System};
 
 /// The bad requests that one incident may cost. It only gives the harm a scale.
 pub(crate) const ERROR_BUDGET: u32 = 500;
@@ -19,7 +20,7 @@ pub(crate) const PLAYED_BEFORE: &str =
 pub(crate) fn how_to_play(arrows: &str) -> String {
     format!(
         "Choose a suspect with {arrows}, and probe it. Name the failure class with a digit, and \
-         repair what is broken. Each probe, action or wait takes one step."
+         repair what is broken. Each probe, action or wait takes one step, but escalating is free."
     )
 }
 
@@ -49,12 +50,37 @@ pub(crate) fn hint(system: System, lead: Lead) -> String {
 
 pub(crate) fn refusal(system: System, why: Refusal) -> String {
     match why {
-        Refusal::OutOfTime => "No time is left. Name the class, and act if that would help.".into(),
+        Refusal::OutOfTime => {
+            "No time is left to investigate. Name the class, and act if that would help.".into()
+        }
         Refusal::NoReplicas => "These services store no data to compare.".into(),
         Refusal::NoDeploy => "There has been no deploy to roll back.".into(),
         Refusal::AlreadyDone => "You have already done that.".into(),
         Refusal::BeingReplaced(node) => format!("{} is still being replaced.", system.name(node)),
         Refusal::Removed(node) => format!("You have taken {} out of service.", system.name(node)),
+    }
+}
+
+pub(crate) fn risk(system: System, node: Node, risk: Risk) -> String {
+    let name = system.name(node);
+    match risk {
+        Risk::LastCopy => {
+            format!("{name} holds the last copy of the data. Replacing it destroys the data.")
+        }
+        Risk::NoQuorum => {
+            format!("There is no quorum. Replacing {name} may erase acknowledged writes.")
+        }
+        Risk::Quorum(healthy) => {
+            let others = match healthy {
+                0 => "no other replica looks".to_owned(),
+                1 => "only 1 other replica looks".to_owned(),
+                _ => format!("only {healthy} other replicas look"),
+            };
+            format!("Stopping {name} may lose the quorum: {others} healthy.")
+        }
+        Risk::LastInstance => {
+            format!("{name} may be its service's last working instance. Requests need it.")
+        }
     }
 }
 
@@ -83,7 +109,7 @@ pub(crate) fn terms(system: System) -> Vec<(&'static str, String)> {
         ),
         (
             "score",
-            "The diagnosis and the response are marked separately. A good response leaves nothing broken, and causes few bad requests from the page on.",
+            "The diagnosis and the response are marked separately. A good response stops the harm with a step that can be undone, escalates wrong data and other teams' faults, removes the cause, and only then rebuilds.",
         ),
         ("budget", &budget),
         (
@@ -95,11 +121,15 @@ pub(crate) fn terms(system: System) -> Vec<(&'static str, String)> {
             "The calls to the node that failed or timed out, and the 99th percentile of their latency, as measured by its callers.",
         ),
         ("?", "The monitor cannot reach the node, so its own metrics and logs are missing."),
+        (
+            "quorum",
+            "The store commits while 3 of its 5 replicas work. Replacing a replica erases its disk, and stops it for 8 s.",
+        ),
         ("behind", "Log entries that another replica has committed, and this one has not."),
         ("fsync", "The median time of a disk write."),
     ];
     if system != System::Store {
-        terms.truncate(terms.len() - 2);
+        terms.truncate(terms.len() - 3);
     }
     terms.into_iter().map(|(term, meaning)| (term, meaning.to_owned())).collect()
 }

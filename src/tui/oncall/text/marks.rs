@@ -1,13 +1,12 @@
-//! The two marks of a debrief in words.
+//! The mark for the diagnosis in words.
 
-use super::{action, clues, diagnosis, list, names, truth};
+use super::{clues, diagnosis, names, truth};
 use crate::oncall::case::Answer;
 use crate::oncall::debrief::Debrief;
-use crate::oncall::marks::{Mark, Marked, Reason, Response};
-use crate::oncall::mitigation::Leftover;
-use crate::oncall::scoring::Outcome;
+use crate::oncall::marks::{Mark, Marked, Reason};
+
 use crate::oncall::{Class, System};
-use crate::tui::widgets::styled_row::{capitalised, count};
+use crate::tui::widgets::styled_row::capitalised;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Grade {
@@ -28,9 +27,9 @@ const fn meaning(class: Class) -> &'static str {
     match class {
         Class::FalseAlarm => "an alert fires for something that works",
         Class::CrashStop => "a node stops and stays down",
-        Class::CrashRecovery => "a node stops and starts again",
+        Class::CrashRecovery => "a node stops, and later starts again",
         Class::Omission => "a running node loses messages",
-        Class::Timing => "a node answers, but late",
+        Class::Timing => "a node is slow, or pauses for a time",
         Class::Gray => "a node passes health checks but fails clients",
         Class::Byzantine => "a node sends wrong values",
         Class::Correlated => "several nodes fail from one cause",
@@ -80,92 +79,4 @@ pub(super) fn of_diagnosis(debrief: &Debrief) -> Option<Verdict> {
     let marks = debrief.marks.iter().zip(&debrief.case.answers);
     let reasons = marks.map(|(it, answer)| reason(debrief.case.story.system, it, answer)).collect();
     Some(Verdict { word, grade, reasons })
-}
-
-pub(super) fn label(system: System, outcome: &Outcome) -> String {
-    let actions: Vec<String> = outcome.actions().into_iter().map(|it| action(system, it)).collect();
-    if actions.is_empty() { "wait".to_owned() } else { actions.join(", ") }
-}
-
-/// Says what is still wrong with the real faults, if anything is.
-fn left(debrief: &Debrief, outcome: &Outcome) -> Option<String> {
-    let (story, all) = (&debrief.case.story, &outcome.left[0]);
-    let out: Vec<_> =
-        story.system.nodes().filter(|it| all.contains(&Leftover::OutOfService(*it))).collect();
-    let clause = |it: &Leftover| match *it {
-        Leftover::OutOfService(_) => None,
-        Leftover::Fault(index) => Some(truth::unrepaired(story.system, &story.faults[index])),
-        Leftover::Corrupt(node) => {
-            Some(format!("the data of {} still differs", story.system.name(node)))
-        }
-    };
-    let verb = if out.len() == 1 { "is" } else { "are" };
-    let out =
-        (!out.is_empty()).then(|| format!("{} {verb} out of service", names(story.system, &out)));
-    (!all.is_empty())
-        .then(|| capitalised(&list(all.iter().filter_map(clause).chain(out), "and")) + ".")
-}
-
-pub(super) fn of_response(debrief: &Debrief) -> Option<Verdict> {
-    let (system, all) = (debrief.case.story.system, &debrief.comparison);
-    let (index, mark) = all.own?;
-    let [own, wait, best] = [index, 0, all.best].map(|it| &all.outcomes[it]);
-    let against = |own: &Outcome, other: &Outcome, what: &str| {
-        format!(
-            "Clients had {}, against {} {what}.",
-            count(own.during as usize, "bad request"),
-            other.during
-        )
-    };
-    let better = format!("Better: {}.", label(system, best));
-    let (word, grade, text) = match mark {
-        Response::Harmful => (
-            "HARMFUL",
-            Grade::Bad,
-            format!("You made it worse. {} {better}", against(own, wait, "if nobody had acted")),
-        ),
-        Response::Unfinished => {
-            let luck = || {
-                "It worked, but you had not seen that, and it fails with faults that look the same."
-                    .to_owned()
-            };
-            (
-                "UNFINISHED",
-                Grade::Bad,
-                format!("{} {better}", left(debrief, own).unwrap_or_else(luck)),
-            )
-        }
-        Response::Needless(done) => (
-            "OVERDONE",
-            Grade::Mixed,
-            format!("There was no need to {}. {better}", action(system, done)),
-        ),
-        Response::Slow => {
-            ("SLOW", Grade::Mixed, against(own, best, "with the best response, made promptly"))
-        }
-        Response::Unlucky => {
-            let cost = against(debrief.real(index), debrief.real(0), "if nobody had acted");
-            (
-                "UNLUCKY",
-                Grade::Mixed,
-                format!("It was sound for what you knew, but not for this fault. {cost}"),
-            )
-        }
-        Response::Good => {
-            let text = match left(debrief, own) {
-                Some(left) => format!("{left} No response below repairs more without doing harm."),
-                None if own.plan.is_empty() => {
-                    "Nothing was broken, so there was nothing to do.".to_owned()
-                }
-                None if wait.harms_more(own) => {
-                    format!("You restored service. {}", against(own, wait, "if nobody had acted"))
-                }
-                None => {
-                    "You left nothing broken, so the system is ready for the next fault.".to_owned()
-                }
-            };
-            ("GOOD", Grade::Good, text)
-        }
-    };
-    Some(Verdict { word, grade, reasons: vec![text] })
 }

@@ -1,15 +1,18 @@
 //! The English for on-call cases, shared by the screen and by `faultlab oncall --answer`.
 
+mod advice;
 mod clues;
 mod guidance;
 mod marks;
 mod report;
+mod response;
 mod symptoms;
 mod truth;
 
+pub(super) use self::advice::Advice;
 pub(super) use self::guidance::{
-    ENDING, ERROR_BUDGET, NAMING, PLAYED_BEFORE, hint, how_to_play, refusal, sharing, shedding,
-    terms,
+    ENDING, ERROR_BUDGET, NAMING, PLAYED_BEFORE, hint, how_to_play, refusal, risk, sharing,
+    shedding, terms,
 };
 pub(super) use self::marks::{Grade, Verdict};
 pub(crate) use self::report::Report;
@@ -35,7 +38,7 @@ fn names(system: System, nodes: &[Node]) -> String {
 }
 
 /// Formats a latency. It is rounded up, so that a slow request never seems to meet the SLO.
-pub(super) fn latency(span: Span) -> String {
+pub(in crate::tui) fn latency(span: Span) -> String {
     match span.0.div_ceil(1_000) {
         millis @ ..1_000 => format!("{millis} ms"),
         millis => format!("{:.1} s", millis as f64 / 1_000.0),

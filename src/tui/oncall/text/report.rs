@@ -1,16 +1,19 @@
 //! The text of a debrief, as plain strings that the screen and the command line lay out.
 
+use super::advice::{self, Advice, Open};
 use super::marks::{self, Verdict};
-use super::{clues, list, truth};
+use super::{action, clues, list, response, truth};
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, Error, properties};
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, MONITOR};
 use crate::oncall::case::number::CaseNumber;
+use crate::oncall::damage::Damage;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::evidence::Clue;
 use crate::oncall::marks::Mark;
-use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE};
+use crate::oncall::mitigation::{Action, includes};
+use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE, Outcome};
 use crate::oncall::{Class, System};
 use crate::oracles::errors::{diverged_log, gray_failure};
 use crate::oracles::finding::format_exact;
@@ -21,6 +24,8 @@ use crate::tui::widgets::styled_row::{capitalised, count};
 
 /// The bad requests that background packet loss can cause in one case.
 const BACKGROUND_MAX: u32 = 7;
+/// The longest list of actions that names a row of the table.
+const LABEL_MAX: usize = 30;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Report {
@@ -30,6 +35,10 @@ pub(crate) struct Report {
     pub response: Option<Verdict>,
     /// For each fault, its name and the evidence that decided it.
     pub findings: Vec<String>,
+    /// The names alone.
+    pub names: String,
+    pub recommendation: Vec<Advice>,
+    pub open: Open,
     pub faults: Vec<String>,
     pub errors: Vec<String>,
     pub failures: Vec<String>,
@@ -62,6 +71,9 @@ pub(crate) struct ActionLine {
     pub later: u32,
     /// Whether the plan leaves anything broken.
     pub ending: String,
+    pub is_complete: bool,
+    /// Whether the service works afterwards, with every possible fault.
+    #[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only JSON has it"))]
     pub restores: bool,
     pub is_own: bool,
     pub tag: &'static str,
@@ -107,7 +119,13 @@ impl Report {
         Report {
             number: case.number,
             diagnosis: marks::of_diagnosis(debrief),
-            response: marks::of_response(debrief),
+            response: response::verdict(debrief),
+            names: capitalised(&list(
+                case.story.faults.iter().map(|it| truth::name(system, it)),
+                "and",
+            )) + ".",
+            recommendation: advice::recommendation(debrief),
+            open: advice::open(debrief),
             findings: pairs().map(finding).collect(),
             faults: case.story.faults.iter().map(fault).collect(),
             errors: errors(debrief),
@@ -119,12 +137,25 @@ impl Report {
                 .collect(),
             actions: order.into_iter().map(|it| action_line(debrief, it)).collect(),
             measure: [
-                format!("bad requests if begun {begun} s after the page{mean}"),
-                format!("bad requests{mean}"),
+                format!("bad requests if begun at +{begun} s, now + in a later zone outage{mean}"),
+                format!(
+                    "bad requests now + in a later zone outage{}",
+                    if mean.is_empty() { "" } else { " (means)" }
+                ),
             ],
             notes: notes(debrief),
             lesson: case.answers[missed.unwrap_or(0)].class.lesson(),
         }
+    }
+
+    /// Returns the recommended steps as one sentence.
+    pub fn steps(&self) -> String {
+        let steps: Vec<&str> = self.recommendation.iter().map(|it| it.actions.as_str()).collect();
+        capitalised(&steps.join("; ")) + "."
+    }
+
+    pub fn follow_up(&self) -> Vec<String> {
+        [&self.open.broken[..], &self.open.unknown].concat()
     }
 
     /// Returns the marks and the findings as one paragraph.
@@ -156,9 +187,12 @@ fn errors(debrief: &Debrief) -> Vec<String> {
                 && (is_gray || !properties::is(it, &[&gray_failure::KIND]))
         })
     };
-    let describe = |error| {
+    // A node in a crash loop is up now and then, and the lab calls its outage over each time.
+    let is_lasting = debrief.case.story.faults.iter().any(Fault::needs_repair);
+    let describe = |error: &Error<'_>| {
         let text = assessment_text::error(&run, error);
-        let detail = text.details.first().map(|detail| format!(" ({detail})"));
+        let detail = text.details.first().filter(|_| !(error.is_over && is_lasting));
+        let detail = detail.map(|detail| format!(" ({detail})"));
         names
             .tell(&format!("{}{}.", capitalised(&text.title), detail.unwrap_or_default()))
             .replace(&MONITOR.to_string(), "the monitor")
@@ -220,21 +254,22 @@ fn decoys(debrief: &Debrief) -> Option<String> {
 
 fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
     let (all, outcome) = (&debrief.comparison, &debrief.comparison.outcomes[index]);
-    let (is_own, restores) = (all.own.is_some_and(|(own, _)| own == index), outcome.restores());
+    let is_own = all.own.as_ref().is_some_and(|(own, _)| *own == index);
+    let ending = shortfall(debrief, outcome);
     ActionLine {
         index,
-        label: match outcome.plan.first().filter(|_| debrief.is_custom(index)) {
-            Some((at, _)) => format!("your steps, from +{} s", since_page(debrief, *at)),
-            None => marks::label(debrief.case.story.system, outcome),
+        label: match outcome.plan.first() {
+            None => "wait".to_owned(),
+            Some((at, _)) if debrief.is_custom(index) => {
+                format!("your steps, from +{} s", since_page(debrief, *at))
+            }
+            Some(_) => label(debrief, index),
         },
         during: outcome.during,
         later: outcome.later,
-        ending: match outcome.left.len() {
-            all if all == restores => "healthy".to_owned(),
-            _ if restores == 0 => "still broken".to_owned(),
-            all => format!("repairs {restores} of {all}"),
-        },
-        restores: restores == outcome.left.len(),
+        is_complete: ending.is_none(),
+        ending: ending.unwrap_or_else(|| "healthy".to_owned()),
+        restores: outcome.restores() == outcome.left.len(),
         is_own,
         tag: match (is_own, all.best == index) {
             (true, true) => "yours, best",
@@ -243,6 +278,36 @@ fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
             (false, false) => "",
         },
     }
+}
+
+fn label(debrief: &Debrief, index: usize) -> String {
+    let (system, all) = (debrief.case.story.system, &debrief.comparison);
+    let actions: Vec<String> =
+        all.outcomes[index].actions().into_iter().map(|it| action(system, it)).collect();
+    match actions.join(", ") {
+        label if label.len() > LABEL_MAX && index == all.best => "the recommended steps".to_owned(),
+        label => label,
+    }
+}
+
+/// Says what is wrong after a plan, if anything is.
+fn shortfall(debrief: &Debrief, outcome: &Outcome) -> Option<String> {
+    let (faults, restores) = (&debrief.case.story.faults, outcome.restores());
+    let text = match outcome.damage.first() {
+        Some(Damage::LostWrites(_)) => "data lost",
+        Some(Damage::LostQuorum(..)) => "quorum lost",
+        Some(Damage::RiskedData(_)) => "data risked",
+        Some(Damage::LostService(_)) => "outage",
+        None if restores == 0 => "still broken",
+        None if restores < outcome.left.len() => {
+            return Some(format!("repairs {restores} of {}", outcome.left.len()));
+        }
+        None if includes(&outcome.plan, Action::Escalate) => return None,
+        None if faults.iter().any(Fault::blinds_monitor) => "monitor blind",
+        None if faults.iter().any(Fault::needs_escalation) => "not escalated",
+        None => return None,
+    };
+    Some(text.to_owned())
 }
 
 fn notes(debrief: &Debrief) -> Vec<String> {
@@ -258,9 +323,10 @@ fn notes(debrief: &Debrief) -> Vec<String> {
         System::Services => "a zone loses power".to_owned(),
     };
     let method = format!(
-        "The first number covers {} from the page. \"Later\" is a test of {} for uncured faults and \
-         lost redundancy: {tests}. The best response leaves the least broken without making things \
-         worse. Totals within {NOISE} requests or an eighth count as equal, and then the simpler one wins.",
+        "The alternatives begin {} s after the page. The first number covers {} from the page. \
+         \"Later\" is a test of {} for uncured faults and lost redundancy: {tests}. Figures within \
+         {NOISE} requests or an eighth count as equal.",
+        since_page(debrief, debrief.case.solved_at()),
         format_exact(INCIDENT_LENGTH),
         format_exact(LOOK_AHEAD),
     );

@@ -74,28 +74,36 @@ pub(super) fn cure(story: &Story, fault: &Fault) -> String {
         (true, []) => "The overload".to_owned(),
         (true, nodes) => format!("The fault of {}", names(system, nodes)),
     };
-    let rebuild = if fault.kind == Kind::ForgesValues {
-        " The node's copy of the data differs until it is rebuilt."
-    } else {
-        ""
-    };
     match fault.home {
         _ if fault.kind == Kind::Reboot => {
             format!("{subject} was over after {}.", format_exact(REBOOT_TIME))
         }
+        _ if fault.blinds_monitor() => {
+            "The false alarm came from the monitor's network, which another team repairs."
+                .to_owned()
+        }
         _ if !fault.needs_repair() => "The false alarm needs no action on the service.".to_owned(),
         Home::Process => format!("{subject} lived in the process, so a restart cures it."),
-        Home::Release => format!("{subject} came with the deploy, so a rollback ends it.{rebuild}"),
-        Home::Machine => {
-            format!("{subject} lived in the machine, so only a replacement cures it.{rebuild}")
+        Home::Release => format!("{subject} came with the deploy, so a rollback ends it."),
+        Home::Machine => format!("{subject} lived in the machine, so only a replacement cures it."),
+        Home::Environment if fault.passes() => {
+            format!("{subject} lay outside the system, so it must be escalated.")
         }
-        Home::Environment => {
-            let team = if fault.passes() { " Another team can end it sooner." } else { "" };
-            format!(
-                "{subject} lay outside the process, and would have lasted {}.{team}",
-                format_exact(fault.lasts)
-            )
-        }
+        Home::Environment => format!(
+            "{subject} would have lasted {}, so a replacement is quicker.",
+            format_exact(fault.lasts)
+        ),
+    }
+}
+
+/// Says why a fault must be escalated, as a clause.
+pub(super) const fn reason_to_escalate(fault: &Fault) -> &'static str {
+    match fault.kind {
+        Kind::ForgesValues | Kind::StaleCache => "clients have read wrong data",
+        Kind::Surge => "only another team can end the surge",
+        Kind::ZonePowerLoss => "only another team can restore the power",
+        _ if fault.blinds_monitor() => "another team must repair the monitor's link",
+        _ => "another team must repair the network",
     }
 }
 

@@ -1,7 +1,9 @@
-//! Tests of dealing, playing and scoring. The long sweep checks 300 cases for fairness.
+//! Tests of dealing, playing and marking diagnoses.
+
+mod responses;
+pub(crate) mod sweep;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write as _;
 
 use super::case::Case;
 use super::case::dealer::Dealer;
@@ -11,19 +13,17 @@ use super::case::number::{CaseNumber, Level};
 use super::debrief::Debrief;
 use super::history::History;
 use super::investigation::{Diagnosis, Investigation, Refusal, STEPS};
-use super::marks::{Mark, Reason, Response};
-use super::mitigation::{self, Action};
+use super::marks::{Mark, Reason};
+use super::mitigation::Action;
 use super::observe::probe::Probe;
 use super::observe::telemetry::Alert;
-use super::scoring::{INCIDENT_LENGTH, Outcome};
+use super::scoring::Outcome;
 use super::system::SLO;
-use super::{Class, Node, System};
+use super::{Class, System};
 use crate::experiments::harness::trials::parallel_map;
+use crate::lab::Names;
 use crate::lab::scenario::build_simulation::locations_and_versions;
-use crate::lab::{Names, Replay, Session};
 use crate::lessons::{self, LessonProgress};
-use crate::share::share;
-use crate::sim::Instant;
 
 fn number(number: u32) -> CaseNumber {
     CaseNumber::new(number).expect("in range")
@@ -158,10 +158,6 @@ fn played(case: &Case, steps: &[Option<Action>]) -> Investigation {
     investigation
 }
 
-fn response(case: &Case, steps: &[Option<Action>]) -> Response {
-    Debrief::of(&played(case, steps)).comparison.own.expect("somebody played").1
-}
-
 #[test]
 #[ignore = "slow"]
 fn a_diagnosis_is_marked_against_what_had_been_seen() {
@@ -197,46 +193,6 @@ fn a_diagnosis_is_marked_against_what_had_been_seen() {
         let case = case_of(System::Store, kind);
         assert_eq!(mark(&case, &[], class, case.story.leader).0, Mark::Right, "{kind:?}");
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_response_is_judged_over_the_faults_that_look_the_same() {
-    let [dead, hung] = [Kind::MachineDied, Kind::Hang].map(|kind| case_of(System::Store, kind));
-    for (case, restart_suffices) in [(&dead, false), (&hung, true)] {
-        let node = case.story.leader;
-        let [restart, remove, put_back, replace] =
-            [Action::Restart, Action::Remove, Action::Return, Action::Replace]
-                .map(|it| Some(it(node)));
-        assert_eq!(response(case, &[replace]), Response::Good);
-        assert_eq!(response(case, &[restart, replace]), Response::Good);
-        assert_eq!(response(case, &[remove, replace]), Response::Good);
-        assert_eq!(response(case, &[remove]), Response::Unfinished);
-        assert_eq!(response(case, &[restart]) == Response::Good, restart_suffices);
-        assert_eq!(response(case, &[remove, put_back]) == Response::Good, restart_suffices);
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn delay_costs_and_a_rollback_does_not_repair_data() {
-    let case = case_of(System::Services, Kind::SlowWork);
-    let restart = Some(Action::Restart(case.answers[0].suspect));
-    assert_eq!(response(&case, &[None, restart]), Response::Good);
-    assert_eq!(response(&case, &[&[None; STEPS][..], &[restart]].concat()), Response::Slow);
-
-    let numbers =
-        (1..).map(number).filter(|it| it.class() == Class::Byzantine && it.level() == Level::One);
-    let case = numbers
-        .map(Dealer::deal)
-        .find(|it| it.story.faults[0].home == Home::Release)
-        .expect("one comes");
-    assert_eq!(response(&case, &[Some(Action::RollBack)]), Response::Unfinished);
-    assert!(!is_whole(&case, &vec![(case.arrival.now, Action::RollBack)]));
-    assert_eq!(
-        response(&case, &[Some(Action::RollBack), Some(Action::Replace(case.story.leader))]),
-        Response::Good
-    );
 }
 
 #[test]
@@ -343,124 +299,6 @@ fn the_level_follows_the_results() {
     assert_eq!(level(&[(1, false), (2, false)]), Level::Two);
     assert_eq!(level(&[(2, false), (5, false)]), Level::One);
     assert_eq!(level(&[(3, true), (6, true), (9, true)]), Level::Three);
-}
-
-/// Checks a case against the lab's own run of its scenario, which shares no code with the dealer.
-fn check_in_the_lab(debrief: &Debrief) {
-    let (case, story) = (&debrief.case, &debrief.case.story);
-    let mut scenario = story.scenario();
-    assert_eq!(scenario.check(), Ok(()));
-    let mut session = Replay::from_token(&Replay::of(&debrief.session).to_token())
-        .and_then(|replay| replay.play_to(case.arrival.now))
-        .expect("the token opens");
-    session.advance_to(case.arrival.now, u64::MAX);
-    assert_eq!(session.digest(), case.arrival.digest(), "the lab shows the same run");
-    scenario.faults.retain(|fault| fault.at.0 < story.onset.0);
-    let mut healthy = Session::new(scenario, story.seed);
-    healthy.advance_to(debrief.telemetry.paged_at, u64::MAX);
-    let counts =
-        healthy.requests().counts(Instant(story.onset.0 - 2_000_000), healthy.next_record());
-    assert!(counts.slow + counts.failed() < 8, "without the faults: {counts:?}");
-}
-
-/// Plays a plan to the end of the incident, and asks the probes whether anything is still wrong.
-fn is_whole(case: &Case, plan: &mitigation::Plan) -> bool {
-    let (story, mut run) = (&case.story, case.arrival.clone());
-    run.schedule(mitigation::inputs(story, plan));
-    run.advance_to(run.telemetry().paged_at + INCIDENT_LENGTH);
-    let is_healthy = |node| {
-        let (pings, links) = (run.ping(node), run.ping_from_peers(node));
-        let is_reached = links.iter().all(|(_, pings)| pings.is_some_and(|it| it.missed() < 4));
-        is_reached
-            && pings.answered.missed() < 4
-            && pings.median < Some(crate::sim::Span::millis(100))
-    };
-    let is_harmed = run.telemetry().recent_traffic().is_harmed();
-    let agree = story.system == System::Services || run.compare().differing.is_empty();
-    !is_harmed && agree && story.system.nodes().all(is_healthy)
-}
-
-/// Lists the ways in which a case would teach something false.
-fn flaws(debrief: &Debrief) -> Vec<&'static str> {
-    let (case, all) = (&debrief.case, &debrief.comparison);
-    let (best, wait) = (&all.outcomes[all.best], &all.outcomes[0]);
-    let (system, suspect) = (case.story.system, case.answers[0].suspect);
-    let timed = |plan: &mitigation::Plan| -> Vec<_> {
-        let waits = std::iter::repeat_n(None, case.solution.probes.len());
-        waits.chain(plan.iter().map(|(_, action)| Some(*action))).collect()
-    };
-    let mark = |steps: &[_]| (case.number.get() % 4 == 0).then(|| response(case, steps));
-    // Stopping every node that is healthy is an outage, whatever else is done.
-    let faulty: Vec<Node> = case
-        .story
-        .faults
-        .iter()
-        .filter(|it| it.needs_repair())
-        .flat_map(|it| it.nodes.clone())
-        .collect();
-    let mut wrecking = timed(&best.plan);
-    wrecking.extend(system.nodes_except(&faulty).into_iter().map(|it| Some(Action::Replace(it))));
-    let checks = [
-        (
-            best.plan.is_empty() == is_whole(case, &Vec::new()),
-            "waiting must be best exactly if it leaves the system healthy",
-        ),
-        (is_whole(case, &best.plan), "the best response does not restore service"),
-        (best.left[0].is_empty(), "the best response leaves something broken"),
-        (!best.harms_more(wait), "the best response is worse than waiting"),
-        (
-            mark(&timed(&best.plan)).is_none_or(|it| it == Response::Good),
-            "the best response is not praised",
-        ),
-        (
-            mark(&wrecking).is_none_or(|it| it <= Response::Needless(Action::Replace(Node(9)))),
-            "an outage is praised",
-        ),
-        (
-            case.story.faults[0].nodes.is_empty() || case.story.faults[0].nodes.contains(&suspect),
-            "the suspect is healthy",
-        ),
-    ];
-    checks.into_iter().filter(|it| !it.0).map(|it| it.1).collect()
-}
-
-/// Plays 300 cases. `read` lists what is wrong with the words of a debrief.
-pub(crate) fn sweep(read: fn(&Debrief) -> Vec<&'static str>) {
-    const CASES: usize = 300;
-    let numbers: Vec<u32> = share(1..=CASES as u32).collect();
-    let results = parallel_map(numbers.len(), 2, |index| {
-        let debrief =
-            Debrief::of(&Investigation::by_reference(Dealer::deal(number(numbers[index]))));
-        check_in_the_lab(&debrief);
-        let (case, all) = (&debrief.case, &debrief.comparison);
-        let flaws = flaws(&debrief)
-            .into_iter()
-            .chain(read(&debrief))
-            .map(|it| format!("case {}: {it}: {:?}", case.number, case.story.faults));
-        (case.story.faults[0].kind, all.outcomes[all.best].actions(), flaws.collect::<Vec<_>>())
-    });
-    let mut shares: BTreeMap<String, usize> = BTreeMap::new();
-    for (_, best, _) in &results {
-        let names = best
-            .iter()
-            .map(|it| format!("{it:?}").split('(').next().unwrap_or_default().to_owned());
-        let names: BTreeSet<String> =
-            names.chain(best.is_empty().then(|| "Wait".to_owned())).collect();
-        names.into_iter().for_each(|name| *shares.entry(name).or_default() += 1);
-    }
-    let report =
-        format!("on call: of {} best responses, these include {shares:?}\n", numbers.len());
-    // Unlike `println!`, this is not captured, so the figures appear in the CI log.
-    std::io::stderr().write_all(report.as_bytes()).expect("written");
-    let flaws: Vec<&str> = results.iter().flat_map(|it| &it.2).map(String::as_str).collect();
-    assert!(flaws.is_empty(), "{}", flaws.join("\n"));
-    // The limits below are for the whole sample.
-    if numbers.len() == CASES {
-        let kinds: BTreeSet<Kind> = results.iter().map(|it| it.0).collect();
-        assert_eq!(kinds.iter().filter(|it| it.class() == Class::FalseAlarm).count(), 4);
-        assert_eq!(kinds.len(), 24, "{kinds:?}");
-        assert!(shares.values().all(|count| count * 5 <= CASES * 3), "{shares:?}");
-    }
 }
 
 #[test]

@@ -1,0 +1,60 @@
+//! What a plan itself destroyed: data, the quorum or a whole service.
+
+use super::case::story::Story;
+use super::mitigation::{Action, Plan, is_spare, works};
+use super::observe::ledger::{Ledger, Stall};
+use super::{Node, System};
+use crate::sim::Instant;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Damage {
+    /// This many acknowledged writes are in no replica's log any more.
+    LostWrites(usize),
+    /// The plan stopped this node although the quorum needed it.
+    LostQuorum(Node, Stall),
+    /// The plan erased this node's disk while there was no quorum to vouch for the data.
+    RiskedData(Node),
+    /// The plan stopped this healthy instance, the last of its service.
+    LostService(Node),
+}
+
+/// Lists the first damage of each kind. `ledger` is that of a rerun with the plan.
+pub(super) fn of(story: &Story, plan: &Plan, ledger: &Ledger) -> Vec<Damage> {
+    let lost = lost_writes(story.system, plan, ledger);
+    let steps = || (1..=plan.len()).filter_map(|count| of_last(story, &plan[..count], ledger));
+    let outage = steps().find(|it| !matches!(it, Damage::RiskedData(_)));
+    // A risk matters only while nothing worse has come of it.
+    let worst = outage.or_else(|| steps().next().filter(|_| lost == 0));
+    (lost > 0).then_some(Damage::LostWrites(lost)).into_iter().chain(worst).collect()
+}
+
+fn of_last(story: &Story, plan: &[(Instant, Action)], ledger: &Ledger) -> Option<Damage> {
+    let (&(now, action), earlier) = plan.split_last()?;
+    let node = action.node().filter(|node| action != Action::Return(*node))?;
+    if is_spare(story, earlier, node, now) {
+        return None;
+    }
+    let (system, was_working) = (story.system, works(story, earlier, node, now));
+    if system == System::Services {
+        // Stopping a faulty instance may be the lesser harm, so there the bad requests decide.
+        let is_faulty = story.faults.iter().any(|it| it.needs_repair() && it.nodes.contains(&node));
+        return (was_working && !is_faulty).then_some(Damage::LostService(node));
+    }
+    let working = system.nodes().filter(|it| works(story, earlier, *it, now)).count();
+    let stall = ledger.stall_from(now).filter(|_| was_working && working == system.peers_needed());
+    let erased = (action == Action::Replace(node)).then_some(Damage::RiskedData(node));
+    stall.map(|stall| Damage::LostQuorum(node, stall)).or(erased)
+}
+
+fn lost_writes(system: System, plan: &Plan, ledger: &Ledger) -> usize {
+    let is_empty = |node: Node| {
+        let erased = plan.iter().rfind(|(_, action)| *action == Action::Replace(node));
+        erased.is_some_and(|(at, action)| !ledger.has_applied_since(node, *at + action.takes()))
+    };
+    // A store that never commits again overwrites nothing.
+    if system == System::Store && system.nodes().all(is_empty) {
+        ledger.acknowledged_writes()
+    } else {
+        ledger.overwritten_writes()
+    }
+}
