@@ -7,6 +7,7 @@ pub(crate) mod attempt;
 mod brief;
 pub(crate) mod credits;
 pub(crate) mod evaluation;
+pub(crate) mod examination;
 pub(crate) mod postmortem;
 pub(crate) mod records;
 pub(crate) mod symptoms;

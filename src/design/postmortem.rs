@@ -1,12 +1,14 @@
 //! Explains a defeat: the choices that allowed it, their mechanisms, and the lab's explanation.
 
 use super::evaluation::{Breach, Defeat, Evaluation};
-use super::symptoms::{Examination, Measurement};
+use super::examination::Examination;
+use super::symptoms::Measurement;
 use super::{Brief, Design};
 use crate::causes::{self, CauseAnalysis};
 use crate::lab::Session;
 
 use crate::oracles::{Finding, Signal};
+use crate::sim::collections::Sort;
 
 /// The events that one step simulates.
 const MOVES: u64 = 2_000;
@@ -15,9 +17,10 @@ const MOVES: u64 = 2_000;
 enum Stage {
     Running,
     Analysing(Box<CauseAnalysis>),
-    /// Tests whether the repaired design still meets it with the learner's value of this option.
-    Blaming(usize, Box<Evaluation>),
     Examining(Box<Examination>),
+    /// Tests whether the repaired design still meets the requirement with one more of the learner's
+    /// values, by its place among the changed ones.
+    Blaming(usize, Box<Evaluation>),
     Done,
 }
 
@@ -38,7 +41,8 @@ pub(crate) struct Postmortem {
     pub explanation: Option<(Finding, causes::Brief)>,
     /// The learner's design with as few changes as it needs to meet the requirement in that attack.
     pub repaired: Design,
-    pub losses: Vec<Loss>,
+    /// The values whose symptoms the run shows.
+    suspects: Vec<Loss>,
     brief: &'static Brief,
     design: Design,
     attack: usize,
@@ -55,7 +59,7 @@ impl Postmortem {
             session,
             explanation: None,
             repaired,
-            losses: Vec::new(),
+            suspects: Vec::new(),
             brief,
             design,
             attack,
@@ -68,10 +72,15 @@ impl Postmortem {
         matches!(self.stage, Stage::Done)
     }
 
-    /// Lists the options that must change for the design to meet the requirement. The run may not
-    /// show every one at fault: without a second zone, the distance between zones costs nothing.
-    pub fn blamed(&self) -> impl Iterator<Item = usize> {
+    /// Lists the options that must change for the design to meet the requirement.
+    fn changed(&self) -> impl Iterator<Item = usize> {
         (0..self.design.0.len()).filter(|option| self.design.0[*option] != self.repaired.0[*option])
+    }
+
+    /// Lists the values that must change, and whose mechanism the run shows. It may not show every
+    /// one: without a second zone, the distance between zones costs nothing.
+    pub fn losses(&self) -> impl Iterator<Item = &Loss> {
+        self.suspects.iter().filter(|it| self.changed().any(|option| option == it.option))
     }
 
     pub fn step(&mut self) {
@@ -79,19 +88,37 @@ impl Postmortem {
             Stage::Running if self.session.advance_to(self.defeat.at, MOVES) => {
                 self.stage = self
                     .analysis()
-                    .map_or_else(|| self.blame_from(0), |it| Stage::Analysing(Box::new(it)));
+                    .map_or_else(|| self.examine(), |it| Stage::Analysing(Box::new(it)));
             }
             Stage::Analysing(analysis) => {
                 if analysis.work(MOVES).is_complete() {
                     self.explanation =
                         Some((analysis.chain().finding, analysis.brief(&self.session)));
+                    self.stage = self.examine();
+                }
+            }
+            Stage::Examining(examination) => {
+                if examination.step() {
+                    let (brief, is_unsafe) = (self.brief, self.defeat.breach.is_unsafe());
+                    let loss = |option| {
+                        let mut fitting = brief
+                            .value(&self.design, option)
+                            .loses
+                            .iter()
+                            .filter(|(it, _)| it.is_unsafe() == is_unsafe);
+                        fitting.find_map(|(symptom, mechanism)| {
+                            let measurement = examination.measure(*symptom, &self.session)?;
+                            Some(Loss { option, mechanism, measurement })
+                        })
+                    };
+                    self.suspects = (0..brief.options.len()).filter_map(loss).collect();
                     self.stage = self.blame_from(0);
                 }
             }
             Stage::Blaming(_, test) if test.current_attack().is_some() => test.step(),
-            Stage::Blaming(option, test) => {
+            Stage::Blaming(place, test) => {
                 let next = if test.worst_defeat().is_some() {
-                    *option + 1
+                    *place + 1
                 } else {
                     // An earlier change may have been needed only together with this one.
                     self.repaired = test.design.clone();
@@ -99,42 +126,24 @@ impl Postmortem {
                 };
                 self.stage = self.blame_from(next);
             }
-            Stage::Examining(examination) => {
-                if examination.step()
-                    && let Stage::Examining(examination) =
-                        std::mem::replace(&mut self.stage, Stage::Done)
-                {
-                    self.losses = self
-                        .blamed()
-                        .filter_map(|option| self.loss(option, &examination))
-                        .collect();
-                }
-            }
             Stage::Running | Stage::Done => {}
         }
     }
 
-    fn loss(&self, option: usize, examination: &Examination) -> Option<Loss> {
-        self.brief.value(&self.design, option).loses.iter().find_map(|(symptom, mechanism)| {
-            let measurement = examination.measure(*symptom, &self.session)?;
-            Some(Loss { option, mechanism, measurement })
-        })
+    fn examine(&self) -> Stage {
+        Stage::Examining(Box::new(Examination::new(&self.session)))
     }
 
-    fn blame_from(&self, first: usize) -> Stage {
-        let next =
-            self.blamed().find(|option| *option >= first).filter(|_| self.blamed().count() > 1);
-        let examine = || Stage::Examining(Box::new(Examination::new(&self.session)));
-        next.map_or_else(examine, |option| {
+    /// Puts back the learner's value of the changed option at `place`.
+    fn blame_from(&self, place: usize) -> Stage {
+        let mut changed: Vec<usize> = self.changed().collect();
+        // A faster disk can hide an unsafe choice by luck. So the values that show no symptom go back
+        // first, and the blame stays with those that do.
+        changed.order_by_key(|option| self.suspects.iter().any(|it| it.option == *option));
+        changed.get(place).filter(|_| changed.len() > 1).map_or(Stage::Done, |&option| {
             let design = self.repaired.with(option, self.design.0[option]);
-            Stage::Blaming(
-                option,
-                Box::new(Evaluation::against(
-                    self.brief,
-                    design,
-                    (self.attack, self.defeat.breach.check()),
-                )),
-            )
+            let requirement = (self.attack, self.defeat.breach.check());
+            Stage::Blaming(place, Box::new(Evaluation::against(self.brief, design, requirement)))
         })
     }
 

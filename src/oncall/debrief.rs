@@ -27,6 +27,8 @@ pub(crate) struct Comparison {
     /// The index of the recommended response's outcome.
     pub best: usize,
     pub recommended: Vec<Step>,
+    /// The indices of the outcomes whose plans have a needless step.
+    pub overdone: Vec<usize>,
     /// The index of the learner's outcome and its flaws, if anybody played.
     pub own: Option<(usize, Vec<Flaw>)>,
 }
@@ -151,7 +153,10 @@ impl Debrief {
             flaws.extend(is_unlucky.then_some(Flaw::Unlucky));
             (own, flaws)
         };
-        Comparison { own: self.own.map(mark), best, recommended, outcomes }
+        let is_overdone =
+            |it: &usize| mark(*it).1.iter().any(|flaw| matches!(flaw, Flaw::Needless(_)));
+        let overdone = (0..outcomes.len()).filter(is_overdone).collect();
+        Comparison { own: self.own.map(mark), best, recommended, overdone, outcomes }
     }
 
     /// Returns the run with the learner's actions, unless there were none.

@@ -81,7 +81,7 @@ fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
     out += "\nThe recommended response\n";
     let advice = report.recommendation.iter();
     let advice =
-        advice.map(|it| (it.purpose, format!("{}. {}", capitalised(&it.actions), it.reason)));
+        advice.map(|it| (it.purpose, format!("{}. {}", capitalised(&it.action), it.reason)));
     out += &definitions(2, &advice.collect::<Vec<_>>());
     let _ = write!(out, "\n{}", paragraph(&format!("Each response, rerun: {}", report.measure[0])));
     let actions = report

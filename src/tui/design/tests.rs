@@ -6,8 +6,8 @@ use ratatui::layout::Rect;
 use super::text::Report;
 use crate::design::attempt::Attempt;
 use crate::design::evaluation::{Breach, Evaluation};
+use crate::design::examination::Examination;
 use crate::design::postmortem::Loss;
-use crate::design::symptoms::Examination;
 use crate::design::tests::{designs, solution};
 use crate::design::{self, Brief, Design, records};
 use crate::experiments::harness::trials::parallel_map;
@@ -142,7 +142,7 @@ fn check_defeat(brief: &'static Brief, design: &Design) -> Vec<&'static str> {
             assert!(failure.contains(&service_levels::limit(missed)), "{name}: {failure}");
         }
     }
-    assert!(!failure.is_empty() && !postmortem.losses.is_empty(), "{name}: {:?}", report.summary);
+    assert!(!failure.is_empty() && postmortem.losses().count() > 0, "{name}: {:?}", report.summary);
     let rerun =
         Evaluation::against(brief, postmortem.repaired.clone(), (attack, defeat.breach.check()));
     assert!(rerun.finished().worst_defeat().is_none(), "{name}");
@@ -150,7 +150,7 @@ fn check_defeat(brief: &'static Brief, design: &Design) -> Vec<&'static str> {
         assert!(report.summary[1].contains(it.mechanism), "{name}");
         it.mechanism
     };
-    postmortem.losses.iter().map(named).collect()
+    postmortem.losses().map(named).collect()
 }
 
 #[test]

@@ -200,10 +200,8 @@ impl Report {
 /// Gives the mechanism of each choice that lost, but not the values that would be right.
 fn blame(evaluation: &Evaluation, attack: usize, postmortem: &Postmortem) -> String {
     let (brief, settings) = (evaluation.brief, evaluation.brief.settings(&evaluation.design));
-    let losses = postmortem
-        .losses
-        .iter()
-        .map(|it| format!("With {}, {}.", settings[it.option], it.mechanism));
+    let losses =
+        postmortem.losses().map(|it| format!("With {}, {}.", settings[it.option], it.mechanism));
     format!(
         "It lost in \"{}\". {}",
         brief.attacks[attack].title,
@@ -224,7 +222,7 @@ fn measured(measurement: &Measurement) -> Option<String> {
             format!("Even before any fault, the median request takes {}.", time(span))
         }
         Measurement::LaterLatency(span) => {
-            format!("After the failover, the median request takes {}.", time(span))
+            format!("Well after the fault, the median request takes {}.", time(span))
         }
         Measurement::Fsync(span) => {
             format!("The median write waits {} for the disk of each node.", time(span))
@@ -232,6 +230,10 @@ fn measured(measurement: &Measurement) -> Option<String> {
         Measurement::Unsynced(writes) => {
             format!("The nodes lose {writes} writes that had never reached their disks.")
         }
+        Measurement::EarlyAcks(writes) => format!(
+            "The primary acknowledges {} before a majority has them.",
+            count(*writes, "write")
+        ),
         Measurement::Failed { requests, attempts } => format!(
             "Clients give up on {} after {}.",
             count(*requests, "request"),
@@ -344,7 +346,7 @@ impl Defeat {
         }
         // A figure that was measured for the losing value is closer to the cause than the lab's steps.
         let mut figures: Vec<String> =
-            postmortem.losses.iter().filter_map(|it| measured(&it.measurement)).collect();
+            postmortem.losses().filter_map(|it| measured(&it.measurement)).collect();
         figures.dedup();
         if !figures.is_empty() {
             errors = figures;
@@ -353,7 +355,7 @@ impl Defeat {
             |it: &Loss| matches!(it.measurement, Measurement::Latency(_) | Measurement::Fsync(_));
         let no_fault = &match attack.class() {
             None => "None was injected.".to_owned(),
-            Some(_) if postmortem.losses.iter().all(is_slow_anyway) => {
+            Some(_) if postmortem.losses().all(is_slow_anyway) => {
                 "None is to blame: the design is too slow by itself.".to_owned()
             }
             Some(class) => format!("{} ({}).", attack.title, class.title()),

@@ -105,8 +105,8 @@ fn marks<'a>(
     let style = if report.open.broken.is_empty() { StyleRole::Active } else { StyleRole::Failure };
     let open = labelled(frame, "STILL OPEN", style, &open.join(" "));
 
-    let gaps = if density == Density::Roomy { sections.len() + 1 } else { 0 };
-    let used = sections.concat().len() + open.len() + gaps;
+    // Blank rows between the sections are worth more than further rows of the table.
+    let used = sections.concat().len() + open.len() + sections.len() + 1;
     sections.extend([actions(frame, report, room.saturating_sub(used)), open]);
     let spaced =
         |sections: &[Vec<Row<'_>>]| sections.iter().map(|rows| rows.len() + 1).sum::<usize>();
@@ -114,33 +114,34 @@ fn marks<'a>(
     if spaced(&sections) + chain.len() <= room {
         sections.insert(sections.len() - 3, chain);
     }
-    if density == Density::Roomy || spaced(&sections) <= room + 1 {
-        sections.join(&frame.row())
-    } else {
-        sections.concat()
+    if density == Density::Roomy {
+        return sections.join(&frame.row());
     }
+    let spare = room.saturating_sub(sections.concat().len());
+    sections.iter_mut().rev().skip(1).take(spare).for_each(|rows| rows.push(frame.row()));
+    sections.concat()
 }
 
 fn labelled<'a>(frame: &Frame<'a, '_>, label: &str, style: StyleRole, text: &str) -> Vec<Row<'a>> {
     frame.hanging(&frame.row().say(style, padded(label, LABEL)), StyleRole::Text, text)
 }
 
-/// Returns the recommended steps, with one row and a reason for each purpose.
+/// Returns the recommended steps, each with its purpose and its reason.
 fn recommendation<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
     let mut rows =
         vec![frame.heading("RECOMMENDED", &["in this order, at any pace"], frame.width())];
     let left = report.recommendation.iter().map(|it| it.purpose.width()).max().unwrap_or(0) + 2;
-    for (number, Advice { purpose, actions, reason }) in (1..).zip(&report.recommendation) {
+    for (number, Advice { purpose, action, reason }) in (1..).zip(&report.recommendation) {
         let label =
             frame.row().say(StyleRole::Contained, format!("{number} {}", padded(purpose, left)));
-        let actions = capitalised(actions) + ".";
-        if label.width() + actions.width() + 1 + reason.width() <= frame.width() {
+        let action = capitalised(action) + ".";
+        if label.width() + action.width() + 1 + reason.width() <= frame.width() {
             rows.push(
-                label.say(StyleRole::Title, actions).say(StyleRole::Muted, format!(" {reason}")),
+                label.say(StyleRole::Title, action).say(StyleRole::Muted, format!(" {reason}")),
             );
         } else {
             let indent = frame.row().say(StyleRole::Text, " ".repeat(label.width()));
-            rows.extend(frame.hanging(&label, StyleRole::Title, &actions));
+            rows.extend(frame.hanging(&label, StyleRole::Title, &action));
             rows.extend(frame.hanging(&indent, StyleRole::Muted, reason));
         }
     }

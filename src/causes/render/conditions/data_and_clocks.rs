@@ -12,7 +12,7 @@ pub(super) const SENTENCES: &[SentenceWriter] = &[storage_sentence];
 fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (SentenceContext { node, all_nodes, fact, .. }, values) = (it, &narrator.values);
     Some(match &fact.kind {
-        ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose data from disk"),
+        ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose writes"),
         ConditionKind::DiskFull => format!("a write to a full disk crashes {all_nodes}"),
         ConditionKind::ClockDrift(drift_ppm) => {
             let pace = if *drift_ppm < 0 { "slow" } else { "fast" };

@@ -11,12 +11,12 @@ use crate::oncall::system::VERSIONS;
 use crate::oncall::{Node, System};
 use crate::tui::widgets::styled_row::{capitalised, count};
 
-/// The recommended steps that have one purpose.
+/// One recommended step.
 #[derive(Clone, Debug)]
 pub(crate) struct Advice {
     pub purpose: &'static str,
-    /// The actions with their conditions, as a clause.
-    pub actions: String,
+    /// The action with its conditions, as a clause.
+    pub action: String,
     pub reason: String,
 }
 
@@ -30,24 +30,21 @@ pub(crate) struct Open {
 pub(super) fn recommendation(debrief: &Debrief) -> Vec<Advice> {
     let (story, steps) = (&debrief.case.story, &debrief.comparison.recommended);
     if steps.is_empty() {
-        let (actions, reason) = ("wait".to_owned(), "The service needs no repair.".to_owned());
-        return vec![Advice { purpose: "Leave it alone", actions, reason }];
+        let (action, reason) = ("wait".to_owned(), "The service needs no repair.".to_owned());
+        return vec![Advice { purpose: "Leave it alone", action, reason }];
     }
-    let advice = |steps: &[Step]| {
-        let mut reasons: Vec<String> = steps.iter().map(|it| reason(story, *it)).collect();
-        reasons.dedup();
-        Advice {
-            purpose: match steps[0].purpose {
-                Purpose::StopHarm => "Stop the harm",
-                Purpose::GetHelp => "Get help",
-                Purpose::RemoveCause => "Remove the cause",
-                Purpose::Rebuild => "Rebuild",
-            },
-            actions: steps.iter().map(|it| step(story, *it)).collect::<Vec<_>>().join("; "),
-            reason: reasons.join(" "),
-        }
+    let advice = |it: &Step| Advice {
+        purpose: match (it.purpose, it.action) {
+            (Purpose::StopHarm, _) => "Stop the harm",
+            (Purpose::GetHelp, _) => "Get help",
+            (Purpose::RemoveCause, _) => "Remove the cause",
+            (Purpose::Rebuild, Action::Return(_)) => "Restore",
+            (Purpose::Rebuild, _) => "Rebuild",
+        },
+        action: step(story, *it),
+        reason: reason(story, *it),
     };
-    steps.chunk_by(|one, other| one.purpose == other.purpose).map(advice).collect()
+    steps.iter().map(advice).collect()
 }
 
 fn step(story: &Story, step: Step) -> String {
@@ -84,7 +81,7 @@ fn reason(story: &Story, step: Step) -> String {
             "A restart is quick, loses nothing, and cures a hung process."
         }
         Action::Restart(_) => "The fault lives in the process.",
-        Action::Return(_) => "That restores the redundancy.",
+        Action::Return(_) => "The system needs its redundancy.",
         Action::Replace(_) if fault.kind == Kind::ForgesValues => {
             "Its data differs from its peers'."
         }

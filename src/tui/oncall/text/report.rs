@@ -13,7 +13,7 @@ use crate::oncall::debrief::Debrief;
 use crate::oncall::evidence::Clue;
 use crate::oncall::marks::Mark;
 use crate::oncall::mitigation::{Action, includes};
-use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE, Outcome};
+use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE};
 use crate::oncall::{Class, System};
 use crate::oracles::errors::{diverged_log, gray_failure};
 use crate::oracles::finding::format_exact;
@@ -114,7 +114,7 @@ impl Report {
         });
         let mean = match all.outcomes[0].left.len() {
             1 => String::new(),
-            count => format!(", mean of {count} possible faults"),
+            count => format!(", mean of {count} faults"),
         };
         Report {
             number: case.number,
@@ -137,10 +137,12 @@ impl Report {
                 .collect(),
             actions: order.into_iter().map(|it| action_line(debrief, it)).collect(),
             measure: [
-                format!("bad requests if begun at +{begun} s, now + in a later zone outage{mean}"),
                 format!(
-                    "bad requests now + in a later zone outage{}",
-                    if mean.is_empty() { "" } else { " (means)" }
+                    "bad requests in the incident + in a later zone outage, if begun at +{begun} s{mean}"
+                ),
+                format!(
+                    "bad requests in the incident + in a later zone outage{}",
+                    if mean.is_empty() { "" } else { ", mean" }
                 ),
             ],
             notes: notes(debrief),
@@ -150,7 +152,7 @@ impl Report {
 
     /// Returns the recommended steps as one sentence.
     pub fn steps(&self) -> String {
-        let steps: Vec<&str> = self.recommendation.iter().map(|it| it.actions.as_str()).collect();
+        let steps: Vec<&str> = self.recommendation.iter().map(|it| it.action.as_str()).collect();
         capitalised(&steps.join("; ")) + "."
     }
 
@@ -255,7 +257,7 @@ fn decoys(debrief: &Debrief) -> Option<String> {
 fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
     let (all, outcome) = (&debrief.comparison, &debrief.comparison.outcomes[index]);
     let is_own = all.own.as_ref().is_some_and(|(own, _)| *own == index);
-    let ending = shortfall(debrief, outcome);
+    let ending = shortfall(debrief, index);
     ActionLine {
         index,
         label: match outcome.plan.first() {
@@ -291,7 +293,8 @@ fn label(debrief: &Debrief, index: usize) -> String {
 }
 
 /// Says what is wrong after a plan, if anything is.
-fn shortfall(debrief: &Debrief, outcome: &Outcome) -> Option<String> {
+fn shortfall(debrief: &Debrief, index: usize) -> Option<String> {
+    let outcome = &debrief.comparison.outcomes[index];
     let (faults, restores) = (&debrief.case.story.faults, outcome.restores());
     let text = match outcome.damage.first() {
         Some(Damage::LostWrites(_)) => "data lost",
@@ -302,6 +305,7 @@ fn shortfall(debrief: &Debrief, outcome: &Outcome) -> Option<String> {
         None if restores < outcome.left.len() => {
             return Some(format!("repairs {restores} of {}", outcome.left.len()));
         }
+        None if debrief.comparison.overdone.contains(&index) => "overdone",
         None if includes(&outcome.plan, Action::Escalate) => return None,
         None if faults.iter().any(Fault::blinds_monitor) => "monitor blind",
         None if faults.iter().any(Fault::needs_escalation) => "not escalated",
