@@ -130,6 +130,9 @@ impl Examination {
                 .get(&DecisionKind::AcknowledgesEarly)
                 .copied()
                 .map(Measurement::EarlyAcks),
+            Symptom::Election => {
+                Some(Measurement::Election(seen.election?.since(seen.first_fault?)))
+            }
             Symptom::OneSideFails => seen.failing_clients(),
             Symptom::StaleReplicas => seen.stale_keys(self.end, session.scenario().nodes.into()),
             Symptom::UnnoticedFrom(least) => {
@@ -160,7 +163,7 @@ impl Seen {
             (EventKind::Injected(_), _) => _ = self.first_fault.get_or_insert(at),
             (EventKind::Life(ProcessState::Down), Some(node)) => _ = self.crashed.insert(node),
             (EventKind::Saved { ticket }, Some(node)) => {
-                _ = self.open_writes.insert((node, *ticket), at)
+                _ = self.open_writes.insert((node, *ticket), at);
             }
             (EventKind::Synced { ticket }, Some(node)) => {
                 self.fsyncs
@@ -197,11 +200,11 @@ impl Seen {
             }
             (ClientReport::Retried { .. }, Some(request)) => request.attempts.push(at),
             (ClientReport::Returned { outcome, .. }, Some(request)) => {
-                request.end = Some((at, outcome.failure().is_none()))
+                request.end = Some((at, outcome.failure().is_none()));
             }
             (ClientReport::GaveUp { .. }, Some(request)) => request.end = Some((at, false)),
             (ClientReport::Judged { node, healthy, by }, _) => {
-                self.verdicts.push((at, by, node, healthy))
+                self.verdicts.push((at, by, node, healthy));
             }
             (ClientReport::Avoided { .. }, _) => self.is_avoided = true,
             _ => {}
@@ -213,7 +216,7 @@ impl Seen {
         let decides = |is: fn(&DecisionKind) -> bool| self.decisions.keys().any(is);
         match symptom {
             Symptom::FalseAlarm => self.first_fault.is_none() && self.first_alarm().is_some(),
-            Symptom::Election => self.election.is_some(),
+
             Symptom::AppliedTwice => {
                 self.entries.values().any(|slots| slots.len() > 1)
                     && !decides(|it| *it == DecisionKind::IgnoresDuplicate)

@@ -100,6 +100,7 @@ pub(crate) enum Measurement {
         requests: usize,
     },
     Failover(Span),
+    Election(Span),
     Queue(u64),
     DroppedPeerMessages(usize),
     FailingClients(Vec<Address>),

@@ -27,10 +27,16 @@ pub(crate) struct Comparison {
     /// The index of the recommended response's outcome.
     pub best: usize,
     pub recommended: Vec<Step>,
-    /// The indices of the outcomes whose plans have a needless step.
-    pub overdone: Vec<usize>,
-    /// The index of the learner's outcome and its flaws, if anybody played.
-    pub own: Option<(usize, Vec<Flaw>)>,
+    /// The flaws of each outcome.
+    pub flaws: Vec<Vec<Flaw>>,
+    /// The index of the learner's outcome, if anybody played.
+    pub own: Option<usize>,
+}
+
+impl Comparison {
+    pub fn own_flaws(&self) -> Option<&[Flaw]> {
+        self.own.map(|own| &self.flaws[own][..])
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -124,7 +130,7 @@ impl Debrief {
             // left. The response is sound if it is so by either measure.
             let both = [self.compare(&self.case.twins()), self.compare(&self.twins_left)];
             let merit = |it: &Comparison| {
-                it.own.as_ref().map(|(_, flaws)| (flaws.is_empty(), flaws.first().copied()))
+                it.own_flaws().map(|flaws| (flaws.is_empty(), flaws.first().copied()))
             };
             self.comparison = both.into_iter().max_by_key(merit).unwrap_or_default();
         }
@@ -151,12 +157,10 @@ impl Debrief {
             let mut flaws = response::flaws(&stories, &outcomes[own], &others);
             let is_unlucky = flaws.is_empty() && self.real(own).harms_more(self.real(0));
             flaws.extend(is_unlucky.then_some(Flaw::Unlucky));
-            (own, flaws)
+            flaws
         };
-        let is_overdone =
-            |it: &usize| mark(*it).1.iter().any(|flaw| matches!(flaw, Flaw::Needless(_)));
-        let overdone = (0..outcomes.len()).filter(is_overdone).collect();
-        Comparison { own: self.own.map(mark), best, recommended, overdone, outcomes }
+        let flaws = (0..outcomes.len()).map(mark).collect();
+        Comparison { own: self.own, best, recommended, flaws, outcomes }
     }
 
     /// Returns the run with the learner's actions, unless there were none.

@@ -25,7 +25,10 @@ pub(crate) enum FollowUp {
 /// Lists what `outcome`, a rerun of `story`, leaves open, with the most urgent first.
 pub(super) fn of(story: &Story, outcome: &Outcome) -> Vec<FollowUp> {
     let (left, faults) = (&outcome.left[0], || story.faults.iter().enumerate());
-    let has_lost = outcome.damage.iter().any(|it| matches!(it, Damage::LostWrites(_)));
+    let has_lost = outcome
+        .damage
+        .iter()
+        .any(|it| matches!(it, Damage::LostWrites(_) | Damage::ErasedDatabase));
     let mut all = Vec::from_iter(has_lost.then_some(FollowUp::LostWrites));
     all.extend(left.iter().copied().map(FollowUp::Broken));
     let blind = faults()

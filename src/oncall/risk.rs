@@ -3,12 +3,15 @@
 use super::investigation::Dashboard;
 use super::mitigation::{Action, is_stopped};
 use super::observe::alerts::{ALERT_WINDOW, LAG_MIN};
-use super::observe::telemetry::before;
+use super::observe::telemetry::{NodeMetrics, before};
+use super::system::SLO;
 use super::{Node, System};
 use crate::sim::Span;
 
 /// The latest ticks whose health checks count.
 const TICKS: usize = 2;
+/// The difference in the percentage of failed calls that chance does not explain.
+const ERRORS_MIN: u32 = 15;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Risk {
@@ -41,6 +44,12 @@ fn is_own(seen: &Dashboard, node: Node) -> bool {
     starts == 1 && seen.actions.iter().any(is_recent)
 }
 
+/// Compares two instances of one service, which share any errors and delays from further down.
+fn serves_worse(one: &NodeMetrics, other: &NodeMetrics) -> bool {
+    let errors = |it: &NodeMetrics| (it.calls.missed() * 100).checked_div(it.calls.of).unwrap_or(0);
+    errors(one) >= errors(other) + ERRORS_MIN || one.p99 > Some(SLO) && other.p99 <= Some(SLO)
+}
+
 pub(crate) fn of(seen: &Dashboard, node: Node) -> Option<Risk> {
     let (telemetry, system) = (&seen.telemetry, seen.telemetry.system);
     let peers = system.peers(node);
@@ -48,12 +57,14 @@ pub(crate) fn of(seen: &Dashboard, node: Node) -> Option<Risk> {
     let is_running = !is_stopped(&seen.actions, node, telemetry.now);
     let traffic = telemetry.traffic_since(before(telemetry.now, Span::secs(1)));
     let is_serving = traffic.ended() > traffic.failed;
-    if system == System::Services {
-        let may_work = is_serving || telemetry.node(node).vitals.is_some();
-        return (healthy == 0 && is_running && may_work).then_some(Risk::LastInstance);
-    }
     let is_erased = |it: &Node| seen.actions.iter().any(|(_, done)| *done == Action::Replace(*it));
-    if peers.iter().all(is_erased) && !is_erased(&node) && healthy == 0 {
+    let is_last_copy = system.has_data(node) && peers.iter().all(is_erased) && healthy == 0;
+    if system == System::Services && !is_last_copy {
+        let may_work = is_serving || telemetry.node(node).vitals.is_some();
+        let is_alone = healthy == 0 || serves_worse(telemetry.node(peers[0]), telemetry.node(node));
+        return (is_alone && is_running && may_work).then_some(Risk::LastInstance);
+    }
+    if is_last_copy && (system == System::Services || !is_erased(&node)) {
         Some(Risk::LastCopy)
     } else if !is_serving && telemetry.leader().is_none() {
         Some(Risk::NoQuorum)

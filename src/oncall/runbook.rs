@@ -90,8 +90,8 @@ pub(super) fn steps(story: &Story, faults: &[usize], stops_harm: bool) -> Vec<St
 }
 
 fn is_replaceable(story: &Story, plan: &[(Instant, Action)], node: Node, now: Instant) -> bool {
-    // An instance has no data, so one that is down already can always be replaced.
-    let is_idle = story.system == System::Services && !mitigation::works(story, plan, node, now);
+    // A node without data that is down already can always be replaced.
+    let is_idle = !story.system.has_data(node) && !mitigation::works(story, plan, node, now);
     // A peer needs a step to catch up, and to show on the dashboard that it has.
     is_idle || mitigation::is_spare(story, plan, node, before(now, PROBE_TIME))
 }

@@ -91,6 +91,11 @@ impl System {
         }
     }
 
+    /// Returns whether the node stands for one that stores data. The simulated `db` has none.
+    pub const fn has_data(self, node: Node) -> bool {
+        matches!(self, System::Store) || self.depth(node) == 2
+    }
+
     /// Returns the system without faults.
     pub fn scenario(self) -> Scenario {
         let text = match self {

@@ -83,7 +83,7 @@ fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
     let advice =
         advice.map(|it| (it.purpose, format!("{}. {}", capitalised(&it.action), it.reason)));
     out += &definitions(2, &advice.collect::<Vec<_>>());
-    let _ = write!(out, "\n{}", paragraph(&format!("Each response, rerun: {}", report.measure[0])));
+    let _ = write!(out, "\n{}", paragraph(&format!("Reruns, {}", report.measure[0])));
     let actions = report
         .actions
         .iter()

@@ -120,7 +120,7 @@ impl Recorder {
             EventKind::Booted
                 if node.restarts.last().is_some_and(|it| at.since(*it) < ONE_START) =>
             {
-                event = None
+                event = None;
             }
             EventKind::Booted => {
                 node.restarts.push(at);

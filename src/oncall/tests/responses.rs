@@ -26,8 +26,8 @@ fn debrief(case: &Case, actions: &[Action]) -> Debrief {
 }
 
 fn marked(debrief: &Debrief) -> (Vec<Flaw>, Vec<Damage>) {
-    let (own, flaws) = debrief.comparison.own.clone().expect("somebody played");
-    (flaws, debrief.real(own).damage.clone())
+    let own = debrief.comparison.own.expect("somebody played");
+    (debrief.comparison.flaws[own].clone(), debrief.real(own).damage.clone())
 }
 
 fn flaws(case: &Case, actions: &[Action]) -> Vec<Flaw> {
@@ -177,4 +177,22 @@ fn delay_costs_and_every_needless_step_is_named() {
         flaws(&case, &[&[Restart(node)][..], &needless].concat()),
         needless.map(Flaw::Needless)
     );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_services_last_healthy_instance_and_its_database_are_guarded_too() {
+    let [first, second] = [Node(4), Node(5)];
+    let risk =
+        |case: &Case, steps: &[Option<Action>]| risk::of(&played(case, steps).dashboard, second);
+    let healthy = case(9220);
+    assert_eq!(risk(&healthy, &[Some(Replace(first))]), Some(Risk::LastCopy));
+    assert_eq!(
+        marked(&debrief(&healthy, &[Replace(first), Replace(second)])).1[0],
+        Damage::ErasedDatabase
+    );
+    // Here db.1 passes its health checks, but fails requests.
+    let gray = case(9219);
+    assert_eq!(risk(&gray, &[]), Some(Risk::LastInstance));
+    assert_eq!(marked(&debrief(&gray, &[Replace(second)])).1, [Damage::LostService(second)]);
 }

@@ -9,7 +9,7 @@ use crate::lab::scenario::build_simulation;
 use crate::lab::{Replay, Session};
 use crate::oncall::case::Case;
 use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::fault::Kind;
+use crate::oncall::case::fault::{Fault, Kind};
 use crate::oncall::damage::Damage;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::investigation::{Diagnosis, Investigation, STEPS};
@@ -101,7 +101,7 @@ fn check_recommendation(debrief: &Debrief) -> Vec<String> {
     let (case, all) = (&debrief.case, &debrief.comparison);
     let (best, wait, faults) = (&all.outcomes[all.best], &all.outcomes[0], &case.story.faults);
     let repairs = best.actions().iter().any(|it| *it != Action::Escalate)
-        || faults.iter().any(|it| it.needs_repair());
+        || faults.iter().any(Fault::needs_repair);
     let is_others = |kind| {
         matches!(
             kind,
@@ -158,7 +158,7 @@ fn check_paces(debrief: &Debrief) -> Vec<String> {
             case.answers
                 .iter()
                 .for_each(|it| game.diagnose(Diagnosis { class: it.class, node: it.suspect }));
-            flaws.extend(Debrief::of(&game).comparison.own.expect("somebody played").1);
+            flaws.extend(Debrief::of(&game).comparison.own_flaws().expect("somebody played"));
         }
         if is_warned || !flaws.is_empty() || own.plan != best.plan && !is_whole(case, &own.plan) {
             wrong.push(format!("at the pace {pace:?}, warned: {is_warned}, {flaws:?} for {own:?}"));
@@ -202,7 +202,7 @@ fn check_random_play(case: &Case) -> (Vec<Damage>, Vec<String>) {
     let damage = Outcome::of(case, story, plan.clone()).damage;
     for it in &damage {
         let is_warned = match it {
-            Damage::LostWrites(_) => !warned.is_empty(),
+            Damage::LostWrites(_) | Damage::ErasedDatabase => !warned.is_empty(),
             Damage::LostQuorum(node, _) | Damage::RiskedData(node) | Damage::LostService(node) => {
                 warned.contains(node)
             }

@@ -184,8 +184,12 @@ impl Report {
             ),
         };
         let credits = attempt.credits().filter(|credits| credits.is_complete());
-        let credits =
+        let mut credits: Vec<CreditLine> =
             credits.iter().flat_map(|it| &it.found).map(|it| credit(evaluation, it)).collect();
+        if credits.iter().filter(|it| it.is_unneeded).count() > 1 {
+            let text = "Each saving was tested alone. Together they may fail.".to_owned();
+            credits.push(CreditLine { choice: "but".to_owned(), text, is_unneeded: true });
+        }
         Report {
             verdict,
             summary: vec![first, second],
@@ -265,7 +269,7 @@ fn measured(measurement: &Measurement) -> Option<String> {
         Measurement::IgnoredAlarm(node) => {
             format!("The monitor reports {node}, but no client avoids it.")
         }
-        Measurement::Seen => return None,
+        Measurement::Election(_) | Measurement::Seen => return None,
     })
 }
 
@@ -343,6 +347,13 @@ impl Defeat {
         }
         if let (Breach::Unexpected(property), true) = (breach, failures.is_empty()) {
             failures.push(capitalised(display_names::error_name(property)) + ".");
+        }
+        // The lab reports two leaders, but the brief is about the election, and the old one is paused.
+        if let Some(Measurement::Election(after)) =
+            postmortem.losses().next().map(|it| &it.measurement)
+        {
+            failures =
+                vec![format!("A needless election: a new leader after {}.", latency(*after))];
         }
         // A figure that was measured for the losing value is closer to the cause than the lab's steps.
         let mut figures: Vec<String> =

@@ -206,7 +206,7 @@ fn lookalikes<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
 /// Returns the table of actions in at most `room` rows. Waiting, the best and the learner's always stay.
 fn actions<'a>(frame: &Frame<'a, '_>, report: &Report, room: usize) -> Vec<Row<'a>> {
     let notes = report.measure.each_ref().map(String::as_str);
-    let mut rows = vec![frame.heading("EACH RESPONSE, RERUN", &notes, frame.width())];
+    let mut rows = vec![frame.heading("RERUNS", &notes, frame.width())];
     let mut lines: Vec<_> = report.actions.iter().collect();
     // A long list of actions would leave no room for the figures of the rows that matter.
     lines.retain(|it| !it.tag.is_empty() || it.label.width() + 42 <= frame.width());

@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use super::text::Report;
 use super::{OnCall, Phase};
 use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::fault::{Fault, Kind};
+use crate::oncall::case::fault::Kind;
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::case::{Answer, Case};
 use crate::oncall::debrief::Debrief;
@@ -224,7 +224,10 @@ fn a_risk_is_shown_before_the_action_and_the_lab_has_the_action() {
         5
     );
     assert!(
-        session.signals().filter_map(|it| it.raised()).any(|it| it.is_safety()),
+        session
+            .signals()
+            .filter_map(|it| it.raised())
+            .any(crate::oracles::finding::Finding::is_safety),
         "the lab finds the loss too"
     );
 }
@@ -283,8 +286,8 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
         ),
         (labels.len() < report.actions.len(), "an action is listed twice"),
         (
-            errors.contains("now over")
-                && debrief.case.story.faults.iter().any(Fault::needs_repair),
+            errors.contains("redundancy (now over")
+                && debrief.case.story.faults.iter().any(|it| it.disables(debrief.telemetry.system)),
             "an error is over while its fault goes on",
         ),
         (

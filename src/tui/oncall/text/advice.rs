@@ -1,6 +1,6 @@
 //! The recommended response, and what is left to do after an incident, in words.
 
-use super::{action, list, names, truth};
+use super::{action, names, truth};
 use crate::oncall::case::fault::{Fault, Home, Kind};
 use crate::oncall::case::story::Story;
 use crate::oncall::debrief::Debrief;
@@ -86,6 +86,9 @@ fn reason(story: &Story, step: Step) -> String {
             "Its data differs from its peers'."
         }
         Action::Replace(_) if fault.is_silent() => "That cannot be undone, so it comes last.",
+        Action::Replace(_) if fault.kind == Kind::FullDisk => {
+            "Freeing space would be better, but is not among your actions."
+        }
         Action::Replace(_) => "The fault lives in the machine.",
     };
     text.to_owned()
@@ -100,7 +103,7 @@ pub(super) fn open(debrief: &Debrief) -> Open {
     for follow_up in &all {
         match *follow_up {
             FollowUp::LostWrites => {
-                clauses.push("only a backup can bring the lost writes back".to_owned())
+                open.broken.push("Only a backup can bring the data back.".to_owned())
             }
             FollowUp::Broken(Leftover::OutOfService(node)) if node == out[0] => {
                 let verb = if out.len() == 1 { "is" } else { "are" };
@@ -108,10 +111,10 @@ pub(super) fn open(debrief: &Debrief) -> Open {
             }
             FollowUp::Broken(Leftover::OutOfService(_)) => {}
             FollowUp::Broken(Leftover::Fault(index)) => {
-                clauses.push(truth::unrepaired(system, &story.faults[index]))
+                clauses.push(truth::unrepaired(system, &story.faults[index]));
             }
             FollowUp::Broken(Leftover::Corrupt(node)) => {
-                clauses.push(format!("the data of {} still differs", system.name(node)))
+                clauses.push(format!("the data of {} still differs", system.name(node)));
             }
             FollowUp::BlindMonitor(index) => clauses.push(blindness(system, &story.faults[index])),
             FollowUp::WrongReads(reads) => open.broken.push(format!(
@@ -130,7 +133,8 @@ pub(super) fn open(debrief: &Debrief) -> Open {
         }
     }
     if !clauses.is_empty() {
-        open.broken.insert(0, capitalised(&list(clauses, "and")) + ".");
+        let place = usize::from(all[0] == FollowUp::LostWrites);
+        open.broken.insert(place, capitalised(&clauses.join(", and ")) + ".");
     }
     open
 }

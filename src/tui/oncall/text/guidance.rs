@@ -79,7 +79,7 @@ pub(crate) fn risk(system: System, node: Node, risk: Risk) -> String {
             format!("Stopping {name} may lose the quorum: {others} healthy.")
         }
         Risk::LastInstance => {
-            format!("{name} may be its service's last working instance. Requests need it.")
+            format!("{name} may be its service's last healthy instance. Requests need it.")
         }
     }
 }

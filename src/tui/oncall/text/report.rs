@@ -12,11 +12,12 @@ use crate::oncall::damage::Damage;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::evidence::Clue;
 use crate::oncall::marks::Mark;
-use crate::oncall::mitigation::{Action, includes};
+use crate::oncall::mitigation::{Action, Leftover, includes};
+use crate::oncall::response::Flaw;
 use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE};
 use crate::oncall::{Class, System};
 use crate::oracles::errors::{diverged_log, gray_failure};
-use crate::oracles::finding::format_exact;
+use crate::oracles::finding::{Subject, format_exact};
 use crate::sim::Instant;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::assessment_text;
@@ -138,12 +139,9 @@ impl Report {
             actions: order.into_iter().map(|it| action_line(debrief, it)).collect(),
             measure: [
                 format!(
-                    "bad requests in the incident + in a later zone outage, if begun at +{begun} s{mean}"
+                    "if begun {begun} s after the page: bad requests in the incident + in a later zone outage{mean}"
                 ),
-                format!(
-                    "bad requests in the incident + in a later zone outage{}",
-                    if mean.is_empty() { "" } else { ", mean" }
-                ),
+                format!("from +{begun} s: bad requests now + in a later zone outage{mean}"),
             ],
             notes: notes(debrief),
             lesson: case.answers[missed.unwrap_or(0)].class.lesson(),
@@ -182,18 +180,29 @@ fn errors(debrief: &Debrief) -> Vec<String> {
     let answers = &debrief.case.answers;
     let agree =
         answers.iter().flat_map(|it| &it.exclusions).any(|it| it.clue == Clue::ReplicasAgree);
-    let is_gray = answers.iter().any(|it| it.accepted().contains(&Class::Gray));
+    // The callers of a gray node fail their own callers, and the lab calls them gray too.
+    let gray =
+        answers.iter().filter(|it| it.accepted().contains(&Class::Gray)).flat_map(|it| &it.nodes);
+    let gray: Vec<Subject> = gray.map(|node| Subject::Node(node.address())).collect();
     let is_shown = |error: &&Error<'_>| {
         error.finding().is_none_or(|it| {
             !(agree && properties::is(it, &[&diverged_log::KIND]))
-                && (is_gray || !properties::is(it, &[&gray_failure::KIND]))
+                && (gray.contains(&it.subject) || !properties::is(it, &[&gray_failure::KIND]))
         })
     };
-    // A node in a crash loop is up now and then, and the lab calls its outage over each time.
-    let is_lasting = debrief.case.story.faults.iter().any(Fault::needs_repair);
+    // A node in a crash loop is up now and then, and each time the lab calls its errors over.
+    let story = &debrief.case.story;
+    let is_lasting = |error: &Error<'_>| {
+        let mut down =
+            story.faults.iter().filter(|it| it.disables(story.system)).flat_map(|it| &it.nodes);
+        match error.finding() {
+            Some(finding) => down.any(|node| finding.subject == Subject::Node(node.address())),
+            None => down.next().is_some(),
+        }
+    };
     let describe = |error: &Error<'_>| {
         let text = assessment_text::error(&run, error);
-        let detail = text.details.first().filter(|_| !(error.is_over && is_lasting));
+        let detail = text.details.first().filter(|_| !(error.is_over && is_lasting(error)));
         let detail = detail.map(|detail| format!(" ({detail})"));
         names
             .tell(&format!("{}{}.", capitalised(&text.title), detail.unwrap_or_default()))
@@ -256,7 +265,7 @@ fn decoys(debrief: &Debrief) -> Option<String> {
 
 fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
     let (all, outcome) = (&debrief.comparison, &debrief.comparison.outcomes[index]);
-    let is_own = all.own.as_ref().is_some_and(|(own, _)| *own == index);
+    let is_own = all.own == Some(index);
     let ending = shortfall(debrief, index);
     ActionLine {
         index,
@@ -294,18 +303,20 @@ fn label(debrief: &Debrief, index: usize) -> String {
 
 /// Says what is wrong after a plan, if anything is.
 fn shortfall(debrief: &Debrief, index: usize) -> Option<String> {
-    let outcome = &debrief.comparison.outcomes[index];
+    let (outcome, flaws) = (&debrief.comparison.outcomes[index], &debrief.comparison.flaws[index]);
     let (faults, restores) = (&debrief.case.story.faults, outcome.restores());
     let text = match outcome.damage.first() {
-        Some(Damage::LostWrites(_)) => "data lost",
+        Some(Damage::LostWrites(_) | Damage::ErasedDatabase) => "data lost",
         Some(Damage::LostQuorum(..)) => "quorum lost",
         Some(Damage::RiskedData(_)) => "data risked",
         Some(Damage::LostService(_)) => "outage",
+        None if matches!(outcome.left[0][..], [Leftover::Corrupt(_)]) => "data differs",
         None if restores == 0 => "still broken",
         None if restores < outcome.left.len() => {
             return Some(format!("repairs {restores} of {}", outcome.left.len()));
         }
-        None if debrief.comparison.overdone.contains(&index) => "overdone",
+        None if flaws.iter().any(|it| matches!(it, Flaw::Premature(_))) => "out of order",
+        None if flaws.iter().any(|it| matches!(it, Flaw::Needless(_))) => "overdone",
         None if includes(&outcome.plan, Action::Escalate) => return None,
         None if faults.iter().any(Fault::blinds_monitor) => "monitor blind",
         None if faults.iter().any(Fault::needs_escalation) => "not escalated",

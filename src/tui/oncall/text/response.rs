@@ -14,7 +14,7 @@ use crate::oncall::{Node, System};
 use crate::tui::widgets::styled_row::count;
 
 pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
-    let (own, flaws) = debrief.comparison.own.as_ref()?;
+    let (own, flaws) = debrief.comparison.own.zip(debrief.comparison.own_flaws())?;
     let (word, grade) = match flaws.first() {
         Some(Flaw::Destructive | Flaw::Harmful) => ("HARMFUL", Grade::Bad),
         Some(Flaw::Unfinished) => ("UNFINISHED", Grade::Bad),
@@ -26,7 +26,7 @@ pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
         None => ("GOOD", Grade::Good),
     };
     let sentences =
-        if flaws.is_empty() { praise(debrief, *own) } else { criticism(debrief, *own, flaws) };
+        if flaws.is_empty() { praise(debrief, own) } else { criticism(debrief, own, flaws) };
     Some(Verdict { word, grade, reasons: vec![sentences.join(" ")] })
 }
 
@@ -68,6 +68,11 @@ fn criticism(debrief: &Debrief, index: usize, flaws: &[Flaw]) -> Vec<String> {
     let (system, mut sentences) = (story.system, Vec::new());
     // Beside real damage, lesser flaws would only distract.
     if flaws[0] == Flaw::Destructive {
+        let erased: Vec<Node> =
+            system.nodes().filter(|it| includes(&own.plan, Action::Replace(*it))).collect();
+        if system == System::Store && !erased.is_empty() {
+            sentences.push(format!("You erased {}.", names(system, &erased)));
+        }
         sentences.extend(own.damage.iter().map(|it| damage(system, *it)));
         sentences.extend(own.harms_more(wait).then(|| against(own, wait, "if nobody had acted")));
         return sentences;
@@ -103,7 +108,7 @@ fn criticism(debrief: &Debrief, index: usize, flaws: &[Flaw]) -> Vec<String> {
 fn damage(system: System, damage: Damage) -> String {
     match damage {
         Damage::LostWrites(lost) => {
-            format!("You destroyed data: the store lost {}.", count(lost, "acknowledged write"))
+            format!("The store lost {}.", count(lost, "acknowledged write"))
         }
         Damage::LostQuorum(node, stall) => {
             let time = match stall {
@@ -116,11 +121,12 @@ fn damage(system: System, damage: Damage) -> String {
             )
         }
         Damage::RiskedData(node) => format!(
-            "You erased {} while there was no quorum. Its disk may have held writes that no reachable replica had. This time, none was lost.",
+            "There was no quorum, so {} may have held writes that no reachable replica had. This rerun shows no loss.",
             system.name(node)
         ),
-        Damage::LostService(node) => {
-            format!("You stopped {}, the last working instance of its service.", system.name(node))
+        Damage::ErasedDatabase => "You erased both instances of db at once. They hold no data in this model, but real ones would have lost all of it.".to_owned(),
+Damage::LostService(node) => {
+            format!("You stopped {}, the last healthy instance of its service.", system.name(node))
         }
     }
 }

@@ -83,11 +83,17 @@ pub(super) fn cure(story: &Story, fault: &Fault) -> String {
                 .to_owned()
         }
         _ if !fault.needs_repair() => "The false alarm needs no action on the service.".to_owned(),
+        _ if fault.kind == Kind::FullDisk => format!(
+            "{subject} was a full disk. You cannot free space here, so only a replacement cures it."
+        ),
+        Home::Release if fault.kind == Kind::ForgesValues => {
+            format!("{subject} came with the deploy. A rollback ends it, but repairs no data.")
+        }
         Home::Process => format!("{subject} lived in the process, so a restart cures it."),
         Home::Release => format!("{subject} came with the deploy, so a rollback ends it."),
         Home::Machine => format!("{subject} lived in the machine, so only a replacement cures it."),
         Home::Environment if fault.passes() => {
-            format!("{subject} lay outside the system, so it must be escalated.")
+            format!("{subject} is another team's to repair, so it must be escalated.")
         }
         Home::Environment => format!(
             "{subject} would have lasted {}, so a replacement is quicker.",
@@ -113,6 +119,13 @@ pub(super) fn unrepaired(system: System, fault: &Fault) -> String {
         Kind::Surge => "the surge goes on".to_owned(),
         Kind::Split => "the partition remains".to_owned(),
         Kind::ZonePowerLoss => format!("zone {} has no power", system.zone(fault.nodes[0])),
+        Kind::Hang => format!("{} still hangs", names(system, &fault.nodes)),
+        Kind::MachineDied | Kind::ProcessExited | Kind::LongReboot => {
+            format!("{} is still down", names(system, &fault.nodes))
+        }
+        Kind::FullDisk | Kind::CrashLoop | Kind::VersionCrashes => {
+            format!("the crash loop of {} goes on", names(system, &fault.nodes))
+        }
         _ => format!("the fault of {} remains", names(system, &fault.nodes)),
     }
 }
