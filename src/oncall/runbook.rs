@@ -4,12 +4,12 @@
 //! A step waits for a condition that the dashboard shows, and never for a time, so the response
 //! works at any pace.
 
+use super::Node;
 use super::case::fault::{Fault, Home, Kind};
 use super::case::story::Story;
 use super::mitigation::{self, Action, Plan};
 use super::observe::probe::PROBE_TIME;
 use super::observe::telemetry::before;
-use super::{Node, System};
 use crate::sim::Instant;
 use crate::sim::collections::Sort;
 

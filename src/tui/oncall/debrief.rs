@@ -114,6 +114,10 @@ fn marks<'a>(
     if spaced(&sections) + chain.len() <= room {
         sections.insert(sections.len() - 3, chain);
     }
+    let evidence = evidence(frame, report);
+    if spaced(&sections) + evidence.len() <= room {
+        sections.insert(sections.len() - 3, evidence);
+    }
     if density == Density::Roomy {
         return sections.join(&frame.row());
     }
