@@ -137,7 +137,7 @@ impl Postmortem {
     /// Puts back the learner's value of the changed option at `place`.
     fn blame_from(&self, place: usize) -> Stage {
         let mut changed: Vec<usize> = self.changed().collect();
-        // A faster disk can hide an unsafe choice by luck. So the values that show no symptom go back
+        // A faster disk can hide an unsafe choice by chance. So the values that show no symptom go back
         // first, and the blame stays with those that do.
         changed.order_by_key(|option| self.suspects.iter().any(|it| it.option == *option));
         changed.get(place).filter(|_| changed.len() > 1).map_or(Stage::Done, |&option| {

@@ -52,7 +52,7 @@ pub(super) fn flaws(stories: &[&Story], own: &Outcome, others: &Yardsticks<'_>) 
     }
     let unreported = story.faults.iter().position(Fault::needs_escalation);
     flaws.extend(unreported.filter(|_| !includes(plan, Action::Escalate)).map(Flaw::Unreported));
-    // Whoever repairs promptly is not slow, even if the repair itself takes another team's time.
+    // A prompt repair is not slow, even if it takes another team's time.
     let allowed = best.during.max(plain.during) + wait.in_grace;
     flaws.extend((is_complete && exceeds(own.during, allowed)).then_some(Flaw::Slow));
     flaws

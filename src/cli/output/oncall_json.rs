@@ -6,6 +6,7 @@ use crate::oncall::case::fault::Home;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::mitigation::Action;
 use crate::oncall::{Class, Node, System};
+use crate::sim::Instant;
 use crate::tui::oncall::text::{self, Report};
 
 pub fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
@@ -72,7 +73,7 @@ fn faults(debrief: &Debrief, report: &Report) -> Vec<Value> {
 }
 
 fn actions(debrief: &Debrief, report: &Report) -> Vec<Value> {
-    let step = |action| {
+    let step = |&(at, action): &(Instant, Action)| {
         let (name, node) = match action {
             Action::Escalate => ("escalate", None),
             Action::Return(node) => ("put-back", Some(node)),
@@ -82,12 +83,12 @@ fn actions(debrief: &Debrief, report: &Report) -> Vec<Value> {
             Action::Restart(node) => ("restart", Some(node)),
             Action::Remove(node) => ("take-out", Some(node)),
         };
-        json!({ "action": name, "node": node.map(|node| debrief.telemetry.system.name(node)) })
+        json!({ "action": name, "node": node.map(|node| debrief.telemetry.system.name(node)), "at_us": at.0 })
     };
     let outcomes = report.actions.iter().map(|line| {
         let outcome = &debrief.comparison.outcomes[line.index];
         json!({
-            "steps": outcome.actions().into_iter().map(step).collect::<Vec<_>>(),
+            "steps": outcome.plan.iter().map(step).collect::<Vec<_>>(),
             "bad_during": outcome.during,
             "bad_later": outcome.later,
             "best": debrief.comparison.best == line.index,

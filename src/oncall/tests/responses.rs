@@ -86,7 +86,11 @@ fn a_silent_replica_is_not_erased_while_the_quorum_is_lost() {
     let (flaws, damage) = marked(&debrief(&case, &[Replace(node), Escalate]));
     assert_eq!(flaws[0], Flaw::Destructive);
     assert!(matches!(damage[..], [Damage::RiskedData(_) | Damage::LostWrites(_)]), "{damage:?}");
-    assert_ne!(recommended(&case)[0], Replace(node));
+    let all = debrief(&case, &[]).comparison;
+    let at = |action| {
+        all.outcomes[all.best].plan.iter().find(|it| it.1 == action).expect("it is a step").0
+    };
+    assert!(at(Replace(node)) > at(Escalate) + Escalate.takes(), "the zone must have power first");
 }
 
 #[test]

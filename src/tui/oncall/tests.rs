@@ -150,7 +150,7 @@ fn the_marks_of_a_bad_game_fit_the_smallest_screen() {
         let case = Dealer::deal(CaseNumber::new(3 * number).expect("in range"));
         let mut rows: Vec<usize> = case.answers.iter().map(|it| it.suspect.0).collect();
         rows[0] = (rows[0] + usize::from(rows[0] == rows[1])) % 5;
-        let harm = ["xjx", "njnjnjnjn", "RnbsjRn"][number as usize % 3];
+        let harm = ["xjx", "njnjnjnjn", "RnbsjRn"][(number % 3) as usize];
         let mut state = playing(case);
         let keys = format!(
             "{harm}{0}{1}5{0}{2}6\n",

@@ -17,6 +17,9 @@ fn the_answer_is_the_same_as_text_and_as_json_and_its_token_opens() {
     }
     let actions = answer["actions"].as_array().expect("a list");
     assert_eq!(actions.iter().filter(|action| action["best"] == true).count(), 1);
+    let follow_up = answer["follow_up"].as_array().expect("a list");
+    assert!(!follow_up.is_empty());
+    assert!(follow_up.iter().all(|it| text.contains(it.as_str().expect("text"))), "{text}");
     for action in actions {
         let result = format!("{} + {} later", action["bad_during"], action["bad_later"]);
         assert!(text.contains(&result), "{result}: {text}");
