@@ -1,5 +1,6 @@
 //! The design screen: a list of briefs, and for each a question, a form and the results of a test.
 
+mod defeat;
 mod form;
 mod keys;
 mod pages;

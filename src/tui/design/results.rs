@@ -3,7 +3,8 @@
 use unicode_width::UnicodeWidthStr;
 
 use super::Challenge;
-use super::text::{self, Defeat};
+use super::defeat::{BINS_PER_SECOND, Defeat};
+use super::text;
 use crate::design::evaluation::SEEDS;
 use crate::lab::text::typography::bar_cell;
 use crate::tui::screen_context::frame::Frame;
@@ -82,8 +83,7 @@ fn run<'a>(frame: &Frame<'a, '_>, defeat: &Defeat) -> Vec<Row<'a>> {
     }
     let (served, columns) = (&defeat.served, frame.width());
     let most = served.iter().copied().max().unwrap_or(0).max(1) as usize;
-    let label =
-        format!("requests served in time; at most {} per second", most * text::BINS_PER_SECOND);
+    let label = format!("requests served in time; at most {} per second", most * BINS_PER_SECOND);
     rows.push(frame.row().say(StyleRole::Muted, label));
     let height = usize::from(frame.area.height / 16).max(1);
     for level in (0..height).rev() {

@@ -137,16 +137,17 @@ static COMMANDS: &[Definition] = &[
     define(Command::RemoveNode, ["take-out", "take out of service"], &[OnCall],
         "Stops the node at once, which costs redundancy. Press it again to return the node to service."),
     define(Command::ReplaceNode, ["replace-node", "replace the node"], &[OnCall],
-        "Stops the node, and rebuilds it on a new machine in 8 s, with its peers' data and the same \
-         release."),
+        "Erases the node, and rebuilds it on a new machine in 8 s, from its peers' data and with the \
+         same release. That cannot be undone."),
     define(Command::Escalate, ["escalate", "escalate"], &[OnCall],
-        "Calls the team that looks after the network, the power and the clients. They need 10 s."),
+        "Asks for help with wrong data, the network, the power or a surge. That costs you no step. \
+         The other team needs 10 s."),
     define(Command::ShedLoad, ["shed-load", "shed load"], &[OnCall],
         "Rejects or drops some requests, so that the others can succeed."),
     define(Command::RollBack, ["roll-back", "roll back"], &[OnCall],
         "Rolls back the latest deploy, in 3 s. Data that it has damaged stays damaged."),
     define(Command::Wait, ["wait", "wait"], &[OnCall],
-        "Waits. Like each probe and action, this takes 2 s, while clients may be harmed."),
+        "Waits. Like a probe or a repair, this takes 2 s, while clients may be harmed."),
     define(Command::Logs, ["logs", "all logs"], &[OnCall],
         "Shows all logs, with your probe results."),
     define(Command::FalseAlarm, ["false-alarm", "false alarm"], &[OnCall],
