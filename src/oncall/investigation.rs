@@ -182,11 +182,13 @@ impl Investigation {
     /// Records a diagnosis. It replaces an earlier one of the same node or, if the learner has
     /// named enough faults, the latest one.
     pub fn diagnose(&mut self, diagnosis: Diagnosis) {
-        let is_replaced =
-            |earlier: &Diagnosis| match earlier.class.has_node() && diagnosis.class.has_node() {
-                true => earlier.node == diagnosis.node,
-                false => earlier.class == diagnosis.class,
-            };
+        let is_replaced = |earlier: &Diagnosis| {
+            if earlier.class.has_node() && diagnosis.class.has_node() {
+                earlier.node == diagnosis.node
+            } else {
+                earlier.class == diagnosis.class
+            }
+        };
         let diagnoses = &mut self.dashboard.diagnoses;
         diagnoses.retain(|earlier| !is_replaced(earlier));
         diagnoses.truncate(self.case.answers.len() - 1);
