@@ -48,6 +48,13 @@ impl Dashboard {
             || self.has_overtime() && shows_at.is_some_and(|at| self.telemetry.now < at)
     }
 
+    pub fn is_rebuilding(&self, node: Node) -> bool {
+        let is_under_way = |(at, it): &(Instant, Action)| {
+            *it == Action::Replace(node) && self.telemetry.now < *at + it.takes()
+        };
+        self.actions.iter().any(is_under_way)
+    }
+
     pub fn is_out_of_service(&self, node: Node) -> bool {
         mitigation::removed_at(&self.actions, node).is_some()
     }
@@ -151,16 +158,13 @@ impl Investigation {
     /// Carries out an action, and lets time pass if any is left.
     pub fn act(&mut self, action: Action) -> Result<(), Refusal> {
         let (story, now, done) = (&self.case.story, self.run.now, &self.dashboard);
-        let is_rebuilding = |node| {
-            done.actions
-                .iter()
-                .any(|(at, it)| *it == Action::Replace(node) && now < *at + it.takes())
-        };
         let is_repeated =
             |(at, it): &(Instant, Action)| *it == action && (*at == now || action.node().is_none());
         match (action, action.node()) {
             (Action::RollBack, _) if story.deploy.is_none() => return Err(Refusal::NoDeploy),
-            (_, Some(node)) if is_rebuilding(node) => return Err(Refusal::BeingReplaced(node)),
+            (_, Some(node)) if done.is_rebuilding(node) => {
+                return Err(Refusal::BeingReplaced(node));
+            }
             (Action::Restart(node) | Action::Remove(node), _) if done.is_out_of_service(node) => {
                 return Err(Refusal::Removed(node));
             }

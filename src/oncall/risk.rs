@@ -51,6 +51,11 @@ fn serves_worse(one: &NodeMetrics, other: &NodeMetrics) -> bool {
 }
 
 pub(crate) fn of(seen: &Dashboard, node: Node) -> Option<Risk> {
+    // No action on such a node is possible.
+    if seen.is_rebuilding(node) {
+        return None;
+    }
+
     let (telemetry, system) = (&seen.telemetry, seen.telemetry.system);
     let peers = system.peers(node);
     let healthy = peers.iter().filter(|it| looks_healthy(seen, **it)).count();

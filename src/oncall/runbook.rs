@@ -44,7 +44,8 @@ fn drains(story: &Story, fault: &Fault) -> bool {
         story.faults.iter().any(|other| other.needs_repair() && other.nodes.contains(it))
     };
     let sound_peers = story.system.peers(node).iter().filter(|it| !is_faulty(it)).count();
-    // A node that is down does no harm, unless it keeps coming back. A restart is as quick.
+    // A node that is down does no harm, unless it keeps coming back. For a fault in the
+    // process, a restart stops the harm just as quickly.
     let is_active =
         !fault.disables(story.system) || matches!(fault.kind, Kind::CrashLoop | Kind::FullDisk);
     is_active && fault.home != Home::Process && sound_peers >= story.system.peers_needed()

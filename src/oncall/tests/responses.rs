@@ -50,6 +50,7 @@ fn erasing_every_replica_loses_every_write_after_three_warnings() {
         [0, 2, 3, 4].map(risk),
         [None, Some(Risk::Quorum(2)), Some(Risk::NoQuorum), Some(Risk::LastCopy)]
     );
+    assert_eq!(risk::of(&played(&case, &wipes.map(Some)[..3]).dashboard, nodes[2]), None);
     // The store may start again with empty disks, or never. Stopped nodes lose their disks too.
     for actions in [wipes.to_vec(), [nodes.map(Remove), wipes].concat()] {
         let debrief = debrief(&case, &actions);

@@ -103,7 +103,7 @@ pub(super) fn open(debrief: &Debrief) -> Open {
     for follow_up in &all {
         match *follow_up {
             FollowUp::LostWrites => {
-                open.broken.push("Only a backup can bring the data back.".to_owned());
+                open.broken.push("Only a backup can restore erased data.".to_owned());
             }
             FollowUp::Broken(Leftover::OutOfService(node)) if node == out[0] => {
                 let verb = if out.len() == 1 { "is" } else { "are" };
