@@ -9,7 +9,7 @@ use pulldown_cmark::{Event, Options, Parser};
 use super::commands::{ends, file, refused, unwrapped};
 
 const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
-const OLDER_DOCS: &str = include_str!("../../../docs/older-talks.md");
+const OLDER_DOCS: &str = include_str!("../../../docs/older-formats.md");
 const DOCS: &str = include_str!("../../../docs/writing-talks.md");
 
 /// Returns the text of a talk file with one step. `fields` is added to that step at line 4, column
