@@ -45,7 +45,7 @@ const tap = (page, key) => page.locator(`#keys button:text-is("${key}")`).first(
 const wordOf = (page) => page.evaluate(() => location.hash.slice(1));
 
 async function theFirstMinute(page) {
-  await sees(page, "screen", /LESSONS/);
+  await sees(page, "screen", /Real outages/);
   const took = await page.evaluate(() => Math.round(performance.now()));
   console.log(`the first screen is there after at most ${took} ms`);
   await page.keyboard.press("Enter");
@@ -61,7 +61,7 @@ async function theFirstMinute(page) {
   await page.keyboard.press("c");
   await sees(page, "screen", /sequence diagram: time runs/);
   await page.keyboard.press("?");
-  await sees(page, "screen", /A fault is a defect/);
+  await sees(page, "screen", /On every screen/);
   await page.keyboard.press("Escape");
   // The buttons work by touch or mouse.
   await tap(page, "Space");
@@ -100,7 +100,7 @@ async function aLesson(page, address) {
     await way.click();
   }
   await page.goto(`${address}?again`);
-  await sees(page, "screen", /Fault, error, failure +(✓|retry)/);
+  await sees(page, "screen", /(next: 2|retry: 1) /);
 }
 
 // Takes over a textbook moment with the buttons, and opens the result from its token.
@@ -188,7 +188,7 @@ async function storedProgress(browser, page, address) {
   const full = await browser.newPage();
   await full.addInitScript(() => { Storage.prototype.setItem = () => { throw new Error("full"); }; });
   await full.goto(address);
-  await sees(full, "screen", /LESSONS/);
+  await sees(full, "screen", /Real outages/);
   await full.setInputFiles("#progress", file);
   await sees(full, "wrong", /cannot be saved/);
   hold("the warning is visible", await full.isVisible("#wrong"));
@@ -219,7 +219,7 @@ async function aFile(page) {
   await page.click("#editor button[value=open]");
   await sees(page, "screen", /Raft, 3 nodes/);
   await page.keyboard.press("q");
-  await sees(page, "screen", /LESSONS/);
+  await sees(page, "screen", /Real outages/);
 }
 
 // Opens each built-in incident, and jumps to its first steps.
@@ -242,7 +242,7 @@ async function anIncident(page, address) {
     await sees(page, "screen", step);
   }
   await page.goto(`${address}?after`);
-  await sees(page, "screen", /LESSONS/);
+  await sees(page, "screen", /Real outages/);
 }
 
 // Replays each run from the native binary; the digests must match.

@@ -1,35 +1,33 @@
-//! The help that `faultlab --help` prints: the commands, grouped by what they are used for.
+//! The help that `faultlab --help` prints: the main commands, on one screen.
 
 use std::fmt::Write;
 
 use clap::Command;
 
-use super::help_epilogue::AFTER_HELP;
-use super::output::text_layout::paragraph;
-
-/// The commands of each use. The others are listed for reference.
-const GROUPS: [(&str, &[&str]); 3] = [
-    ("To learn", &["lab", "learn", "oncall", "design", "review", "replay"]),
-    ("To teach", &["present", "notes", "handout", "grade", "link", "render"]),
-    ("To simulate", &["run", "sweep", "audit", "new", "check", "experiment"]),
+/// The commands that it lists, by what they are used for.
+const GROUPS: [(&str, &[&str]); 2] = [
+    ("Learn and teach", &["lab", "learn", "replay", "oncall", "design", "present"]),
+    ("Simulate without a screen", &["run", "new", "audit"]),
 ];
 
+const EXAMPLES: &str = "\
+Examples:
+  faultlab replay facebook-2021    Watch the Facebook outage unfold
+  faultlab run leader-crash        Crash a Raft leader, and print a report
+";
+
 pub(super) fn text(program: &Command) -> String {
-    let about = |command: &Command| command.get_about().map(ToString::to_string);
-    let mut text = paragraph(&about(program).unwrap_or_default());
-    text.push_str("Usage: faultlab [OPTIONS] [COMMAND]\n");
-    let is_grouped = |name: &&str| GROUPS.iter().any(|(_, names)| names.contains(name));
-    let others = program.get_subcommands().map(Command::get_name).filter(|it| !is_grouped(it));
-    let others: Vec<&str> = others.collect();
-    for (heading, names) in GROUPS.into_iter().chain([("For reference", &others[..])]) {
-        let _ = writeln!(text, "{heading}:");
+    let about =
+        |command: &Command| command.get_about().map(ToString::to_string).unwrap_or_default();
+    let mut text = about(program);
+    text.push_str("\nUsage: faultlab [COMMAND]    Without a command, it opens the home screen.\n");
+    for (heading, names) in GROUPS {
+        let _ = writeln!(text, "\n{heading}:");
         for command in names.iter().filter_map(|name| program.find_subcommand(name)) {
-            let name = command.get_name();
-            let _ = writeln!(text, "  {name:13}{}", about(command).unwrap_or_default());
+            let _ = writeln!(text, "  {:9}{}", command.get_name(), about(command));
         }
     }
     format!(
-        "{text}\n{AFTER_HELP}\n`faultlab help` also lists the options, the files and the \
-         environment variables.\n"
+        "{text}\n{EXAMPLES}\n`faultlab help` lists all commands, options, files and exit codes.\n"
     )
 }

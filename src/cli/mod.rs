@@ -13,6 +13,7 @@ pub mod commands;
 mod configured_web_url;
 mod explain_run;
 pub mod files;
+mod former_commands;
 mod former_scenarios;
 mod grouped_help;
 mod help_epilogue;
@@ -87,7 +88,7 @@ enum Command {
     Handout(commands::handout::Args),
     /// Grade homework submitted as replay tokens
     Grade(commands::grade::Args),
-    /// Open a saved run or a historical incident
+    /// Replay a real outage, or a saved run
     Replay(commands::replay::Args),
     /// Print a URL that opens a run or a lesson in the web build
     Link(commands::link::Args),
@@ -105,10 +106,13 @@ enum Command {
     Render(commands::render::Args),
     /// Run an experiment and compare it with published results
     Experiment(commands::experiment::Args),
-    /// Run the scripted scenarios, or print the tolerance table
+    /// Show which protocol tolerates which failure class
+    Tolerance(commands::tolerance::Args),
+    /// Run the scripted scenarios of each protocol
     Matrix(commands::matrix::Args),
     /// Measure the effect of each mechanism on each failure class
-    Remedies(commands::remedies::Args),
+    #[command(visible_alias = "remedies")]
+    Effects(commands::remedies::Args),
     /// Show the hierarchy of failure models and test it by simulation
     Lattice(commands::lattice::Args),
     /// List the experiments
@@ -118,7 +122,8 @@ enum Command {
     /// List the protocols, or describe one
     Protocols(commands::protocols::Args),
     /// List the failure classes and their variants
-    Faults(commands::list::Args),
+    #[command(visible_alias = "faults")]
+    Classes(commands::list::Args),
     /// List the fault-tolerance mechanisms, or describe one
     Mechanisms(commands::mechanisms::Args),
     /// List the built-in scenarios
@@ -196,12 +201,13 @@ impl From<io::Error> for CliError {
 /// # Errors
 /// Fails if the terminal UI fails.
 pub fn main() -> color_eyre::Result<ExitCode> {
-    // Clap cannot group subcommands, so it prints only the long help, for `faultlab help`.
+    // Clap lists every command, so it prints only the long help, for `faultlab help`.
     if std::env::args_os().nth(1).is_some_and(|first| first == "--help" || first == "-h") {
         let is_printed = print(grouped_help::text(&Cli::command())).is_ok();
         return Ok(if is_printed { ExitCode::SUCCESS } else { ExitCode::from(BAD_INPUT) });
     }
     let cli = Cli::parse();
+    former_commands::tell_user();
     output::progress_line::start();
     let result = dispatch(cli);
     output::progress_line::stop();
@@ -267,13 +273,14 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Check(args)) => commands::check::run(&args),
         Some(Command::Render(args)) => commands::render::run(&args),
         Some(Command::Experiment(args)) => commands::experiment::run(&args),
+        Some(Command::Tolerance(args)) => commands::tolerance::run(&args),
         Some(Command::Matrix(args)) => commands::matrix::run(&args),
-        Some(Command::Remedies(args)) => commands::remedies::run(&args),
+        Some(Command::Effects(args)) => commands::remedies::run(&args),
         Some(Command::Lattice(args)) => commands::lattice::run(&args),
         Some(Command::Experiments(args)) => commands::list::experiments(args),
         Some(Command::Lessons(args)) => commands::list::lessons(args),
         Some(Command::Protocols(args)) => commands::protocols::run(&args),
-        Some(Command::Faults(args)) => commands::list::faults(args),
+        Some(Command::Classes(args)) => commands::list::faults(args),
         Some(Command::Mechanisms(args)) => commands::mechanisms::run(&args),
         Some(Command::Scenarios(args)) => commands::list::scenarios(args),
         Some(Command::Completions(args)) => commands::completions::run(&args),

@@ -45,7 +45,12 @@ pub enum Model {
 impl Model {
     /// Returns the failure class's display name, such as `crash` or `Byzantine`.
     pub(crate) const fn title(self) -> &'static str {
-        if matches!(self, Model::Byzantine) { "Byzantine" } else { self.word() }
+        match self {
+            Model::Crash => "crash-stop",
+            Model::Amnesia => "crash-recovery with amnesia",
+            Model::Byzantine => "Byzantine",
+            _ => self.word(),
+        }
     }
 
     /// Returns the failure class's lowercase identifier, such as `byzantine`.
@@ -511,6 +516,13 @@ pub struct Bound {
     /// The minimum number of nodes under partial synchrony, in which message delays are eventually
     /// bounded.
     pub partial: &'static str,
+}
+
+impl Bound {
+    /// Returns the display name of its class. `fault` is the paper's, which JSON output keeps.
+    pub(crate) fn title(&self) -> &'static str {
+        if self.fault == "fail-stop" { "crash-stop" } else { self.fault }
+    }
 }
 
 /// The minimum number of nodes needed for consensus under each failure model and timing model. From

@@ -3,11 +3,21 @@
 //! `Class::name` and `Variant::name` are identifiers: lesson files and JSON output use them, so
 //! they never change. User-facing text uses `title`.
 
+use super::FAULTS;
 use super::taxonomy_types::{Class, Variant};
 
 /// The caption of any list or table that shows all eleven entries of the fault catalogue.
 pub(crate) const CATALOGUE_CAPTION: &str =
     "The nine failure classes, plus silent corruption and configuration faults.";
+
+/// Lists the indices of `FAULTS` in the order of a table: the nine failure classes, and then the two
+/// entries that share a key with one of them.
+pub(crate) fn table_order() -> Vec<usize> {
+    let shares_key =
+        |index: &usize| FAULTS[..*index].iter().any(|it| it.digit == FAULTS[*index].digit);
+    let (others, nine): (Vec<usize>, Vec<usize>) = (0..FAULTS.len()).partition(shares_key);
+    [nine, others].concat()
+}
 
 impl Class {
     /// Returns the failure class's display name, such as `crash-stop` or `Byzantine`.

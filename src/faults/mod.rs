@@ -23,7 +23,7 @@ pub mod to_primitives;
 pub mod validate;
 
 pub use describe::{class, label, variant};
-pub(crate) use display_names::CATALOGUE_CAPTION;
+pub(crate) use display_names::{CATALOGUE_CAPTION, table_order};
 pub use spec::{Change, Cut, Effect, FaultSpec, Shift, Target};
 pub use taxonomy_types::{Class, TargetKind, Variant};
 pub use to_primitives::plan;

@@ -107,6 +107,12 @@ pub(crate) fn label(name: &str) -> String {
     }
 }
 
+/// Returns the index of the lesson of the course that offers this exercise.
+pub(crate) fn lesson_with_exercise(name: &str) -> Option<usize> {
+    let offers = |it: &str| it.split('"').any(|part| part == name);
+    LESSONS[..COURSE].iter().position(|it| builtin::field(it.1, "exercises").is_some_and(offers))
+}
+
 /// Returns what a learner is ready for after a built-in exercise: the next exercise of the lesson
 /// that offers it, or else the lesson after that one.
 pub(crate) fn after_exercise(name: &str) -> Option<&'static str> {

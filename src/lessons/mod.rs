@@ -34,7 +34,9 @@ mod validate;
 mod version;
 
 pub use builtin::{COURSE, LESSONS, START, after, find, heading};
-pub(crate) use builtin::{EXAM, Exercise, after_exercise, exercise_after, label};
+pub(crate) use builtin::{
+    EXAM, Exercise, after_exercise, exercise_after, label, lesson_with_exercise,
+};
 pub use conditions::predicate::Predicate;
 pub use conditions::{Match, PredicateContext};
 pub use format::{Lesson, LessonStep};

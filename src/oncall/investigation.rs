@@ -31,6 +31,11 @@ pub(crate) struct Dashboard {
 }
 
 impl Dashboard {
+    /// Returns whether the learner has probed, acted, waited or named a fault.
+    pub fn is_begun(&self) -> bool {
+        self.steps_left < STEPS || !self.actions.is_empty() || !self.diagnoses.is_empty()
+    }
+
     /// Returns whether the learner has named as many faults as the case has.
     pub fn is_diagnosed(&self) -> bool {
         self.diagnoses.len() == self.number.level().faults()

@@ -11,8 +11,8 @@ use crate::talks::deck::Shown;
 use crate::talks::{Answer, Phase};
 use crate::tui::cast::{STAGE_INKS, motion};
 use crate::tui::lab::Lab;
-use crate::tui::page::text;
-use crate::tui::screen_context::Context;
+use crate::tui::page::{key_row, text};
+use crate::tui::screen_context::{Context, key_hints};
 use crate::tui::story::figure::{Figure, Shortfall, Spans, rows};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::widgets::big_text::{self, Size};
@@ -211,16 +211,7 @@ fn draw_margins(context: &Context<'_>, show: &Presenter, lab: &Lab, canvas: &mut
     canvas.line(row, &[(StyleRole::Muted, show.talk.title.clone())]);
     canvas.put(x, page.y, &count, StyleRole::Muted);
     let keys = split_top(page, page.height.saturating_sub(1)).1;
-    let (mut hints, mut used) = (Spans::new(), 0);
-    for (key, word) in show.hints(lab, context.keymap).into_iter().filter(|it| !it.1.is_empty()) {
-        used += key.width() + word.width() + 3;
-        hints.extend(
-            [(StyleRole::Title, key), (StyleRole::Muted, format!(" {word}  "))]
-                .into_iter()
-                .filter(|_| used <= keys.width.into()),
-        );
-    }
-    canvas.line(keys, &hints);
+    canvas.line(keys, &key_row(&key_hints::footer(context, lab).row(keys.width.into())));
 }
 
 /// Draws the slide. Returns what it could not show, with the rows above the poll as its picture.

@@ -538,7 +538,8 @@ fn the_core_of_cause_analysis_names_no_property_or_protocol() {
 #[test]
 fn only_protocols_name_their_messages() {
     // These files use the word for something that is not a message.
-    const HOMONYMS: [(&str, &str); 5] = [
+    const HOMONYMS: [(&str, &str); 6] = [
+        ("src/tui/home/entries.rs", "Teach"),
         ("src/tui/oncall/text/report.rs", "Response"),
         ("src/mechanisms/display_names.rs", "PreVote"),
         ("src/talks/saved_state.rs", "Kept"),

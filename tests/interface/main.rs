@@ -58,6 +58,7 @@ mod lessons {
 }
 
 mod tui {
+    mod common_keys;
     mod comparison;
     mod computed_tables;
     mod custom_protocol;

@@ -31,7 +31,7 @@ const FILES: [(&str, &str); 3] = [
 ];
 
 /// The commands that print, each with a part of its output.
-const PRINTING: [(&str, &str); 22] = [
+const PRINTING: [(&str, &str); 23] = [
     ("handout silence --questions", "# Timeouts"),
     ("grade class.csv", "Ada"),
     ("link leader-crash --page x", "x#"),
@@ -43,13 +43,14 @@ const PRINTING: [(&str, &str); 22] = [
     ("check raft.ron", "raft.ron: ok"),
     ("experiment split-vote --trials 2", "split vote"),
     ("glossary quorum", "majority"),
+    ("tolerance", "tolerated"),
     ("matrix --tolerance", "tolerated"),
-    ("remedies swim --seeds 1", "crash-stop"),
+    ("effects swim --seeds 1", "crash-stop"),
     ("lattice --trials 1", "Byzantine"),
     ("experiments", "split-vote"),
     ("lessons", "fault-error-failure"),
     ("protocols", "raft"),
-    ("faults", "crash-stop"),
+    ("classes", "crash-stop"),
     ("mechanisms", "raft"),
     ("scenarios", "leader-crash"),
     ("completions bash", "oncall"),
@@ -70,11 +71,15 @@ const OPENING: [(&str, &str); 8] = [
 
 #[test]
 fn the_lists_here_have_every_command() {
-    let help = Command::new(PROGRAM).arg("--help").output().expect("it starts").stdout;
+    let help = Command::new(PROGRAM).arg("help").output().expect("it starts").stdout;
     let help = String::from_utf8(help).expect("it is text");
-    let rows = help.lines().filter_map(|line| line.strip_prefix("  "));
-    let listed: BTreeSet<&str> =
-        rows.filter_map(|row| row.split(' ').next()).filter(|it| !it.is_empty()).collect();
+    let commands = help.lines().skip_while(|line| *line != "Commands:");
+    let rows =
+        commands.take_while(|line| !line.is_empty()).filter_map(|line| line.strip_prefix("  "));
+    let listed: BTreeSet<&str> = rows
+        .filter_map(|row| row.split(' ').next())
+        .filter(|it| !["", "help"].contains(it))
+        .collect();
     let tried = PRINTING.iter().chain(&OPENING).filter_map(|(line, _)| line.split(' ').next());
     assert_eq!(tried.collect::<BTreeSet<_>>(), listed);
 }

@@ -44,11 +44,12 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 const HIERARCHY: &str = "\
 Hierarchy of failure models
 
-  crash ⊂ omission ⊂ timing ⊂ Byzantine
+  crash-stop ⊂ omission ⊂ timing ⊂ Byzantine
 
 Each model includes those to its left, so a protocol that tolerates one also tolerates those.
-A partition is a special case of omission. Amnesia (a restart without the disk) is outside the
-chain: it is neither omission nor timing, and can violate safety as a Byzantine node can.
+A partition is a special case of omission. Crash-recovery with amnesia (a restart without the disk)
+is outside the chain: it is neither omission nor timing, and can violate safety as a Byzantine node
+can.
 ";
 
 fn claims(proved: &[Proved]) -> String {
@@ -77,7 +78,7 @@ fn bounds() -> String {
     };
     let head = ("", row(["synchronous", "partially synchronous", "asynchronous"]));
     let rows = BOUNDS
-        .map(|bound| (bound.fault, row([bound.synchronous, bound.partial, bound.asynchronous])));
+        .map(|bound| (bound.title(), row([bound.synchronous, bound.partial, bound.asynchronous])));
     let rows: Vec<_> = std::iter::once(head).chain(rows).collect();
     let title = "Minimum number of nodes for consensus with t faulty nodes (Dwork, Lynch and \
                  Stockmeyer 1988)";

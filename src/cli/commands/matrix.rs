@@ -1,5 +1,4 @@
-//! `faultlab matrix`: runs the scripted scenarios of each protocol, or prints or regenerates the
-//! tolerance table.
+//! `faultlab matrix`: runs the scripted scenarios of each protocol.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -7,14 +6,14 @@ use std::process::ExitCode;
 
 use serde_json::json;
 
+use super::tolerance;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::{count, paragraph, wrap_long_lines};
-use crate::cli::output::tolerance_table;
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::matrix::format_results::{CellResult, in_words};
 use crate::experiments::matrix::{Cell, ExpectedOutcome, cells, compute};
-use crate::faults::{CATALOGUE_CAPTION, FAULTS};
+use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
 use crate::lab::parse::name_lookup;
 use crate::protocols::PROTOCOLS;
 
@@ -37,12 +36,10 @@ pub struct Args {
     /// Number of threads; it does not affect the result [default: the number of cores]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     threads: Option<u16>,
-    /// Print the tolerance table instead: the stored results of one standard experiment for each
-    /// protocol and failure class
+    /// The older spelling of `faultlab tolerance`
     #[arg(long, conflicts_with_all = ["demand", "seeds", "seed", "threads"])]
     tolerance: bool,
-    /// Rerun the experiments behind the tolerance and remedies tables, and update their files and
-    /// README.md in this checkout of faultlab
+    /// The older spelling of `faultlab tolerance --store`
     #[arg(long, value_name = "FOLDER")]
     #[arg(conflicts_with_all = ["protocol", "demand", "seeds", "seed"])]
     #[arg(conflicts_with_all = ["tolerance", "verbose", "json"])]
@@ -60,7 +57,7 @@ const SEEDS_MAX: u64 = 1_000_000;
 
 const INTRODUCTION: &str = "The scripted scenarios. Many exceed the protocol's fault bound or \
     disable a safeguard on purpose. To see what each protocol tolerates, run \
-    `faultlab matrix --tolerance`.";
+    `faultlab tolerance`.";
 
 /// Runs the command.
 pub fn run(args: &Args) -> Result<ExitCode> {
@@ -73,22 +70,17 @@ pub fn run(args: &Args) -> Result<ExitCode> {
             return Err(wrong.into());
         }
     };
+    if args.tolerance || args.store.is_some() {
+        let Args { protocol, threads, store, verbose, json, .. } = args;
+        let (protocol, store) = (protocol.clone(), store.clone());
+        let args =
+            tolerance::Args { protocol, store, threads: *threads, verbose: *verbose, json: *json };
+        return tolerance::run(&args);
+    }
     let protocol = args.protocol.as_deref().map(name_lookup::protocol).transpose()?;
     let protocol = protocol.map(|entry| entry.name);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let threads = args.threads.map_or(threads, usize::from);
-    if let Some(checkout) = &args.store {
-        tolerance_table::store(checkout, threads)?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    if args.tolerance {
-        if args.json {
-            print_json_line(&json!({ "cells": tolerance_table::cells(protocol) }))?;
-        } else {
-            print(tolerance_table::text(protocol, args.verbose))?;
-        }
-        return Ok(ExitCode::SUCCESS);
-    }
     let wanted = cells()?.into_iter().filter(|cell| {
         protocol.is_none_or(|name| cell.protocol == name)
             && demand.is_none_or(|demand| cell.demand() == demand)
@@ -121,15 +113,16 @@ fn grid(lines: &[CellResult]) -> String {
         protocols.filter(|name| lines.iter().any(|line| line.protocol == *name)).collect();
     let width = protocols.iter().map(|name| name.len()).max().unwrap_or(0);
     let mut text = format!("{}{CATALOGUE_CAPTION}\n\n", paragraph(INTRODUCTION));
-    for (index, class) in FAULTS.iter().enumerate() {
+    let classes: Vec<_> = table_order().into_iter().map(|index| FAULTS[index]).collect();
+    for (index, class) in classes.iter().enumerate() {
         let _ = writeln!(text, "{:width$}  {}{}", "", "│   ".repeat(index), class.title());
     }
     for protocol in protocols {
-        let marks = FAULTS.map(|class| {
+        let marks = classes.iter().map(|class| {
             let own = lines.iter().filter(|l| l.protocol == protocol && l.class == class.name);
             outcome_symbol(&own.collect::<Vec<_>>())
         });
-        let _ = writeln!(text, "{protocol:width$}  {}", marks.join("   "));
+        let _ = writeln!(text, "{protocol:width$}  {}", marks.collect::<Vec<_>>().join("   "));
     }
     text + "\n● scripted to hold   ○ scripted to break   ◐ some of each\n\
             · no scenario        ! unexpected result\n"

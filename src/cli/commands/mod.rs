@@ -28,3 +28,4 @@ pub(crate) mod replay;
 pub(crate) mod review;
 pub mod run;
 pub(crate) mod sweep;
+pub(crate) mod tolerance;

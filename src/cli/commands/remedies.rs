@@ -1,4 +1,4 @@
-//! `faultlab remedies`: the measured effect of each mechanism on each failure class.
+//! `faultlab effects`: the measured effect of each mechanism on each failure class.
 
 use std::fmt::Write;
 use std::process::ExitCode;
@@ -11,14 +11,14 @@ use crate::experiments::Trials;
 use crate::experiments::mechanism_effects::{
     Comparison, Difference, MechanismRow, Metric, Played, Runs, Trend,
 };
-use crate::faults::{CATALOGUE_CAPTION, FAULTS};
+use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
 use crate::lab::parse::name_lookup;
 use crate::mechanisms::setting_title;
 
 /// Width in characters of the table columns that count failed and slow requests.
 const COLUMN_WIDTH: usize = 17;
 
-/// The arguments of `remedies`.
+/// The arguments of `effects`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The protocol to inject the faults into
@@ -98,7 +98,7 @@ impl Results {
         );
         let _ = writeln!(text, "\n{CATALOGUE_CAPTION}\n");
         text += &row("", width, Metric::ALL.map(|metric| metric.title().to_owned()));
-        for class in 0..FAULTS.len() {
+        for class in table_order() {
             text += &self.class_rows(class, width);
         }
         let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");

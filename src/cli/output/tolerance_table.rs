@@ -79,28 +79,29 @@ pub(crate) fn summary(protocol: &str) -> String {
     if groups.is_empty() {
         return String::new();
     }
-    let command = "faultlab matrix --tolerance --verbose";
+    let command = "faultlab tolerance --verbose";
     format!("\nMeasured with one fault (`{command}` has the details)\n{}", definitions(2, &groups))
 }
 
 /// Runs the experiments, and writes their results to a checkout of faultlab.
 pub(crate) fn store(checkout: &Path, threads: usize) -> Result<()> {
-    let [readme, results] = ["README.md", "assets/tolerance.json"].map(|name| checkout.join(name));
+    let [manual, results] =
+        ["docs/tolerance.md", "assets/tolerance.json"].map(|name| checkout.join(name));
     // Check the folder first, because the experiment is slow.
-    let old = fs::read_to_string(&readme).unwrap_or_default();
+    let old = fs::read_to_string(&manual).unwrap_or_default();
     let parts = old.split_once(MARKERS[0]).filter(|_| results.is_file());
     let parts = parts.and_then(|(before, rest)| Some((before, rest.split_once(MARKERS[1])?.1)));
     let Some((before, after)) = parts else {
         return Err(format!(
-            "--store: `{}` is not a checkout of faultlab; expected assets/tolerance.json and a \
-             README.md with the tolerance table",
+            "--store: `{}` is not a checkout of faultlab; expected assets/tolerance.json and \
+             docs/tolerance.md with the table",
             checkout.display()
         )
         .into());
     };
     set_task("Measuring the tolerance table");
     let cells = measure(threads);
-    set_task("Measuring the remedies table");
+    set_task("Measuring the effects of the mechanisms");
     let remedies =
         (checkout.join("assets/remedies.txt"), mechanism_effects::stored::measure(threads));
     set_task("");
@@ -108,7 +109,7 @@ pub(crate) fn store(checkout: &Path, threads: usize) -> Result<()> {
     let lines = cells.iter().map(|cell| serde_json::to_string(cell).expect("a cell is plain data"));
     let json = format!("[\n{}\n]\n", lines.collect::<Vec<_>>().join(",\n"));
     let page = [before, MARKERS[0], &markdown(&cells), MARKERS[1], after].concat();
-    for (path, text) in [(results, json), (readme, page), remedies] {
+    for (path, text) in [(results, json), (manual, page), remedies] {
         fs::write(&path, text)
             .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
         print(format_args!("Wrote {}\n", path.display()))?;

@@ -1,12 +1,12 @@
 //! The stored runs behind the remedies table, which take too long to wait for.
 //!
-//! `faultlab matrix --store` writes `assets/remedies.txt`, and a test checks that it is current.
+//! `faultlab tolerance --store` writes `assets/remedies.txt`, and a test checks that it is current.
 //! Each line is a protocol's name and then its runs, in the order of their numbers. A run is the
 //! comma-separated list of its `measurements`, without trailing zeros, or `-` if it was skipped.
 
 use super::{BadRequestCounts, Played, Run, Trials};
 
-/// The seeds of the stored runs. `faultlab remedies` can use more.
+/// The seeds of the stored runs. `faultlab effects` can use more.
 pub(crate) const SEEDS: Trials = Trials { count: 8, seed: 1, threads: 1 };
 
 /// Returns the stored runs of a protocol, which are none if it has no table.

@@ -79,7 +79,7 @@ mod tests {
         for cell in share(stored()) {
             let class = classes().find(|class| class.name == cell.class).expect("a class");
             let measured = measure_cell(cell.cluster().expect("a protocol"), class, cell.strength);
-            assert_eq!(measured, *cell, "run `cargo run --release -- matrix --store .`");
+            assert_eq!(measured, *cell, "run `cargo run --release -- tolerance --store .`");
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! `clusters` and `attacks` define the experiment, `verdict` reduces one run to a word, and a cell
 //! reports its worst run. The runs take too long to wait for, so the screens read the results from
-//! `assets/tolerance.json`. `faultlab matrix --store` writes that file, and a test checks that it
+//! `assets/tolerance.json`. `faultlab tolerance --store` writes that file, and a test checks that it
 //! is current.
 //!
 //! Non-goals: proof. "Tolerated" means only that these attacks failed.
@@ -184,7 +184,7 @@ pub(crate) fn classes() -> impl Iterator<Item = &'static Class> {
 pub(crate) fn stored() -> &'static [Cell] {
     static CELLS: LazyLock<Vec<Cell>> = LazyLock::new(|| {
         serde_json::from_str(include_str!("../../../assets/tolerance.json"))
-            .expect("`faultlab matrix --store` wrote the file")
+            .expect("`faultlab tolerance --store` wrote the file")
     });
     &CELLS
 }

@@ -277,13 +277,13 @@ impl Tutor {
     pub fn step(&mut self, session: &mut Session, input: Input) -> Result<(), &'static str> {
         if input == Input::FreePlay {
             if self.withholds_feedback() {
-                return Err("there is no free play during an exam");
+                return Err("the lab is closed during an exam");
             }
             self.toggle_free_play(session);
             return Ok(());
         }
         if self.saved_run.is_some() {
-            return Err("this is free play; F goes back to the lesson");
+            return Err("this is the lab; F goes back to the lesson");
         }
         if let Some(result) = self.incident_input(session, &input) {
             return result;

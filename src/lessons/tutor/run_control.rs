@@ -144,7 +144,7 @@ impl Tutor {
             return Ok(());
         }
         match (self.current_step(), self.step_state) {
-            _ if self.is_finished => Err("the lesson is over; F continues this run in free play"),
+            _ if self.is_finished => Err("the lesson is over; F continues this run in the lab"),
             (LessonStep::Do(_), StepState::Open) => {
                 let began = self.step_start_snapshot().position().moves;
                 if session.in_past() && session.position().moves < began {

@@ -113,7 +113,7 @@ impl Validator<'_> {
                 _ => false,
             };
             if !known {
-                let expected = "a digit and a letter, such as `4s`; `faultlab faults` lists them";
+                let expected = "a digit and a letter, such as `4s`; `faultlab classes` lists them";
                 self.report(
                     &path,
                     "key",

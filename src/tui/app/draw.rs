@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthStr;
 use super::state::{Overlay, State};
 use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes;
-use crate::tui::input::action::{ACTIONS, Action, Entry};
+use crate::tui::input::action::Action;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::manual;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
@@ -16,13 +16,16 @@ use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share
 use crate::tui::overview::details::Details;
 use crate::tui::overview::footer::{Button, failure_class_keys};
 use crate::tui::overview::side_by_side;
-use crate::tui::screen_context::screen::Offer;
-use crate::tui::screen_context::{OpenScreen, key_hints, with_run_view};
+use crate::tui::page::key_row;
+use crate::tui::screen_context::common_keys::View;
+use crate::tui::screen_context::footer::Footer;
+use crate::tui::screen_context::{OpenScreen, key_hints, run_offers, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::views::view_inputs::{Selection, ViewOptions};
-use crate::tui::widgets::drawing::{clear_area, put, put_measured};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::drawing::{clear_area, put};
 use crate::tui::widgets::menu;
 use crate::tui::widgets::paragraphs::{Prose, split_top, wrapped};
 use crate::tui::widgets::styled_row::{clip, count};
@@ -96,13 +99,17 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
             }
         }
         _ => {
-            home::draw(&state.home, &state.context(), page, buf, &mut drawn);
+            let showcase = state.app().showcase.as_ref();
+            home::draw(&state.home, showcase, &state.context(), page, buf, &mut drawn);
             draw_status_message(state, bottom, buf);
             draw_footer(state, bottom, buf);
         }
     }
     if let Some(screen) = state.screen().filter(|_| !is_board(state)) {
         screen.draw(&state.context(), area, buf, &mut drawn);
+    }
+    if state.context().is_explaining && !matches!(state.over, Some(Overlay::Why)) {
+        explanation::draw(&state.context(), screen, buf);
     }
     draw_overlay(state, screen, buf, &mut drawn);
     state.theme.finish(screen, buf);
@@ -266,84 +273,32 @@ fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
     if area.height < 2 {
         return;
     }
-    let area = Rect { y: area.bottom() - 1, height: 1, ..area };
-    let mut x = area.x;
-    for (keys, label) in footer(state) {
-        let wide = (keys.width() + label.width() + 3) as u16;
-        if x + wide > area.x + area.width {
-            break;
-        }
-        let right = |x: u16| Rect { x, width: area.x + area.width - x, ..area };
-        x += if x > area.x { 2 } else { 0 };
-        x += put_measured(buf, right(x), 0, &keys, theme.ink(StyleRole::Accent));
-        x += 1;
-        x += put_measured(buf, right(x), 0, label, theme.ink(StyleRole::Muted));
-    }
+    let area = Rect { y: area.bottom() - 1, height: 1, ..area }.inner(Margin::new(1, 0));
+    let hints = whole_footer(state).row(area.width.into());
+    let hints: Vec<_> = hints.into_iter().map(|(key, label)| (key, label.to_owned())).collect();
+    Canvas { buf, theme, area }.line(area, &key_row(&hints));
 }
 
-/// Returns the footer's key hints as (keys, label). Adjacent hints with the same label are merged.
+/// Returns the key hints that the footer has room for, as (keys, label).
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
-    let mut footer: Vec<(Vec<String>, &'static str)> = Vec::new();
-    for (key, label) in footer_hints(state) {
-        match footer.last_mut().filter(|(_, last)| *last == label) {
-            Some((keys, _)) => keys.push(key),
-            None => footer.push((vec![key], label)),
-        }
-    }
-    footer.into_iter().map(|(keys, label)| (join_keys(&keys), label)).collect()
+    whole_footer(state).row(usize::from(state.size.0).saturating_sub(2))
 }
 
-/// Returns the footer's key hints for the current screen, as (key, label).
-pub(crate) fn footer_hints(state: &State) -> Vec<(String, &'static str)> {
+/// The number of a page's own keys that get room before the common ones.
+const NEEDED_KEYS: usize = 2;
+
+/// Returns the footer of the home screen, a full-screen page or the detail panes.
+pub(crate) fn whole_footer(state: &State) -> Footer<&'static str> {
     let context = state.context();
-    if let Some(front) = context.front {
-        let offers = front.offers(&context).into_iter().chain([Offer::of(Action::Help, "help")]);
-        let hints =
-            offers.map(|offer| (state.context().hints().hint(&offer.commands), offer.label));
-        return hints.filter(|(keys, _)| !keys.is_empty()).collect();
-    }
-    if state.place == OpenScreen::Home {
-        let key = |(action, label)| (state.keymap.key(action), label);
-        return home::footer_actions(&state.home, &context).into_iter().map(key).collect();
-    }
-    let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
-    if lesson.is_some_and(|lesson| lesson.leads() && lesson.waits()) {
-        // Show no key hints in the footer while a lesson waits for an answer, because the lesson
-        // page already lists the answer keys.
-        return Vec::new();
-    }
-    let works = |entry: &&Entry| entry.action.unavailable(state).is_none();
-    let hints = ACTIONS.iter().filter(works).filter_map(|entry| {
-        let label = hint_label(state, entry)?;
-        Some((state.keymap.key(entry.action), label))
-    });
-    hints.filter(|(key, _)| !key.is_empty()).collect()
-}
-
-/// Returns an action's footer label.
-fn hint_label(state: &State, entry: &Entry) -> Option<&'static str> {
-    let runs = state.lab.as_ref().is_some_and(|lab| lab.running);
-    if entry.action == Action::Run && runs { Some("pause") } else { entry.hint }
-}
-
-/// Joins keys with spaces, collapsing consecutive digits into a range: `1-4 8`.
-fn join_keys(keys: &[String]) -> String {
-    let digit = |key: &String| key.parse::<u8>().ok();
-    let mut ranges: Vec<(&str, &str)> = Vec::new();
-    for key in keys {
-        match ranges.last_mut() {
-            Some((_, end))
-                if digit(key).is_some_and(|d| (*end).parse() == Ok(d.wrapping_sub(1))) =>
-            {
-                *end = key;
-            }
-            _ => ranges.push((key, key)),
-        }
-    }
-    let words = ranges
-        .into_iter()
-        .map(|(from, to)| if from == to { from.to_owned() } else { format!("{from}-{to}") });
-    words.collect::<Vec<_>>().join(" ")
+    let mut offers = match (context.view(), context.lab) {
+        (View::Home, _) => home::offers(&state.home, &context),
+        (View::Screen(_), _) | (_, None) => context.own_offers(),
+        (_, Some(lab)) => run_offers::of_details(lab),
+    };
+    let needed = if matches!(context.view(), View::Home) { offers.len() } else { NEEDED_KEYS };
+    offers.retain(|it| context.refusal(it.commands[0]).is_none());
+    let (needed, optional) = offers.split_at(offers.len().min(needed));
+    Footer::new(&context, context.key_hints(needed), context.key_hints(optional))
 }
 
 fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
@@ -386,16 +341,8 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             drawn.cursor = Some(Position::new(line.x + cursor, line.y));
         }
         Prompt::Leave(action) => {
-            let keys = [*action, Action::Share].map(|action| state.keymap.key(action));
-            let does = if *action == Action::Quit { "quit" } else { "discard it and continue" };
-            let of_talk = state.show.is_some() && *action == Action::Quit;
-            let asks = match state.place {
-                _ if of_talk => "End the talk?",
-                OpenScreen::Home => "The open run isn't saved yet.",
-                OpenScreen::Lab => "This run isn't saved yet.",
-            };
+            let (asks, how) = leave_question(state, *action);
             prose.add_paragraph(0, StyleRole::Accent, asks);
-            let how = format!("{} {does} · {} save the run · Esc cancel", keys[0], keys[1]);
             prose.add_paragraph(0, StyleRole::Text, &how);
             draw_at_bottom(state, prose, area, buf);
         }
@@ -405,6 +352,25 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             *drawn = Drawn { rows, ..Drawn::default() };
         }
     }
+}
+
+/// Says what is at stake if `action` is carried out, and names the keys that answer.
+fn leave_question(state: &State, action: Action) -> (&'static str, String) {
+    let [agree, save] = [action, Action::Share].map(|action| state.keymap.key(action));
+    if action == Action::Home {
+        let agree = state.keymap.key(Action::Open);
+        return ("Leave the talk?", format!("{agree} home screen · Esc stay"));
+    }
+    let does = if action == Action::Quit { "quit" } else { "discard it and continue" };
+    let asks = match (state.place, state.app().unsaved_work()) {
+        _ if state.show.is_some() && action == Action::Quit => "End the talk?",
+        (_, Some(work)) if !state.has_unsaved_run() => {
+            return (work, format!("{agree} {does} · Esc cancel"));
+        }
+        (OpenScreen::Home, _) => "The open run isn't saved yet.",
+        (OpenScreen::Lab, _) => "This run isn't saved yet.",
+    };
+    (asks, format!("{agree} {does} · {save} save the run · Esc cancel"))
 }
 
 /// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
@@ -436,16 +402,4 @@ pub fn aloud(state: &State) -> String {
         (None, None) => home::selected_description(&state.home, &state.context()),
     };
     state.theme.tell(text).into_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn consecutive_digits_collapse_into_a_range() {
-        let keys: Vec<String> = ["1", "2", "3", "4", "8"].map(str::to_owned).to_vec();
-        assert_eq!(join_keys(&keys), "1-4 8");
-        assert_eq!(join_keys(&[",".to_owned(), ".".to_owned()]), ", .");
-    }
 }

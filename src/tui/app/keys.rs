@@ -4,6 +4,7 @@ use ratatui::layout::Rect;
 
 use super::state::{Overlay, State};
 use super::{controllers, perform};
+use crate::tui::home::showcase::Showcase;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::screen_context::screen::Screen;
@@ -22,8 +23,12 @@ pub(super) fn handle(state: &mut State, key: Key) {
         _ if is_too_small(state) => {}
         _ => {
             state.toast = None;
+            let before = (state.place, state.home.selected);
             let key = as_digit(state, state.keymap.without_alt_graph(key));
             route(state, key);
+            if (state.place, state.home.selected) != before {
+                state.app_mut().showcase.iter_mut().for_each(Showcase::wake);
+            }
         }
     }
 }

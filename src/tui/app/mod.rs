@@ -76,6 +76,9 @@ pub fn update(state: &mut State, action: Action) {
 
 /// Gives a command to whatever is in front: the help, a full-screen page, a screen or the run.
 pub(crate) fn perform(state: &mut State, command: Command) {
+    if command.is_contextual() {
+        return controllers::common_keys::perform(state, command);
+    }
     controllers::navigate_talk::experiment_with(state, command);
     let is_taken = match state.over {
         Some(Overlay::Help(scroll)) => return update_help(state, scroll, command),
@@ -144,6 +147,9 @@ fn offer_to_overlay(state: &mut State, command: Command) -> bool {
         Some(Overlay::Share(_)) => Action::Share,
         _ => return false,
     };
+    if opened_by == Action::Why && command == Command::HELP {
+        return false;
+    }
     if let (Action::Why, Command::Action(action)) = (opened_by, command)
         && (controllers::open_explanation::select_step(state, action)
             || controllers::open_explanation::jump_to_steepest_rise(state, action))
@@ -182,7 +188,7 @@ fn dispatch(state: &mut State, action: Action) {
         Action::Term(index) => open_term(state, index),
         Action::Suspend => state.suspend = true,
         Action::Quit => state.quit = true,
-        Action::Home => state.place = OpenScreen::Home,
+        Action::Home => (state.place, state.home.selected) = (OpenScreen::Home, 0),
         Action::Theme | Action::Themed(_) | Action::Mouse | Action::Motion => {
             change_display_setting(state, action);
         }
@@ -196,7 +202,7 @@ fn dispatch(state: &mut State, action: Action) {
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
         Action::Back => back(state),
-        Action::Open if is_home => home::choose(state, state.home.selected),
+        Action::Open if is_home => home::choose_selected(state),
         Action::Move(way) if is_home => move_home_selection(state, way, 1),
         Action::Page(way) if is_home => move_home_selection(state, way, PAGE_ROWS),
         Action::Beginning if is_home => home::move_selection(state, isize::MIN),
@@ -246,7 +252,10 @@ fn change_display_setting(state: &mut State, action: Action) {
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
 pub fn ends(state: &mut State) -> bool {
-    if state.quit && !state.at_once && (state.show.is_some() || state.has_unsaved_run()) {
+    if state.quit
+        && !state.at_once
+        && (state.show.is_some() || state.has_unsaved_run() || state.app().unsaved_work().is_some())
+    {
         state.quit = false;
         unsaved::ask(state, Command::QUIT, |state| {
             controllers::navigate_talk::leave(state);
@@ -278,7 +287,8 @@ fn move_home_selection(state: &mut State, direction: Arrow, by: isize) {
     match direction {
         Arrow::Up => home::move_selection(state, -by),
         Arrow::Down => home::move_selection(state, by),
-        Arrow::Left | Arrow::Right => home::switch_column(state, direction),
+        Arrow::Left => _ = home::back(state),
+        Arrow::Right => home::go_deeper(state),
     }
 }
 
@@ -348,8 +358,13 @@ fn back(state: &mut State) {
         (lab.aim, lab.mark) = (Selection::Nothing, None);
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
+    } else if controllers::navigate_talk::is_in_front(state) {
+        // Some remotes send Esc, so it must not end a talk by itself.
+        unsaved::ask(state, Action::Home.into(), |it| it.serve(vec![Request::Home]));
     } else if state.show.is_some() {
         controllers::navigate_talk::resume(state);
+    } else if state.lab.as_ref().is_some_and(|lab| lab.parked_incident.is_some()) {
+        controllers::common_keys::return_to_incident(state);
     } else if state.app().top().is_some() {
         state.discard_run(State::reveal_screen);
     } else {
@@ -557,6 +572,7 @@ fn begin_fault(state: &mut State, digit: char) {
 /// `out_of_time` returns `true`, so that the next frame is not late.
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     state.age_toast();
+    home::play(state, real_us, out_of_time);
     if matches!(state.base_overlay(), Some(Overlay::Board(board)) if !matches!(board, Board::Switches(_)))
     {
         return controllers::open_full_screen_pages::tick(state, out_of_time);
@@ -567,13 +583,14 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     state.serve(requests.unwrap_or_default());
     // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
-    if matches!(state.base_overlay(), Some(Overlay::Prompt(_) | Overlay::Glossary(_)))
+    let is_reading = matches!(state.over, Some(Overlay::Glossary(_)));
+    if (is_reading || matches!(state.base_overlay(), Some(Overlay::Prompt(_))))
         && state.lab.as_ref().is_some_and(|lab| lab.guide.is_some())
     {
         return;
     }
-    let asks = matches!(state.over, Some(Overlay::Why));
-    if asks {
+    let asks = matches!(state.base_overlay(), Some(Overlay::Why));
+    if matches!(state.over, Some(Overlay::Why)) {
         controllers::open_explanation::refresh(state);
     }
     let is_still = state.options.reduced_motion;

@@ -10,10 +10,11 @@ use super::controllers::drive_lesson;
 use super::state::{OpenScreen, Overlay, State};
 use super::unsaved::Pending;
 use crate::lessons::Input;
+use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
 use crate::tui::lesson::GlossaryOverlay;
-use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Request, Screen};
+use crate::tui::screen_context::{Context, Practice};
 
 #[derive(Debug, Default)]
 pub(crate) struct App {
@@ -22,6 +23,9 @@ pub(crate) struct App {
     overlays: Vec<Overlay>,
     /// What the open question about an unsaved run is for.
     pub(super) pending: Option<Pending>,
+    /// The cluster that runs on the home screen.
+    pub(super) showcase: Option<Showcase>,
+    pub(super) practice: Practice,
 }
 
 #[derive(Debug)]
@@ -33,6 +37,11 @@ struct Layer {
 impl App {
     pub fn top(&self) -> Option<&dyn Screen> {
         self.screens.last().map(|layer| &*layer.screen)
+    }
+
+    /// Says what would be lost if every screen were closed, if anything.
+    pub fn unsaved_work(&self) -> Option<&'static str> {
+        self.screens.iter().rev().find_map(|layer| layer.screen.unsaved_work())
     }
 
     /// Returns the top screen if it is an `S`.
@@ -47,7 +56,13 @@ impl App {
 
 impl State {
     pub(crate) fn app(&self) -> &App {
-        static EMPTY: App = App { screens: Vec::new(), overlays: Vec::new(), pending: None };
+        static EMPTY: App = App {
+            screens: Vec::new(),
+            overlays: Vec::new(),
+            pending: None,
+            showcase: None,
+            practice: Practice { cases: 0, briefs: Vec::new() },
+        };
         self.keymap.attachment.get().unwrap_or(&EMPTY)
     }
 
@@ -69,7 +84,8 @@ impl State {
     }
 
     pub(super) fn close_screens(&mut self) {
-        *self.app_mut() = App::default();
+        let app = self.app_mut();
+        (app.screens, app.overlays, app.pending) = (Vec::new(), Vec::new(), None);
     }
 
     /// Shows `screen` until it closes.
@@ -124,7 +140,7 @@ impl State {
                 Request::Open(start) => self.open(start),
                 Request::Run(lab) | Request::RunAsAgreed(lab) => self.open_run(*lab),
                 Request::Glossary(text) => {
-                    self.over = Some(Overlay::Glossary(GlossaryOverlay::of_text(&text)));
+                    self.cover(Overlay::Glossary(GlossaryOverlay::of_text(&text)));
                 }
                 Request::Saved => self.home.listed = None,
                 Request::Practise(lesson) => drive_lesson::practise(self, &lesson),
@@ -146,7 +162,7 @@ impl State {
         }
     }
 
-    /// Opens the help or the palette. An open overlay returns when that closes.
+    /// Opens the help, the palette or the glossary. An open overlay returns when that closes.
     pub(super) fn cover(&mut self, overlay: Overlay) {
         if !self.is_covering() {
             self.app_mut().overlays.clear();
@@ -159,12 +175,12 @@ impl State {
         self.over = if self.is_covering() { self.app_mut().overlays.pop() } else { None };
     }
 
-    /// Returns the open overlay, looking past the help and the palette.
+    /// Returns the open overlay, looking past the help, the palette and the glossary.
     pub(crate) fn base_overlay(&self) -> Option<&Overlay> {
         if self.is_covering() { self.app().overlays.first() } else { self.over.as_ref() }
     }
 
     const fn is_covering(&self) -> bool {
-        matches!(self.over, Some(Overlay::Help(_) | Overlay::Palette(_)))
+        matches!(self.over, Some(Overlay::Help(_) | Overlay::Palette(_) | Overlay::Glossary(_)))
     }
 }

@@ -10,6 +10,7 @@ use crate::talks::format::Homework;
 use crate::tui::app::controllers;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
+use crate::tui::home::showcase::Showcase;
 use crate::tui::home::user_lessons::UserLesson;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
@@ -46,7 +47,7 @@ pub enum Overlay {
     Share(Shared),
     /// A full-screen page, such as the taxonomy or the tolerance table.
     Board(Board),
-    /// The glossary, shown on top of a lesson.
+    /// The glossary.
     Glossary(crate::tui::lesson::GlossaryOverlay),
 }
 
@@ -303,17 +304,27 @@ impl State {
         is_board || self.screen().is_some_and(Screen::is_busy)
     }
 
+    /// Returns whether the home screen's cluster is visible, and may move.
+    pub(super) fn shows_showcase(&self) -> bool {
+        let is_top = self.place == OpenScreen::Home && !self.home.is_in_list();
+        is_top && self.over.is_none() && !self.options.reduced_motion
+    }
+
     /// Returns whether the visible run advances without user input.
     fn is_playing(&self) -> bool {
         self.place == OpenScreen::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
             || self.screen().is_some_and(Screen::is_playing)
+            || self.shows_showcase()
+                && self.app().showcase.as_ref().is_some_and(Showcase::is_playing)
             || self.show.as_ref().is_some_and(|show| show.played_us.is_some())
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
     pub fn only_asks(&self) -> bool {
-        self.is_computing() || self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
+        let is_in_lab = self.place == OpenScreen::Lab;
+        self.is_computing()
+            || is_in_lab && self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
     }
 
     /// Switches to the named theme, or shows a message if it does not exist.
@@ -336,6 +347,9 @@ impl State {
         Context {
             front,
             stacked: self.app().top().filter(|screen| !screen.is_dialog()).map(Screen::name),
+            is_explaining: matches!(self.base_overlay(), Some(Overlay::Why)),
+            is_in_home_list: self.home.is_in_list(),
+            practice: &self.app().practice,
             open_screen: self.place,
             lab: self.lab.as_deref(),
             presenter: self.show.as_deref(),

@@ -1,18 +1,19 @@
 //! On-screen buttons for the available keys, for devices without a keyboard.
 
-use super::draw;
 use super::state::{Overlay, State};
 use crate::lessons::{Input, Offer};
 use crate::tui::app::controllers;
+use crate::tui::home;
 use crate::tui::input::action::Action;
 use crate::tui::input::action::Arrow;
-use crate::tui::input::command::{Command, Scope};
+use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, action};
+use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::screen_context::{OpenScreen, key_hints, screen};
-use crate::tui::{home, overview};
+use crate::tui::screen_context::common_keys::View;
+use crate::tui::screen_context::{Context, key_hints, run_offers, screen};
 
 /// An on-screen button that presses a key, for devices without a keyboard.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,8 +38,20 @@ impl Button {
 /// Keys for choosing from a list.
 const LIST_BUTTONS: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
 
-/// Actions that have no key hint in the footer but still need a touch button.
-const EXTRA_ACTIONS: [(Action, &str); 2] = [(Action::Share, "share"), (Action::Palette, "search")];
+/// The lab's commands that have a button even while the footer leaves them out.
+const LAB_BUTTONS: [(Command, &str); 11] = [
+    (Command::Action(Action::Next), "step"),
+    (Command::Action(Action::Details), "details"),
+    (Command::Manual, "manual"),
+    (Command::Moment, "textbook"),
+    (Command::Action(Action::Taxonomy), "failure classes"),
+    (Command::Action(Action::Compare), "compare"),
+    (Command::ChangeProtocol, "protocol"),
+    (Command::Action(Action::Picture), "sequence diagram"),
+    (Command::Action(Action::NextMilestone), "milestone"),
+    (Command::Action(Action::Again), "restart"),
+    (Command::Action(Action::Share), "share"),
+];
 
 /// Returns an on-screen button for each key that the user can press on the current screen.
 pub fn of(state: &State) -> Vec<Button> {
@@ -47,13 +60,7 @@ pub fn of(state: &State) -> Vec<Button> {
     };
     let does = |action, label| Button::new(state.keymap.key(action), label);
     let mut buttons = match &state.over {
-        None | Some(Overlay::Board(_)) => {
-            let context = state.context();
-            match context.front {
-                Some(front) => offered_buttons(state, front.scope(), front.offers(&context)),
-                None => screen_buttons(state),
-            }
-        }
+        None | Some(Overlay::Board(_)) => screen_buttons(state),
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => {
             named(&[("pageup", "scroll"), ("pagedown", "scroll")])
         }
@@ -82,80 +89,83 @@ pub fn of(state: &State) -> Vec<Button> {
     buttons
 }
 
-/// Returns a button for each command that a screen offers, and one for its help.
-fn offered_buttons(state: &State, scope: Scope, offers: Vec<screen::Offer>) -> Vec<Button> {
+/// Returns a button for each command of these offers.
+fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Button> {
     let mut buttons = Vec::new();
-    for offer in offers.into_iter().chain([screen::Offer::of(Action::Help, "help")]) {
-        // Quitting and going back are the same on the pages that offer both.
-        for command in offer.commands.into_iter().filter(|it| *it != Command::QUIT) {
+    for offer in offers {
+        for command in offer.commands.iter().copied() {
             let class = match command {
                 // In a lesson, a digit is the number of a choice.
-                Command::Action(Action::Class(digit)) if scope != Scope::Story => {
+                Command::Action(Action::Class(digit)) if context.scope() != Scope::Story => {
                     action::classes(digit).next()
                 }
                 _ => None,
             };
             let label = class.map_or(offer.label, |class| class.title());
-            buttons.push(Button::new(state.context().hints().notation(command), label));
+            buttons.push(Button::new(context.hints().notation(command), label));
         }
     }
     buttons
 }
 
-/// Returns buttons for the lesson's inputs and for the key hints on screen.
+/// Returns buttons for the keys of the screen in front, and then for the common ones.
 fn screen_buttons(state: &State) -> Vec<Button> {
-    let lab = state.lab.as_ref().filter(|_| state.place == OpenScreen::Lab);
-    let lesson = lab.and_then(|lab| lab.guide.as_ref());
-    let offers = lesson.iter().flat_map(|lesson| &lesson.page.offers);
-    let offers = offers.flat_map(|offer| buttons_for_offer(&state.keymap, offer));
-    let named: Vec<Button> = match lab.filter(|lab| !lab.details) {
-        None if state.place == OpenScreen::Home => {
-            let button = |(action, label)| match action {
-                Action::Move(way) => Button::new(format!("{way:?}").to_lowercase(), label),
-                _ => Button::new(state.keymap.key(action), label),
-            };
-            home::footer_actions(&state.home, &state.context()).into_iter().map(button).collect()
-        }
-        Some(lab) => {
-            let overview::Controls { mut keys, aim, .. } =
-                key_hints::run_controls(&state.context(), lab);
-            // Replace the key hint for choosing a fault target with buttons: one for each failure
-            // class that can be injected, and one each for the left and right arrow keys.
-            let target = crate::tui::lab::build_control_hints::target_key_hint(&state.keymap, &aim);
-            if let Some(place) = keys.iter().position(|hint| *hint == target) {
-                let arrows = ("left right".to_owned(), target.1);
-                keys.splice(place..=place, injectable_classes(state).chain([arrows]));
+    let context = state.context();
+    let offered = |offers: Vec<screen::Offer>| offered_buttons(&context, &offers);
+    let mut buttons = match context.view() {
+        View::Home => offered(home::offers(&state.home, &context)),
+        View::Screen(_) | View::Explanation(_) => offered(context.own_offers()),
+        View::Incident(lab) if context.presenter.is_none() => offered(run_offers::of_incident(lab)),
+        View::Exercise(lab, lesson) => {
+            let offers = lesson.page.offers.iter();
+            let mut buttons: Vec<Button> =
+                offers.flat_map(|offer| buttons_for_offer(&state.keymap, offer)).collect();
+            if controllers::drive_lesson::hidden_rows(state) > 0 {
+                buttons.extend(["pageup", "pagedown"].map(|key| Button::new(key, "scroll")));
             }
-            // Create no button for a key hint without a label. The only such hint is a talk's step
-            // counter (`3/12`), which names no key.
-            keys.retain(|(_, label)| !label.is_empty());
-            if !keys.is_empty() {
-                keys.extend(
-                    EXTRA_ACTIONS
-                        .map(|(command, label)| (state.keymap.key(command), label.to_owned())),
-                );
-            }
-            keys.iter().flat_map(|(keys, label)| buttons_for_keys(keys, label)).collect()
+            buttons.extend(if lesson.waits() { Vec::new() } else { run_buttons(state, lab) });
+            buttons
         }
-        None => draw::footer_hints(state)
-            .iter()
-            .flat_map(|(key, label)| buttons_for_keys(key, label))
-            .collect(),
+        View::Lab(lab) if lab.details => {
+            injectable_classes(state).chain(offered(run_offers::of_details(lab))).collect()
+        }
+        View::Talk(lab, _) | View::Incident(lab) | View::Lab(lab) => run_buttons(state, lab),
     };
-    let is_led = lesson.is_some_and(|lesson| lesson.leads());
-    let glossary =
-        is_led.then(|| Button::new(state.context().hints().name(Command::Glossary), "glossary"));
-    let scrolls = is_led && controllers::drive_lesson::hidden_rows(state) > 0;
-    let scroll = ["pageup", "pagedown"].map(|key| scrolls.then(|| Button::new(key, "scroll")));
-    offers.chain(glossary).chain(scroll.into_iter().flatten()).chain(named).collect()
+    for button in offered(context.common_offers()) {
+        if buttons.iter().all(|known| Button::pressed(&known.key) != Button::pressed(&button.key)) {
+            buttons.push(button);
+        }
+    }
+    buttons
+}
+
+/// Returns buttons for the run's footer, and for the lab's other commands.
+fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
+    let (context, mut buttons) = (state.context(), Vec::new());
+    for (keys, label) in key_hints::footer(&context, lab).all() {
+        if keys == context.hints().hint(&LEFT_RIGHT) {
+            buttons.extend(injectable_classes(state));
+            buttons.extend(buttons_for_keys("left right", &label));
+        } else {
+            buttons.extend(buttons_for_keys(&keys, &label));
+        }
+    }
+    let is_talk = matches!(context.view(), View::Talk(..));
+    for (command, label) in LAB_BUTTONS.into_iter().filter(|_| !is_talk) {
+        let key = context.hints().name(command);
+        if context.refusal(command).is_none() && buttons.iter().all(|known| known.key != key) {
+            buttons.push(Button::new(key, label));
+        }
+    }
+    buttons
 }
 
 /// Lists the failure classes that can be injected now, with their keys.
-fn injectable_classes(state: &State) -> impl Iterator<Item = (String, String)> {
+fn injectable_classes(state: &State) -> impl Iterator<Item = Button> {
     ('1'..='9').filter(|digit| Action::Class(*digit).unavailable(state).is_none()).filter_map(
         |digit| {
             let title = action::classes(digit).next()?.title();
-            Some((state.keymap.key(Action::Class(digit)), title.to_owned()))
+            Some(Button::new(state.keymap.key(Action::Class(digit)), title))
         },
     )
 }

@@ -1,4 +1,4 @@
-//! Asks before a run that has not been saved is closed or replaced.
+//! Asks before a run, a case or a design that is not saved is closed or replaced.
 
 use std::fmt;
 
@@ -34,13 +34,27 @@ impl State {
         self.discard_run_for(Command::OPEN, then);
     }
 
+    /// Like `discard_run`, for something that closes every screen too.
+    pub(super) fn replace_screens(
+        &mut self,
+        then: impl FnOnce(&mut State) + Send + Sync + 'static,
+    ) {
+        if self.app().unsaved_work().is_some() {
+            ask(self, Command::OPEN, then);
+        } else {
+            self.discard_run(then);
+        }
+    }
+
     /// Like `discard_run`, for a command whose key answers the question.
     pub(super) fn discard_run_for(
         &mut self,
         command: Command,
         then: impl FnOnce(&mut State) + Send + Sync + 'static,
     ) {
-        if self.has_unsaved_run() { ask(self, command, then) } else { then(self) }
+        // From the home screen, what is opened replaces the screens too.
+        let loses_screen = self.place == OpenScreen::Home && self.app().unsaved_work().is_some();
+        if self.has_unsaved_run() || loses_screen { ask(self, command, then) } else { then(self) }
     }
 }
 
@@ -66,7 +80,7 @@ pub(super) fn answer(state: &mut State, action: Action, key: Key) {
             // Another program has opened the prompt.
             None => super::update(state, action),
         }
-    } else if command == Some(Action::Share.into()) {
+    } else if command == Some(Action::Share.into()) && state.lab.is_some() {
         // Only the run's own screen can save it.
         state.place = OpenScreen::Lab;
         if state.screen().is_some_and(Screen::is_dialog) {

@@ -23,15 +23,15 @@ const TRIALS: Trials = Trials { count: 3, seed: 1, threads: 1 };
 /// A diagram of which failure classes can simulate which others. Each edge is one of the claims
 /// listed next to it.
 const DIAGRAM: [&str; 9] = [
-    "         Byzantine",
-    "        :    |",
-    "  amnesia  timing",
-    "    ╳      /",
-    "    ╳ omission",
-    "    ╳  |   \\",
-    "    ╳  |  partition",
-    "    ╳  |     /",
-    "      crash",
+    "           Byzantine",
+    "          :      |",
+    "crash-recovery timing",
+    "with amnesia     |",
+    "      ╳    omission",
+    "      ╳    |   |",
+    "      ╳    | partition",
+    "      ╳    |   |",
+    "      crash-stop",
 ];
 const LEGEND: &str = "| can simulate the class below · : violates the same property · ╳ cannot";
 
@@ -111,8 +111,9 @@ impl Lattice {
                 Some(true) => ('→', StyleRole::Contained),
             };
             let style = if place == self.selected { StyleRole::Selection } else { style };
-            let line =
-                format!("{mark} {} {} {}", arrow.by.title(), claim.words(), arrow.of.title());
+            // The legend has the long form, for which the row is too short.
+            let words = if claim == Claim::Harms { "can harm like" } else { claim.words() };
+            let line = format!("{mark} {} {words} {}", arrow.by.title(), arrow.of.title());
             put(buf, list, row, &clip(&line, usize::from(list.width)), theme.ink(style));
         }
         let arrow = &ARROWS[self.selected];
@@ -150,7 +151,7 @@ fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
     for (row, bound) in (1..).zip(BOUNDS) {
         let sync = bound.synchronous;
         let none = if bound.asynchronous == "none" { "impossible" } else { bound.asynchronous };
-        let line = format!("{:<26} {sync:<12} {none:<13} {}", bound.fault, bound.partial);
+        let line = format!("{:<26} {sync:<12} {none:<13} {}", bound.title(), bound.partial);
         put(buf, area, row, &line, theme.ink(StyleRole::Text));
     }
 }

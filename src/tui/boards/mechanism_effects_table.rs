@@ -1,4 +1,4 @@
-//! The table of remedies: the effect of each mechanism on each failure class, for one protocol.
+//! The table of the effect of each mechanism on each failure class, for one protocol.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -8,7 +8,7 @@ use super::tolerance_cells::display_name;
 use crate::experiments::mechanism_effects::{
     Difference, Effect, MechanismRow, Played, Runs, Trend, stored,
 };
-use crate::faults::{CATALOGUE_CAPTION, FAULTS};
+use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
 use crate::mechanisms;
 use crate::sim::event_and_timer_text::format_thousands;
 use crate::tui::input::action::Arrow;
@@ -62,11 +62,16 @@ impl Remedies {
         }
     }
 
+    /// Returns the selected mechanism's row, and the index in `FAULTS` of the selected column.
+    fn selected_cell(&self) -> (usize, usize) {
+        (self.selected.0, table_order()[self.selected.1])
+    }
+
     /// Returns the run to open for the selected table cell. It has the cell's mechanism turned off,
     /// and uses the seed on which that mechanism made the most difference.
     pub(super) fn selected_run(&self) -> Option<Start> {
         let (scenario, seed) =
-            self.runs.as_ref().ok()?.without(self.selected, &self.finished_runs)?;
+            self.runs.as_ref().ok()?.without(self.selected_cell(), &self.finished_runs)?;
         let line = self.mechanism_rows.get(self.selected.0)?;
         let name = format!("{} without {}", self.protocol, line.mechanism);
         Some(Start::lab(scenario, seed, name))
@@ -86,14 +91,14 @@ impl Remedies {
             }
         };
         let row = |(row, line): (usize, &MechanismRow)| {
-            let cells = (0..FAULTS.len()).map(|class| self.verdict(runs, row, class));
+            let cells = table_order().into_iter().map(|class| self.verdict(runs, row, class));
             (
                 mechanisms::setting_title(line.switch),
                 cells.map(|(style, mark, _)| (style, mark.to_owned())).collect(),
             )
         };
         let grid = Grid {
-            headings: FAULTS.iter().map(|class| class.title()).collect(),
+            headings: table_order().into_iter().map(|class| FAULTS[class].title()).collect(),
             rows: self.mechanism_rows.iter().enumerate().map(row).collect(),
             selected_row: Some(self.selected.0),
             selected_column: self.selected.1,
@@ -134,7 +139,7 @@ impl Remedies {
     /// Describes the selected cell: the faults that were injected, the measurements, and the cost
     /// of the mechanism.
     fn describe(&self, runs: &Runs, prose: &mut Prose<'_>) {
-        let (row, class) = self.selected;
+        let (row, class) = self.selected_cell();
         let Some(line) = self.mechanism_rows.get(row) else { return };
         let (_, _, meaning) = self.verdict(runs, row, class);
         let name = mechanisms::setting_title(line.switch);

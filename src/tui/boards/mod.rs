@@ -146,9 +146,8 @@ impl Commands for Board {
             _ => "Opens the run behind the selected result.",
         };
         let mut offers = vec![
-            Offer::new(&ARROWS, "move", "Moves the selection."),
             Offer::new(&[Command::OPEN], self.enter(), opens),
-            Offer::new(&[Command::BACK, Command::QUIT], "back", "Closes this page."),
+            Offer::new(&[Command::BACK], "leave", "Closes this page."),
         ];
         match self {
             Board::Taxonomy(taxonomy) => offers.extend(taxonomy.offers()),
@@ -156,6 +155,10 @@ impl Commands for Board {
                 offers.push(Offer::of(Command::SwitchStrength, table.other_strength().title()));
             }
             _ => {}
+        }
+        offers.push(Offer::new(&ARROWS, "move", "Moves the selection."));
+        if !matches!(self, Board::Switches(_)) {
+            offers.push(Offer::new(&[Command::OpenLab], "lab", opens));
         }
         offers
     }
@@ -189,9 +192,9 @@ fn draw_tabs(context: &Context<'_>, board: &Board, area: Rect, buf: &mut Buffer)
         return area;
     }
     let tabs = [
-        (Action::Taxonomy, "classes", matches!(board, Board::Taxonomy(_))),
-        (Action::Table, "tolerance table", matches!(board, Board::Table(_))),
-        (Action::Remedies, "remedies", matches!(board, Board::Remedies(_))),
+        (Action::Taxonomy, "failure classes", matches!(board, Board::Taxonomy(_))),
+        (Action::Table, "tolerance", matches!(board, Board::Table(_))),
+        (Action::Remedies, "mechanism effects", matches!(board, Board::Remedies(_))),
         (Action::Lattice, "lattice", matches!(board, Board::Lattice(_))),
     ];
     let mut row = Row::new(context.theme);
@@ -228,7 +231,6 @@ pub(super) enum BoardRequest {
     ToggleMechanism(usize),
     /// Start a new cluster and inject a fault of the failure class bound to this digit key.
     Inject(char),
-    SearchGlossary,
 }
 
 #[cfg(test)]

@@ -44,7 +44,10 @@ impl Designer {
                 (self.is_open, self.selected) =
                     (self.selected < last, (self.selected + 1).min(last));
             }
-            Command::OpenInLab => return Some(self.open_in_lab(context)),
+            Command::OpenLab => return self.open_in_lab(context),
+            Command::StepBack if challenge.page == Page::Answer => challenge.page = Page::Question,
+            Command::StepBack if has_form => challenge.page = Page::Answer,
+            Command::StepBack => return None,
             _ if step != 0 && has_form => {
                 let moved = challenge.option.saturating_add_signed(step);
                 challenge.option = moved.min(challenge.brief.options.len() - 1);
@@ -55,13 +58,11 @@ impl Designer {
         Some(Vec::new())
     }
 
-    fn open_in_lab(&self, context: &Context<'_>) -> Vec<Request> {
-        let Some((session, name)) = self.defeating_run() else {
-            return say("There is a run to open only after an attack has defeated a design.");
-        };
+    fn open_in_lab(&self, context: &Context<'_>) -> Option<Vec<Request>> {
+        let (session, name) = self.defeating_run()?;
         let (session, back) = (Box::new(session.clone()), context.hints().name(Command::BACK));
         let notice = format!("The run at the moment of the defeat. {back} returns to your design.");
-        vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)]
+        Some(vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)])
     }
 }
 
@@ -97,11 +98,12 @@ impl Commands for Designer {
                 offers.push(Offer::new(&[SWITCH], "form or attacks", says));
             }
             offers.push(Offer::of(Command::Hint, "hint"));
-            let in_lab = Offer::of(Command::OpenInLab, "open in the lab");
+            let in_lab =
+                Offer::new(&[Command::OpenLab], "lab", "Opens the run that defeated your design.");
             offers.extend(self.defeating_run().map(|_| in_lab));
             offers.extend(it.next_label().map(|label| Offer::of(Command::NextBrief, label)));
         }
-        offers.extend([Offer::of(Command::Glossary, "glossary"), Offer::of(Command::BACK, "back")]);
+
         offers
     }
 }

@@ -16,7 +16,7 @@ use self::text::Report;
 use super::input::command::Command;
 use super::screen_context::Context;
 use super::screen_context::frame::Frame;
-use super::screen_context::screen::{Request, Screen, say};
+use super::screen_context::screen::{Request, Screen};
 use super::views::view_inputs::Drawn;
 use crate::design::attempt::Attempt;
 use crate::design::{self, Brief, Design, records};
@@ -103,6 +103,10 @@ impl Designer {
         }
     }
 
+    pub fn show(&mut self, brief: &Brief) {
+        (self.selected, self.is_open, self.scroll) = (brief.number(), true, 0);
+    }
+
     fn open(&self) -> Option<&Challenge> {
         self.challenges.get(self.selected).filter(|_| self.is_open)
     }
@@ -139,7 +143,14 @@ impl Designer {
 
 impl Screen for Designer {
     fn name(&self) -> &'static str {
-        "design challenges"
+        "design briefs"
+    }
+
+    fn unsaved_work(&self) -> Option<&'static str> {
+        // Of a brief that is passed, the result is saved.
+        let is_begun = |it: &Challenge| it.attempts > 0 || it.design != it.brief.first_design();
+        let has_work = self.challenges.iter().any(|it| is_begun(it) && !it.has_passed);
+        has_work.then_some("Your design hasn't passed yet, and will be lost.")
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
@@ -166,7 +177,8 @@ impl Screen for Designer {
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Vec<Request> {
         let save = |result| (context.options.keep)(records::PROGRESS_NAME, &result).err();
-        self.test_design(out_of_time).and_then(save).map(say).unwrap_or_default()
+        let Some(result) = self.test_design(out_of_time) else { return Vec::new() };
+        save(result).map(Request::Say).into_iter().chain([Request::Saved]).collect()
     }
 
     fn aloud(&self) -> String {

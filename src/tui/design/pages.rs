@@ -42,9 +42,7 @@ pub(super) fn list<'a>(frame: &Frame<'a, '_>, designer: &Designer) -> Parts<'a> 
     let score = format!("{passed} of {} passed", designer.challenges.len());
     let titles = ["choose a design for a failure model".to_owned()];
     let header = frame.header(&titles, frame.row().say(StyleRole::Muted, score));
-    let keys: [(&[Command], _); 3] =
-        [(&UP_DOWN, "choose"), (&[Command::BACK], "home"), (&[Command::QUIT], "quit")];
-    (header, body, frame.keys(frame.main_key("Open the brief"), &keys))
+    (header, body, frame.full_footer(frame.main_key("Open the brief"), &[(&UP_DOWN, "choose")]))
 }
 
 pub(super) fn question<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Parts<'a> {
@@ -63,14 +61,11 @@ pub(super) fn question<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Parts<'a> {
             None => body.push(label),
         }
     }
-    let keys: [(&[Command], _); 3] = [
-        (&CLASSES, "choose one or more"),
-        (&[Action::Taxonomy.into()], "the nine classes"),
-        (&[Command::BACK], "back"),
-    ];
+    let keys: [(&[Command], _); 2] =
+        [(&CLASSES, "choose one or more"), (&[Action::Taxonomy.into()], "failure classes")];
     let footer = match it.page {
-        Page::Question => frame.keys(frame.main_key("Check"), &keys),
-        _ => frame.keys(frame.main_key("Design for these classes"), &keys[1..]),
+        Page::Question => frame.full_footer(frame.main_key("Check"), &keys),
+        _ => frame.full_footer(frame.main_key("Design for these classes"), &keys[1..]),
     };
     (frame.header(&text::titles(it.brief), frame.row()), body, footer)
 }
@@ -148,17 +143,13 @@ fn footer<'a>(frame: &Frame<'a, '_>, it: &Challenge, is_wide: bool) -> Vec<Row<'
         (true, false) => Some("Test the design"),
         (true, true) => (!is_wide).then_some("Show the results"),
     };
-    let has_run = it.attempt.as_ref().is_some_and(|attempt| attempt.defeating_run().is_some());
-    let keys: [(bool, (&[Command], _)); 8] = [
+    let keys: [(bool, (&[Command], _)); 5] = [
         (has_form, (&UP_DOWN, "choose an option")),
         (has_form, (&LEFT_RIGHT, "change it")),
         (it.has_passed, (&[Command::NextBrief], it.next_label().unwrap_or_default())),
-        (has_run, (&[Command::OpenInLab], "this run in the lab")),
         (!is_wide && has_form, (&[keys::SWITCH], "attacks")),
         (true, (&[Command::Hint], "hint")),
-        (true, (&[Command::Glossary], "glossary")),
-        (true, (&[Command::BACK], "back")),
     ];
     let keys: Vec<_> = keys.into_iter().filter(|(works, _)| *works).map(|(_, key)| key).collect();
-    frame.keys(main.map_or_else(|| frame.row(), |label| frame.main_key(label)), &keys)
+    frame.full_footer(main.map_or_else(|| frame.row(), |label| frame.main_key(label)), &keys)
 }

@@ -52,7 +52,7 @@ pub(crate) fn option(brief: &Brief, design: &Design, option: usize) -> [String; 
     let setting = &brief.options[option];
     let terms: Vec<&str> =
         glossary::terms_used_in(&setting.about).iter().map(|term| term.name.as_str()).collect();
-    let glossary = format!("Glossary (g): {}.", terms.join(", "));
+    let glossary = format!("In the glossary: {}.", terms.join(", "));
     [setting.about.clone(), format!("{} {glossary}", costs(brief, design, option))]
 }
 

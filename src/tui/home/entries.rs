@@ -1,11 +1,11 @@
-//! The entries of the home screen and of its sub-lists.
+//! The entries of the home screen and of its lists.
 
 use super::{Choice, all_choices, file_stem};
 use crate::lab::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lessons;
+use crate::lab::text::typography::capitalised;
 use crate::lessons::{COURSE, LESSONS, glossary};
 use crate::sim::collections::Sort;
 use crate::talks::TALKS;
@@ -14,42 +14,30 @@ use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::widgets::styled_row::count;
+use crate::{design, lessons};
 
-/// Name of the protocol that simulates service graphs.
-const MESH: &str = "mesh";
+/// The six entries of the top page, and before them the one that resumes what is open.
+pub(super) const TOP_ENTRIES: usize = 7;
 
-/// A page of the home screen: the top page or one of its sub-lists.
+/// A page of the home screen: the top page or one of its lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tui) enum Page {
     Top,
-    Exercises,
-    Talks,
+    /// The entry only keeps the indices of the others stable.
+    Hidden,
+    Course,
+    /// The exercises of the lesson with this index, which are shown beside it.
+    Exercises(usize),
+    Outages,
+    Practice,
+    Teach,
     Moments,
+    Reference,
     Protocols,
-    /// The list of built-in scenarios for the protocol with this name.
-    Scenarios(&'static str),
+    Scenarios,
+    ServiceGraphs,
     Files,
     Glossary,
-}
-
-/// A group of entries on a page of the home screen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::tui) enum Section {
-    Start,
-    Practice,
-    Lessons,
-    Incidents,
-    Reference,
-    More,
-    /// A group in a sub-list, with its heading.
-    Other(&'static str),
-}
-
-impl Section {
-    /// Whether the section is at the top of the home screen, without a heading.
-    pub(in crate::tui) fn is_first(self) -> bool {
-        matches!(self, Self::Start | Self::Practice)
-    }
 }
 
 /// What happens when the user presses Enter on a home screen entry.
@@ -61,278 +49,223 @@ pub(in crate::tui) enum Target<'a> {
     Incident(&'static str),
     Talk(&'static str),
     Moment(&'static str),
+    /// The fault-free cluster of the protocol with this name.
+    Protocol(&'static str),
     EndTalk,
     OnCall,
-    Design,
+    /// The brief with this index, or the list of briefs.
+    Design(Option<usize>),
 }
 
 /// One selectable row of the home screen.
 pub(in crate::tui) struct Entry<'a> {
-    pub(in crate::tui) page: Page,
-    pub(in crate::tui) section: Section,
-    pub(in crate::tui) target: Target<'a>,
-    pub(in crate::tui) name: String,
-    /// A short note shown after the entry's name, such as a lesson's duration.
-    pub(in crate::tui) note: String,
-    /// The description that is shown while the entry is selected.
-    pub(in crate::tui) description: String,
-    /// The user's progress, if the entry is a built-in lesson.
-    pub(in crate::tui) status: Option<LessonStatus>,
+    pub page: Page,
+    /// The title of its group in a long list.
+    pub heading: &'static str,
+    pub target: Target<'a>,
+    pub name: String,
+    /// What it is about.
+    pub about: String,
+    /// The user's progress, if it is a built-in lesson or a brief.
+    pub status: Option<LessonStatus>,
+    /// Its index in the course, if it is one of its lessons.
+    pub lesson: Option<usize>,
 }
 
-fn entry<'a>(
-    (page, section): (Page, Section),
-    target: Target<'a>,
-    [name, note, description]: [&str; 3],
-) -> Entry<'a> {
-    let (name, note, description) = (name.to_owned(), note.to_owned(), description.to_owned());
-    Entry { page, section, target, name, note, description, status: None }
+fn entry<'a>(page: Page, target: Target<'a>, name: &str, about: &str) -> Entry<'a> {
+    let (name, about) = (name.to_owned(), about.to_owned());
+    Entry { page, heading: "", target, name, about, status: None, lesson: None }
 }
 
-const START: (Page, Section) = (Page::Top, Section::Start);
+/// Lists the user's progress in each lesson of the course.
+pub(super) fn course_progress(context: &Context<'_>) -> impl Iterator<Item = LessonStatus> {
+    let status = |name: &str| {
+        let mut listed = context.home_entries.iter();
+        let listed = listed.find(|it| it.room == EntryKind::Lesson && it.name == name);
+        listed.map_or(LessonStatus::Open, LessonStatus::from_entry)
+    };
+    LESSONS[..COURSE].iter().map(move |(name, _)| status(name))
+}
 
-const PRACTICE: (Page, Section) = (Page::Top, Section::Practice);
+/// Says how many questions are due, if any are.
+pub(super) fn due_review<'a>(context: &Context<'a>) -> Option<&'a str> {
+    let mut lessons = context.home_entries.iter().filter(|it| it.room == EntryKind::Lesson);
+    lessons.find(|it| it.name == builtin_content::REVIEW_ENTRY).map(|it| it.line.as_str())
+}
 
-const ON_CALL: [&str; 3] = [
-    "On call",
-    "diagnose a hidden fault",
-    "You are paged. Read the dashboard, probe the nodes, name the failure class and restore \
-     service. The debrief shows what each action would have done.",
-];
+/// Says where the user is in the course.
+fn course_note(context: &Context<'_>) -> String {
+    let progress: Vec<LessonStatus> = course_progress(context).collect();
 
-const DESIGN: [&str; 3] = [
-    "Design",
-    "build to withstand faults",
-    "Choose a protocol, replicas and mechanisms for a brief and a budget. The simulator then \
-     attacks your design.",
-];
-
-/// Lists the entries of all home screen pages. The selection is stored as an index into this list,
-/// so entries that come and go are placed last to keep the other indices stable.
-pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
-    let mut chosen = all_choices(context).into_iter().map(choice_entry);
-    let first = chosen.next();
-    let (mut start, mut listed): (Vec<_>, Vec<_>) =
-        chosen.partition(|entry| entry.section.is_first());
-    listed.order_by_key(|entry| entry.page == Page::Files);
-    if context.presenter.is_some() {
-        let about = "Ends the talk and closes its run.";
-        start.push(entry(START, Target::EndTalk, ["End the talk", "", about]));
+    match progress.iter().position(|it| it.is_unfinished()) {
+        Some(index) if index > 0 || progress[0] != LessonStatus::Next => {
+            let verb = match progress[index] {
+                LessonStatus::Started => "resume",
+                LessonStatus::Failed => "retry",
+                _ => "next",
+            };
+            let title = builtin::field(LESSONS[index].1, "title").unwrap_or_default();
+            format!("{verb}: {} {title}", index + 1)
+        }
+        _ if progress.iter().any(|it| *it != LessonStatus::Done) => {
+            format!("{COURSE} lessons, with exercises")
+        }
+        _ => "every lesson is passed".to_owned(),
     }
-    let protocols = protocols(&listed);
-    let groups = sublist_entries(&listed, protocols.len());
-    let fixed = first.into_iter().chain(reference_entries()).chain(incidents()).chain(groups);
-    fixed
-        .chain(talks())
-        .chain(moments())
+}
+
+fn practice_note(context: &Context<'_>) -> String {
+    let (cases, briefs) = (context.practice.cases, context.practice.briefs.len());
+    if cases + briefs == 0 {
+        return "be on call, or design a system".to_owned();
+    }
+    format!("{} played, {} passed", count(cases, "case"), count(briefs, "brief"))
+}
+
+/// Lists the entries of the top page.
+pub(super) fn top<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
+    let resume = match all_choices(context)[0] {
+        choice @ Choice::Return(name) => entry(Page::Top, Target::Choice(choice), "Resume", name),
+        choice => entry(Page::Hidden, Target::Choice(choice), "", ""),
+    };
+    let list = |page, name, about: &str| entry(Page::Top, Target::Page(page), name, about);
+    let outages = format!("Facebook 2021, and {} more", incidents::INCIDENTS.len() - 1);
+    vec![
+        resume,
+        entry(Page::Top, Target::Choice(Choice::FirstRun), "Lab", "a live cluster to break"),
+        list(Page::Course, "Course", &course_note(context)),
+        list(Page::Outages, "Real outages", &outages),
+        list(Page::Practice, "Practice", &practice_note(context)),
+        list(Page::Teach, "Teach", "talks and textbook moments"),
+        list(Page::Reference, "Reference", "failure classes, protocols, terms"),
+    ]
+}
+
+/// Lists the entries of all pages. The selection is an index into this list, so those that come and
+/// go are last.
+pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
+    let mut listed: Vec<Entry<'a>> = context.home_entries.iter().map(listed_entry).collect();
+    listed.order_by_key(|it| {
+        (it.page == Page::Files, it.page == Page::Course && it.status.is_none())
+    });
+    let end = entry(Page::Teach, Target::EndTalk, "End the talk", "Closes the talk and its run.");
+    (top(context).into_iter().chain(outages()).chain(practice(context)).chain(teach()))
+        .chain(reference())
         .chain(glossary_entries())
-        .chain(protocols)
         .chain(listed)
-        .chain(start)
+        .chain(context.presenter.map(|_| end))
         .collect()
 }
 
-fn choice_entry(choice: Choice<'_>) -> Entry<'_> {
-    let target = Target::Choice(choice);
-    match choice {
-        Choice::Return(name) => entry(START, target, ["Resume", name, "Returns to the open run."]),
-        Choice::FirstRun => {
-            let note = "a live cluster to break";
-            let about = "Press Enter to start the cluster, 1 to crash its leader, and w to see the \
-                fault, the error and the failure. Then take lesson 1.";
-            entry(START, target, ["Lab", note, about])
+fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
+    let (HomeEntry { name, line, .. }, target) = (listed, Target::Choice(Choice::Listed(listed)));
+    let file = |heading| Entry { heading, ..entry(Page::Files, target, file_stem(name), line) };
+    match (listed.room, name_lookup::protocol(listed.protocol)) {
+        (EntryKind::Replay, _) => file("Saved runs"),
+        (EntryKind::Lesson, _) if name == builtin_content::REVIEW_ENTRY => {
+            let about = "One new question on each lesson that is due, mistakes first.";
+            entry(Page::Course, target, &format!("   Review: {line}"), about)
         }
-        Choice::Listed(listed) => file_entry(listed, target),
+        (EntryKind::Lesson, _) => lesson(listed, target).unwrap_or_else(|| file("Your lessons")),
+        (EntryKind::Scenario, Err(_)) => file("Your scenarios"),
+        (EntryKind::Scenario, Ok(protocol))
+            if builtin::clusters().any(|it| it.name == protocol.name) =>
+        {
+            Entry { heading: protocol.display_name(), ..entry(Page::Scenarios, target, name, line) }
+        }
+        (EntryKind::Scenario, Ok(_)) => entry(Page::ServiceGraphs, target, name, line),
     }
 }
 
-fn file_entry<'a>(listed: &'a HomeEntry, target: Target<'a>) -> Entry<'a> {
-    let HomeEntry { name, line, .. } = listed;
-    let file = |heading| {
-        entry(
-            (Page::Files, Section::Other(heading)),
-            target,
-            [file_stem(name), line.as_str(), line],
-        )
-    };
-    match listed.room {
-        EntryKind::Replay => file("Saved runs"),
-        EntryKind::Lesson if name == builtin_content::REVIEW_ENTRY => {
-            let about =
-                "Asks one new question on each built-in lesson that is due, mistakes first.";
-            entry(PRACTICE, target, ["Review", line, about])
-        }
-        EntryKind::Lesson => lesson_entry(listed, target).unwrap_or_else(|| file("Your lessons")),
-        EntryKind::Scenario if name_lookup::protocol(listed.protocol).is_err() => {
-            file("Your scenarios")
-        }
-        EntryKind::Scenario => {
-            let place = (Page::Scenarios(listed.protocol), Section::Other(""));
-            entry(place, target, [line, "", &format!("{line}. To run it: faultlab run {name}")])
-        }
-    }
-}
-
-/// Creates the home screen entry for a built-in lesson or exercise. Returns `None` if the lesson is
-/// not built in.
-fn lesson_entry<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
+/// Returns the entry of a built-in lesson, an exercise or the exam, and `None` for any other.
+fn lesson<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
     let index = LESSONS.iter().position(|(name, _)| *name == listed.name)?;
-    let (_, text) = LESSONS[index];
-    let (title, (_, minutes)) = (builtin::field(text, "title")?, lessons::heading(text)?);
-    let status = LessonStatus::from_entry(listed);
-    let note = match status {
-        LessonStatus::Done => "✓".to_owned(),
-        LessonStatus::Started => "started".to_owned(),
-        LessonStatus::Failed => "retry".to_owned(),
-        LessonStatus::Next => "next".to_owned(),
-        LessonStatus::Open => format!("{minutes} min"),
+    let title = builtin::field(LESSONS[index].1, "title")?;
+    let (page, name) = match lessons::lesson_with_exercise(&listed.name) {
+        _ if index < COURSE => (Page::Course, format!("{:>2} {title}", index + 1)),
+        Some(lesson) => (Page::Exercises(lesson), title.to_owned()),
+        None => (Page::Course, format!("   {title}")),
     };
-    let (place, name) = if index < COURSE {
-        ((Page::Top, Section::Lessons), format!("{:>2} {title}", index + 1))
-    } else if listed.name == lessons::EXAM {
-        ((Page::Top, Section::More), title.to_owned())
-    } else {
-        ((Page::Exercises, Section::Other("")), title.to_owned())
-    };
-    Some(Entry { status: Some(status), ..entry(place, target, [&name, &note, &listed.line]) })
+    let (status, lesson) =
+        (Some(LessonStatus::from_entry(listed)), (index < COURSE).then_some(index));
+    Some(Entry { status, lesson, ..entry(page, target, &name, &listed.line) })
 }
 
-/// Creates the home screen entries for the taxonomy, the practice screens, the glossary and the
-/// tables of simulation results.
-fn reference_entries() -> Vec<Entry<'static>> {
-    let board = |section, action: Action, name, note| {
-        let about = action.entry().map_or("", |entry| entry.says);
-        entry((Page::Top, section), Target::Action(action), [name, note, about])
-    };
-    let terms = count(glossary::terms().count(), "term");
-    let about = "Short definitions, each with a lesson or scenario that shows the term.";
-    let place = (Page::Top, Section::Reference);
-    vec![
-        board(Section::Start, Action::Taxonomy, "Taxonomy", "the nine failure classes"),
-        entry(PRACTICE, Target::OnCall, ON_CALL),
-        entry(PRACTICE, Target::Design, DESIGN),
-        entry(place, Target::Page(Page::Glossary), ["Glossary", &terms, about]),
-        board(Section::Reference, Action::Table, "Tolerance", "protocol by class"),
-        board(Section::Reference, Action::Remedies, "Remedies", "mechanism by class"),
-        board(Section::More, Action::Lattice, "Lattice", "how classes relate"),
-    ]
-}
-
-fn incidents<'a>() -> impl Iterator<Item = Entry<'a>> {
+fn outages<'a>() -> impl Iterator<Item = Entry<'a>> {
     incidents::INCIDENTS.iter().filter_map(|(name, text)| {
         let (title, about) =
             (builtin_content::incident_title(name), builtin::field(text, "summary")?);
-        let place = (Page::Top, Section::Incidents);
-        Some(entry(
-            place,
-            Target::Incident(name),
-            [&title, &incidents::find(name)?.clock.date, about],
-        ))
+        Some(entry(Page::Outages, Target::Incident(name), &title, about))
     })
 }
 
-/// Creates the entries that open the home screen's sub-lists, such as Exercises and Talks.
-fn sublist_entries<'a>(listed: &[Entry<'_>], protocols: usize) -> Vec<Entry<'a>> {
-    let on = |page| listed.iter().filter(|entry| entry.page == page).count();
-    let (graphs, files) = (Page::Scenarios(MESH), on(Page::Files));
-    let group = |page, name, note: String, about| {
-        entry((Page::Top, Section::More), Target::Page(page), [name, note.as_str(), about])
+fn practice<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
+    let on_call = "You are paged. Read the dashboard, probe the nodes, name the failure class and \
+        restore service. Each case is new.";
+    let design = "Choose a protocol, replicas and mechanisms for one of these briefs. The simulator \
+        then attacks your design.";
+    let brief = |(index, brief): (usize, &'static design::Brief)| {
+        let name = if index == 0 { "  tutorial".to_owned() } else { format!("  brief {index}") };
+        let status = context.practice.briefs.contains(&&*brief.name).then_some(LessonStatus::Done);
+        let target = Target::Design(Some(index));
+        Entry { status, ..entry(Page::Practice, target, &name, &capitalised(&brief.title)) }
     };
-    vec![
-        group(
-            Page::Exercises,
-            "Exercises",
-            count(on(Page::Exercises), "short task"),
-            "Break a cluster with a limited number of faults, or name a fault from its symptoms.",
-        ),
-        group(
-            Page::Moments,
-            "Textbook",
-            count(MOMENTS.len(), "moment"),
-            "Famous runs from the papers, one message at a time. Take over at any point.",
-        ),
-        group(
-            Page::Talks,
-            "Talks",
-            format!("{} ready to present", TALKS.len()),
-            "Prepared talks with live runs. PageDown and PageUp move through a talk.",
-        ),
-        group(
-            Page::Protocols,
-            "Protocols",
-            format!("{protocols} with scenarios"),
-            "Consensus, replication, commit and membership protocols, with scenarios that each \
-             one tolerates or fails.",
-        ),
-        group(
-            graphs,
-            "Service graphs",
-            count(on(graphs), "example"),
-            "Services that call each other, with pools, retries and health checks. Run `faultlab \
-             new mesh` to describe your own.",
-        ),
-        group(
-            Page::Files,
-            "Your files",
-            if files == 0 { "none yet".to_owned() } else { count(files, "file") },
-            "Runs that you saved with s, and lessons that you wrote.",
-        ),
-    ]
+    let both = [
+        entry(Page::Practice, Target::OnCall, "On call", on_call),
+        entry(Page::Practice, Target::Design(None), "Design", design),
+    ];
+    both.into_iter().chain(design::all().iter().enumerate().map(brief)).collect()
 }
 
-/// Creates one home screen entry for each protocol that has scenarios.
-fn protocols<'a>(listed: &[Entry<'_>]) -> Vec<Entry<'a>> {
-    let mut pages: Vec<Page> = Vec::new();
-    for entry in listed {
-        if !pages.contains(&entry.page) {
-            pages.push(entry.page);
-        }
-    }
-    let protocol = |page| {
-        let Page::Scenarios(name) = page else { return None };
-        let protocol = name_lookup::protocol(name).ok().filter(|_| name != MESH)?;
-        let scenarios = count(listed.iter().filter(|entry| entry.page == page).count(), "scenario");
-        let name = protocol.display_name();
-        let about = format!("{name}: {}. Tolerates {}.", protocol.title, protocol.bears);
-        let place = (Page::Protocols, Section::Other(""));
-        Some(entry(place, Target::Page(page), [name, &scenarios, &about]))
-    };
-    pages.into_iter().filter_map(protocol).collect()
+fn teach<'a>() -> impl Iterator<Item = Entry<'a>> {
+    let talks = TALKS.iter().filter_map(|(name, text)| {
+        let [title, goal] = ["title", "goal"].map(|field| builtin::field(text, field));
+        Some(entry(Page::Teach, Target::Talk(name), title?, &format!("A talk. {}", goal?)))
+    });
+    let about = format!("{} famous runs from the papers, one message at a time.", MOMENTS.len());
+    let list = entry(Page::Teach, Target::Page(Page::Moments), "Textbook moments", &about);
+    let moments = MOMENTS.iter().filter_map(|(name, text)| {
+        let (title, protocol) = builtin::heading(text)?;
+        Some(entry(Page::Moments, Target::Moment(name), protocol.display_name(), title))
+    });
+    talks.chain([list]).chain(moments)
 }
 
-fn talks<'a>() -> impl Iterator<Item = Entry<'a>> {
-    TALKS.iter().map(|(name, text)| {
-        let title = builtin::field(text, "title").unwrap_or(name);
-        let about = format!(
-            "PageDown and PageUp move through the talk. `faultlab present {name}` opens it with \
-             the projector theme."
-        );
-        entry((Page::Talks, Section::Other("")), Target::Talk(name), [title, "", &about])
-    })
+fn reference<'a>() -> impl Iterator<Item = Entry<'a>> {
+    let (board, list) = (Target::Action, Target::Page);
+    let items = [
+        (
+            board(Action::Taxonomy),
+            "Failure classes",
+            "The nine classes, and how to recognise each.",
+        ),
+        (board(Action::Table), "Tolerance", "Which protocol tolerates which class."),
+        (
+            board(Action::Remedies),
+            "Mechanism effects",
+            "Which mechanism helps against which class.",
+        ),
+        (board(Action::Lattice), "Lattice", "Which class can simulate which."),
+        (list(Page::Glossary), "Glossary", "Each term, with a lesson or a run that shows it."),
+        (list(Page::Protocols), "Protocols", "A cluster of each protocol, to break in the lab."),
+        (list(Page::Scenarios), "Scenarios", "Prepared runs, in which the faults are scripted."),
+        (list(Page::ServiceGraphs), "Service graphs", "Services with pools, retries and caches."),
+        (list(Page::Files), "Your files", "Your saved runs, scenarios and lessons."),
+    ];
+    let protocols = builtin::clusters().map(|it| {
+        entry(Page::Protocols, Target::Protocol(it.name), it.display_name(), &capitalised(it.title))
+    });
+    let items = items.map(|(target, name, about)| entry(Page::Reference, target, name, about));
+    items.into_iter().chain(protocols)
 }
 
 fn glossary_entries<'a>() -> impl Iterator<Item = Entry<'a>> {
     let sections = glossary::sections().iter();
     let terms = sections.flat_map(|section| section.terms.iter().map(move |term| (section, term)));
     terms.enumerate().map(|(index, (section, term))| {
-        let place = (Page::Glossary, Section::Other(&section.title));
-        let about = format!(
-            "{} Enter opens {}.",
-            term.definition,
-            builtin_content::example_label(&term.see)
-        );
-        entry(place, Target::Action(Action::Term(index)), [&term.name, &term.definition, &about])
-    })
-}
-
-fn moments<'a>() -> impl Iterator<Item = Entry<'a>> {
-    MOMENTS.iter().filter_map(|(name, text)| {
-        let (title, protocol) = builtin::heading(text)?;
-        let about = format!("Enter plays {name} line by line. Any other action takes over.");
-        Some(entry(
-            (Page::Moments, Section::Other("")),
-            Target::Moment(name),
-            [title, protocol.display_name(), &about],
-        ))
+        let example = builtin_content::example_label(&term.see);
+        let about = format!("{} See {example}.", term.definition);
+        let target = Target::Action(Action::Term(index));
+        Entry { heading: &section.title, ..entry(Page::Glossary, target, &term.name, &about) }
     })
 }

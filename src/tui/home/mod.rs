@@ -1,21 +1,36 @@
-//! The home screen: everything that the program offers, with sub-lists for the larger groups.
+//! The home screen: six entries beside a running cluster, and the lists that they open.
 //!
-//! All pages share one list of entries. The page that is shown is that of the selected entry.
+//! All pages share one list of `entries`. The page that is shown is that of the selected entry.
 
+mod course;
 pub(super) mod entries;
+mod front;
+mod list;
+pub(super) mod places;
+pub(super) mod showcase;
 pub mod user_lessons;
-mod view;
 
 use std::path::Path;
 
-use self::entries::{Entry, Page, Target, entries};
-pub(super) use self::view::draw;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Rect};
+
+use self::entries::{Entry, Page, TOP_ENTRIES, Target, entries};
+use self::showcase::Showcase;
 use super::screen_context::startup_options::HomeEntry;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_home::*;
-use crate::sim::collections::Sort;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::Context;
+use crate::tui::screen_context::builtin_content::LessonStatus;
+use crate::tui::screen_context::screen::Offer;
+use crate::tui::views::view_inputs::Drawn;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::theme::StyleRole;
+
+/// A larger screen centres a page of this size.
+const SIZE: (u16, u16) = (136, 42);
 
 /// The state of the home screen.
 #[derive(Clone, Debug, Default)]
@@ -50,67 +65,114 @@ pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
     open.into_iter().chain([Choice::FirstRun]).chain(listed).collect()
 }
 
-/// Returns the index of the selected entry, or 0 if that entry no longer exists.
+impl Home {
+    /// Returns whether one of the lists is open.
+    pub(crate) const fn is_in_list(&self) -> bool {
+        self.selected >= TOP_ENTRIES
+    }
+}
+
+/// Returns the index of the selected entry, or of the first if that entry no longer exists.
 pub(super) fn selected(home: &Home, entries: &[Entry<'_>]) -> usize {
-    if home.selected < entries.len() { home.selected } else { 0 }
+    let exists = |index: &usize| entries.get(*index).is_some_and(|it| it.page != Page::Hidden);
+    [home.selected, 0].into_iter().find(exists).unwrap_or(1)
 }
 
-/// Returns the description of the selected home screen entry.
+/// Returns the selected entry's name and description.
 pub(super) fn selected_description(home: &Home, context: &Context<'_>) -> String {
-    let mut entries = entries(context);
-    let index = selected(home, &entries);
-    entries.swap_remove(index).description
+    let entries = entries(context);
+    let Entry { name, about, .. } = &entries[selected(home, &entries)];
+    format!("{}: {about}", name.trim())
 }
 
-/// Lists the actions shown in the footer.
-pub(super) fn footer_actions(home: &Home, context: &Context<'_>) -> Vec<(Action, &'static str)> {
-    let entries = entries(context);
-    let is_top = entries[selected(home, &entries)].page == Page::Top;
-    let ways = [Arrow::Up, Arrow::Down, Arrow::Left, Arrow::Right].into_iter();
-    let ways = ways.take(if is_top { 4 } else { 2 }).map(|way| (Action::Move(way), "choose"));
-    let mut footer: Vec<_> = ways.chain([(Action::Open, "open")]).collect();
-    footer.extend((!is_top).then_some((Action::Back, "back")));
-    footer.extend([(Action::Palette, "search"), (Action::Help, "help"), (Action::Quit, "quit")]);
-    footer
+/// Lists the keys of the page that is shown, most useful first.
+pub(super) fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
+    let mut offers = vec![
+        Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
+        Offer::new(&[Command::OPEN], "open", "Opens the entry."),
+    ];
+    if home.is_in_list() && exercises(home, &entries(context)).is_some() {
+        offers.push(Offer::new(&[Command::RIGHT], "exercises", "Goes to the lesson's exercises."));
+    }
+    offers
 }
 
-/// Returns the index of the entry that opens the current sub-list, or `None` on the home screen's
-/// top page.
-pub(super) fn parent(home: &Home, context: &Context<'_>) -> Option<usize> {
-    let entries = entries(context);
-    let page = entries[selected(home, &entries)].page;
-    entries.iter().position(|entry| entry.target == Target::Page(page))
+pub(super) fn help_offers() -> Vec<Offer> {
+    vec![
+        Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
+        Offer::new(&[Command::OPEN], "open", "Opens the entry."),
+        Offer::new(&LEFT_RIGHT, "lists", "Closes or opens a list, or a lesson's exercises."),
+    ]
+}
+
+/// Returns the index of the entry that opens the current list, or `None` on the top page.
+pub(super) fn parent(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
+    match entries[selected(home, entries)].page {
+        Page::Exercises(lesson) => entries.iter().position(|it| it.lesson == Some(lesson)),
+        page => entries.iter().position(|entry| entry.target == Target::Page(page)),
+    }
+}
+
+/// Returns the entry to select when a list opens: where the user left off, or else its first.
+pub(super) fn first_of(page: Page, entries: &[Entry<'_>]) -> Option<usize> {
+    let find = |wanted: &dyn Fn(&Entry<'_>) -> bool| {
+        entries.iter().position(|it| it.page == page && wanted(it))
+    };
+    let is_next = |it: &Entry<'_>| it.status.is_some_and(LessonStatus::is_unfinished);
+    find(&is_next).or_else(|| find(&|_| true))
+}
+
+/// Returns the index of the selected lesson's first exercise, if it has any.
+pub(super) fn exercises(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
+    first_of(Page::Exercises(entries[selected(home, entries)].lesson?), entries)
 }
 
 /// Returns the entry `by` rows below the selected one, or above it if `by` is negative.
-pub(super) fn vertical_neighbour(home: &Home, context: &Context<'_>, by: isize) -> Option<usize> {
-    let (slots, here) = view::entry_positions(home, context);
-    let ahead = |slot: &&view::EntryPosition| {
-        if by < 0 { slot.row < here.row } else { slot.row > here.row }
-    };
-    let mut ahead: Vec<&view::EntryPosition> = slots.iter().filter(ahead).collect();
-    ahead.order_by_key(|slot| slot.row.abs_diff(here.row));
-    // For a one-row move, stay in the current column if it has another entry in that direction.
-    // Otherwise the selection may cross to the other column.
-    if by.unsigned_abs() == 1 && ahead.iter().any(|slot| slot.column == here.column) {
-        ahead.retain(|slot| slot.column == here.column);
-    }
-    ahead.into_iter().take(by.unsigned_abs()).next_back().map(|slot| slot.index)
+pub(super) fn neighbour(home: &Home, entries: &[Entry<'_>], by: isize) -> usize {
+    let here = selected(home, entries);
+    let peers: Vec<usize> = on_page(entries, entries[here].page).map(|(index, _)| index).collect();
+    let place = peers.iter().position(|index| *index == here).unwrap_or(0);
+    peers[place.saturating_add_signed(by).min(peers.len() - 1)]
 }
 
-/// Returns the index of the home screen entry that the left or right arrow key selects.
-pub(super) fn horizontal_neighbour(
+fn on_page<'e, 'a>(
+    entries: &'e [Entry<'a>],
+    page: Page,
+) -> impl Iterator<Item = (usize, &'e Entry<'a>)> + Clone {
+    entries.iter().enumerate().filter(move |(_, entry)| entry.page == page)
+}
+
+pub(super) fn draw(
     home: &Home,
+    showcase: Option<&Showcase>,
     context: &Context<'_>,
-    direction: Arrow,
-) -> Option<usize> {
-    if direction == Arrow::Left
-        && let Some(parent) = parent(home, context)
-    {
-        return Some(parent);
+    screen: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let width = Constraint::Length(screen.width.saturating_sub(2).min(SIZE.0));
+    let area = screen.centered(width, Constraint::Length(screen.height.min(SIZE.1)));
+    let canvas = &mut Canvas { buf, theme: context.theme, area };
+    // The cluster moves, so its page does without the entries of the lists.
+    let entries = if home.is_in_list() { entries(context) } else { entries::top(context) };
+    let selected = selected(home, &entries);
+    let page = match entries[selected].page {
+        Page::Top => return front::draw((&entries, selected), showcase, context, canvas, drawn),
+        Page::Exercises(_) => Page::Course,
+        page => page,
+    };
+    let opener = |page| entries.iter().find(|entry| entry.target == Target::Page(page));
+    let mut path = Vec::new();
+    for entry in std::iter::successors(opener(page), |entry| opener(entry.page)) {
+        let ink = if path.is_empty() { StyleRole::Title } else { StyleRole::Muted };
+        path.splice(0..0, [(StyleRole::Muted, " › ".to_owned()), (ink, entry.name.clone())]);
     }
-    let (slots, here) = view::entry_positions(home, context);
-    let column = usize::from(direction == Arrow::Right);
-    let there = slots.iter().filter(|slot| slot.column == column);
-    there.min_by_key(|slot| slot.row.abs_diff(here.row)).map(|slot| slot.index)
+    path.insert(0, (StyleRole::Muted, "faultlab".to_owned()));
+    canvas.line(split_top(area, 1).0, &path);
+    canvas.area = split_top(split_top(area, area.height.saturating_sub(1)).0, 2).1;
+    if page == Page::Course {
+        course::draw(&entries, selected, canvas, drawn);
+    } else {
+        list::draw(&entries, selected, canvas, drawn);
+    }
 }

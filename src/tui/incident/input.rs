@@ -6,7 +6,7 @@ use crate::lab::Names;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::input::keymap::Keymap;
+
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{Page, Player, SeekTarget};
 use crate::tui::views::view_inputs::Selection;
@@ -23,7 +23,8 @@ pub(in crate::tui) enum Handled {
     Yes(Option<String>),
 }
 
-const BEHIND: &str = "The simulation has yet to reach this minute. Try again in a few seconds.";
+pub(in crate::tui) const BEHIND: &str =
+    "The simulation has yet to reach this minute. Try again in a few seconds.";
 
 /// Returns whether an action needs the run itself, and not only its stored measurements.
 const fn needs_session(action: Action) -> bool {
@@ -34,7 +35,7 @@ const fn needs_session(action: Action) -> bool {
 /// Applies an action to the incident view, if that view is shown.
 pub(in crate::tui) fn handle_action(
     lab: &mut Lab,
-    keymap: &Keymap,
+
     theme: &Theme,
     size: (u16, u16),
     action: Action,
@@ -44,7 +45,7 @@ pub(in crate::tui) fn handle_action(
     };
     let view = View::of(player, lab);
     let (steps, selected) = (view.visible_events(), view.selected());
-    let rows = text_pages::rows(&view, keymap, theme, size.0.saturating_sub(2)).len();
+    let rows = text_pages::rows(&view, theme, size.0.saturating_sub(2)).len();
     let scroll_max = rows.saturating_sub(usize::from(size.1.saturating_sub(4)));
     let is_led = lab.guide.as_ref().is_some_and(|lesson| lesson.leads());
     let is_free = lab.user_controls_time();
@@ -59,7 +60,7 @@ pub(in crate::tui) fn handle_action(
             }
         }
         Action::Why | Action::Observe | Action::Details | Action::Compare if is_led => {
-            message = Some("This would give the answers away. Press F for free play.".to_owned());
+            message = Some("This would give the answers away. Press F for the lab.".to_owned());
         }
         Action::Why | Action::Open if selected.is_none() && !is_led => {
             message = Some("No step of the cascade has happened yet.".to_owned());
@@ -71,7 +72,7 @@ pub(in crate::tui) fn handle_action(
         Action::Class(_) if !player.compared_what_ifs.is_empty() => {
             message = Some("Go back to the baseline to inject a fault.".to_owned());
         }
-        Action::Help if is_free && player.page != Page::Help => toggle_page(lab, Page::Help),
+
         Action::Compare => toggle_page(lab, Page::WhatIfs),
         Action::Observe => toggle_page(lab, Page::ExternalAccount),
         Action::Details => toggle_page(lab, Page::Sources),
@@ -86,7 +87,7 @@ pub(in crate::tui) fn handle_action(
         Action::Back if is_free && player.selected.is_some() => player.selected = None,
         Action::Page(way @ (Arrow::Up | Arrow::Down)) => scroll(player, way, PAGE_ROWS, scroll_max),
         Action::Move(way @ (Arrow::Up | Arrow::Down)) => match player.page {
-            Page::ExternalAccount | Page::Sources | Page::Help => {
+            Page::ExternalAccount | Page::Sources => {
                 scroll(player, way, 1, scroll_max);
             }
             _ => select(player, &steps, selected, way),
@@ -218,53 +219,4 @@ pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
     }
     start_seek(lab, SeekTarget::Sample((at.0 / PERIOD.0) as usize));
     Ok(())
-}
-
-/// Lists the actions that the footer offers, most useful first.
-pub(in crate::tui) fn footer_actions(lab: &Lab) -> Vec<(&'static [Action], &'static str)> {
-    const STEPS: &[Action] = &[Action::Move(Arrow::Up), Action::Move(Arrow::Down)];
-    const PAGES: &[Action] = &[Action::Page(Arrow::Up), Action::Page(Arrow::Down)];
-    const BACK: &[Action] = &[Action::Back];
-    let Some(player) = &lab.incident else { return Vec::new() };
-    match player.page {
-        _ if lab.guide.as_ref().is_some_and(|lesson| lesson.leads()) => Vec::new(),
-        Page::WhatIfs => vec![
-            (STEPS, "choose"),
-            (&[Action::Run], "tick to combine"),
-            (&[Action::Open], "run beside the baseline"),
-            (BACK, "back"),
-        ],
-        Page::Explanation => vec![(STEPS, "other step"), (PAGES, "scroll"), (BACK, "back")],
-        Page::ExternalAccount | Page::Sources | Page::Help => {
-            vec![(STEPS, "scroll"), (BACK, "back")]
-        }
-        Page::Cascade | Page::Chart | Page::Summary => {
-            let back = match player.page {
-                Page::Cascade | Page::Summary => {
-                    (!player.compared_what_ifs.is_empty()).then_some((BACK, "baseline"))
-                }
-                _ => Some((BACK, "back")),
-            };
-            let usual: [(&[Action], &str); 12] = [
-                (&[Action::Run], if lab.running { "pause" } else { "run" }),
-                (&[Action::PreviousMilestone, Action::NextMilestone], "step"),
-                (&[Action::Why], "why"),
-                (&[Action::Compare], "what if"),
-                (&[Action::Details], "sources"),
-                (&[Action::Help], "help"),
-                (STEPS, "all steps"),
-                (&[Action::Observe], "other account"),
-                (&[Action::GoTo], "go to"),
-                (&[Action::Picture], "chart"),
-                (&[Action::Taxonomy], "taxonomy"),
-                (&[Action::Quit], "quit"),
-            ];
-            let is_offered = |(actions, _): &(&[Action], _)| match actions {
-                [Action::Observe] => player.incident.retold_by.is_some(),
-                [Action::Compare] => !player.incident.what_ifs.is_empty(),
-                _ => true,
-            };
-            back.into_iter().chain(usual.into_iter().filter(is_offered)).collect()
-        }
-    }
 }

@@ -19,7 +19,7 @@ mod user_faults;
 
 pub(super) use chart::draw_history;
 pub(super) use classes::draw_cascade;
-pub(super) use input::{Handled, footer_actions, go_to, handle_action};
+pub(super) use input::{BEHIND, Handled, go_to, handle_action};
 pub(super) use map::Map;
 pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown};
 #[cfg(feature = "terminal")]

@@ -180,7 +180,7 @@ pub(in crate::tui) fn draw(
     let (header, rest) = split_top(area, 1);
     banner::draw_header(&view, &controls.time, theme, header, buf);
     let mut footer = footer(&view, controls, theme, area.width);
-    let text = text_pages::rows(&view, controls.keymap, theme, area.width);
+    let text = text_pages::rows(&view, theme, area.width);
     let card = controls.card.iter().flat_map(|card| card.rows(usize::from(area.width)));
     let card = card.filter(|_| text.is_empty()).map(|pieces| {
         pieces.into_iter().fold(Row::new(theme), |row, (style, text)| row.say(style, text))

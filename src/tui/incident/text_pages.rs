@@ -7,8 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{Class, Step};
-use crate::tui::input::action::{Action, Arrow};
-use crate::tui::input::keymap::Keymap;
+
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -69,61 +68,17 @@ impl<'a> PageBuilder<'a> {
 
 /// Lays out the incident view's open page if it contains only text. Returns no rows for pages that
 /// show the system diagram.
-pub(super) fn rows<'a>(
-    view: &View<'_>,
-    keymap: &Keymap,
-    theme: &'a Theme,
-    width: u16,
-) -> Vec<Row<'a>> {
+pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let mut sheet = PageBuilder::new(theme, width);
     match (view.player.page, view.selected()) {
         (Page::Explanation, Some(step)) => add_explanation(view, step, &mut sheet),
         (Page::WhatIfs, _) => what_ifs(view, &mut sheet),
         (Page::ExternalAccount, _) => add_external_account(view, &mut sheet),
-        (Page::Help, _) => help(keymap, &mut sheet),
+
         (Page::Sources, _) => sources(view, &mut sheet),
         _ => {}
     }
     sheet.rows
-}
-
-fn help(keymap: &Keymap, sheet: &mut PageBuilder<'_>) {
-    const KEYS: [(&[Action], &str); 12] = [
-        (&[Action::Run], "Run or pause"),
-        (
-            &[Action::PreviousMilestone, Action::NextMilestone],
-            "Go to the previous or next sentence",
-        ),
-        (
-            &[Action::GoTo, Action::Beginning, Action::Frontier],
-            "Go to a time, the start or the end",
-        ),
-        (
-            &[Action::Move(Arrow::Up), Action::Move(Arrow::Down)],
-            "List the steps so far, and select one",
-        ),
-        (&[Action::Why], "Explain the selected step"),
-        (&[Action::Compare], "Run a what-if beside the baseline, the unchanged simulation"),
-        (&[Action::Details], "List the sources, and the fitted and assumed values"),
-        (&[Action::Observe], "Compare the cascade with a second account, if there is one"),
-        (&[Action::Picture], "Enlarge the chart"),
-        (&[Action::NextPane], "Choose a service, into which the digits inject faults"),
-        (&[Action::Help], "List all keys of the lab"),
-        (&[Action::Quit], "Quit"),
-    ];
-    sheet.heading("KEYS", &[]);
-    for (actions, does) in KEYS {
-        sheet.labelled(
-            &actions.iter().map(|it| keymap.key(*it)).collect::<Vec<_>>().join(" "),
-            does,
-        );
-    }
-    sheet.gap();
-    sheet.heading("WHERE VALUES COME FROM", &[]);
-    sheet.labelled("documented", "The named source published it.");
-    sheet.labelled("fitted", "An input that was tuned until the run matched a source.");
-    sheet.labelled("assumed", "An input that no source gives.");
-    sheet.labelled("simulated", "A result of the run: every value that has no other mark.");
 }
 
 /// Lays out the result of the what-ifs that the user has run, if any.
@@ -378,7 +333,7 @@ pub(super) fn metrics_table<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -
         row
     };
     let heads =
-        if view.baseline.is_some() { ["baseline", "what if"] } else { ["simulated", "documented"] };
+        if view.baseline.is_some() { ["baseline", "what-if"] } else { ["simulated", "documented"] };
     let mut rows = vec![row([
         (StyleRole::Title, title.into()),
         (StyleRole::Muted, heads[0].into()),

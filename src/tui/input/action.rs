@@ -252,7 +252,7 @@ pub static ACTIONS: &[Entry] = &[
         "Steps forward by one event, even a routine one."),
     entry(released(Command::ChangeProtocol), "protocol", "change protocol", None, Program,
         "Starts a run of another protocol, with the same faults if you want."),
-    entry(Action::Help, "help", "help", Some("help"), Program, "Lists all keys."),
+    entry(Action::Help, "help", "help", Some("help"), Program, "Lists the keys of this screen."),
     entry(Action::PreviousMilestone, "previous-milestone", "previous milestone",
         Some("milestone"), Time, "Jumps to the previous election, fault, error or failure."),
     entry(Action::NextMilestone, "next-milestone", "next milestone", Some("milestone"), Time,
@@ -303,16 +303,16 @@ pub static ACTIONS: &[Entry] = &[
         "Restarts the run with a seed that you enter."),
     entry(Action::Switches, "mechanisms", "mechanisms", None, Looking,
         "Lists the fault-tolerance mechanisms of this run and turns them on or off."),
-    entry(Action::Taxonomy, "taxonomy", "taxonomy", Some("taxonomy"), Looking,
+    entry(Action::Taxonomy, "taxonomy", "failure classes", Some("failure classes"), Looking,
         "Shows the nine failure classes, how they relate, and which protocols tolerate them."),
-    entry(Action::Table, "table", "table of protocols", Some("table"), Looking,
-        "Runs the protocols against the failure classes and shows which guarantees hold."),
-    entry(Action::Lattice, "lattice", "lattice of failures", None, Looking,
+    entry(Action::Table, "table", "tolerance", Some("tolerance"), Looking,
+        "Shows which protocols tolerate which failure classes, as measured."),
+    entry(Action::Lattice, "lattice", "lattice", None, Looking,
         "Shows which failure classes can simulate which others, with a run as evidence for each."),
-    entry(Action::Remedies, "remedies", "table of remedies", None, Looking,
+    entry(Action::Remedies, "remedies", "mechanism effects", None, Looking,
         "Measures each mechanism against each failure class, with the mechanism on and off."),
     entry(Action::Palette, "palette", "search", Some("search"), Program,
-        "Searches glossary terms, actions, lessons and scenarios."),
+        "Finds any lesson, incident, scenario, term or action."),
     entry(Action::Home, "home", "home screen", None, Program,
         "Goes to the home screen. The run stays open."),
     entry(Action::Theme, "theme", "next theme", None, Program, "Switches to the next theme."),
@@ -320,10 +320,10 @@ pub static ACTIONS: &[Entry] = &[
         "Turns mouse capture off, so that you can select text, or on again."),
     entry(Action::Motion, "motion", "motion", None, Program,
         "Turns the animation of messages on or off."),
-    entry(Action::Back, "back", "back", None, Program, "Goes back one level. It never quits."),
+    entry(Action::Back, "back", "leave", None, Program, "Leaves this view or screen. It never quits."),
     entry(Action::Suspend, "suspend", "suspend", None, Program,
         "Suspends the program. Run `fg` to resume it."),
-    entry(Action::Quit, "quit", "quit", Some("quit"), Program, "Quits."),
+    entry(Action::Quit, "quit", "quit", Some("quit"), Program, "Quits. It asks first if work would be lost."),
 ];
 
 /// Names and descriptions of the actions that control a talk.
@@ -352,7 +352,13 @@ fn entries() -> impl Iterator<Item = &'static Entry> {
 }
 
 /// Names that actions had in earlier releases, with their ids. Keymaps may still use them.
-const FORMER_NAMES: [(&str, &str); 5] = [
+pub(crate) const FORMER_NAMES: [(&str, &str); 11] = [
+    ("taxonomy", "taxonomy"),
+    ("table of protocols", "table"),
+    ("lattice of failures", "lattice"),
+    ("table of remedies", "remedies"),
+    ("what if", "compare"),
+    ("switches", "mechanisms"),
     ("heal the selected", "heal"),
     ("try what would have helped", "remedy"),
     ("newest moment", "frontier"),

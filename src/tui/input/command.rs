@@ -13,12 +13,13 @@ pub(crate) enum Command {
     SingleStep,
     SingleBack,
     ChangeProtocol,
+    StepBack,
+    OpenLab,
     Glossary,
+    Former(Former),
     Hint,
     Skip,
-    Undo,
     RestartStep,
-    FreePlay,
     Practise,
     OpenIncident,
     ClassLesson,
@@ -39,7 +40,6 @@ pub(crate) enum Command {
     /// Deals an on-call case of this level.
     Level(u8),
     CaseLesson,
-    OpenInLab,
     NextBrief,
     Manual,
     Moment,
@@ -50,6 +50,15 @@ pub(crate) enum Command {
     Hold,
     Duplicate,
     CrashAfter,
+}
+
+/// An older name and key for one of the common commands, on the few screens that had it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Former {
+    Undo,
+    FreePlay,
+    OpenInLab,
+    Glossary,
 }
 
 /// A set of screens that share their keys. A key has one meaning in each scope.
@@ -104,17 +113,24 @@ const fn define(
 /// The commands that the released table `ACTIONS` does not list.
 #[rustfmt::skip]
 static COMMANDS: &[Definition] = &[
-    define(Command::Glossary, ["glossary", "glossary"], &[Lesson, Story, OnCall, Debrief, Design],
+    define(Command::StepBack, ["step-back", "back one step"], EVERY_SCREEN, "Goes back one step."),
+    define(Command::OpenLab, ["lab", "open the lab"], EVERY_SCREEN,
+        "Opens the lab, with this screen's run if it has one."),
+    define(Command::Glossary, ["terms", "open the glossary"], EVERY_SCREEN,
         "Defines the terms on this screen, or any other."),
+    define(Command::Former(Former::Glossary), ["glossary", "glossary"],
+        &[Lesson, Story, OnCall, Debrief, Design], "The same as `terms`, in lessons and practice."),
+    define(Command::Former(Former::Undo), ["undo", "undo"], &[Lesson, Story, OnCall],
+        "The same as `step-back`, in lessons and on call."),
+    define(Command::Former(Former::FreePlay), ["free-play", "full lab"], &[Lesson, Story],
+        "The same as `lab`, in lessons."),
+    define(Command::Former(Former::OpenInLab), ["open-in-lab", "open in the lab"], &[Debrief, Design],
+        "The same as `lab`, in a debrief or a design."),
     define(Command::Hint, ["hint", "hint"], &[Lesson, OnCall, Design], "Shows the next hint."),
     define(Command::Skip, ["skip", "show me"], &[Lesson, Story],
         "Skips ahead, or shows the answer."),
-    define(Command::Undo, ["undo", "undo"], &[Lesson, Story, OnCall],
-        "Goes back a step in a lesson, or takes back a diagnosis."),
     define(Command::RestartStep, ["restart-step", "restart the step"], &[Lesson, Story],
         "Restarts the step, or a lesson that was not passed."),
-    define(Command::FreePlay, ["free-play", "full lab"], &[Lesson, Story],
-        "Opens the lesson's run in the lab, or returns to the lesson."),
     define(Command::Practise, ["practise", "practise"], &[Lesson, Story],
         "Opens the case or the brief that goes with the lesson."),
     define(Command::OpenIncident, ["open-incident", "open the incident"], &[Lesson, Story, Taxonomy],
@@ -157,8 +173,6 @@ static COMMANDS: &[Definition] = &[
     define(Command::Level(3), ["level-3", "level 3"], &[Debrief], "Deals a case of level 3."),
     define(Command::CaseLesson, ["case-lesson", "lesson on this case"], &[Debrief],
         "Opens the lesson on the class of this case."),
-    define(Command::OpenInLab, ["open-in-lab", "open in the lab"], &[Debrief, Design],
-        "Opens this run in the lab, where you can rewind it and ask why."),
     define(Command::NextBrief, ["next-brief", "next brief"], &[Design], "Opens the next brief."),
     define(Command::Manual, ["manual", "manual mode"], &[Lab, Manual],
         "Stops the clock, so that you send each request and message, or starts it again."),
@@ -224,6 +238,11 @@ pub(crate) fn definitions() -> impl Iterator<Item = &'static Definition> {
     RELEASED.iter().chain(COMMANDS)
 }
 
+/// Lists the commands that the help and the search offer.
+pub(crate) fn advertised() -> impl Iterator<Item = &'static Definition> {
+    definitions().filter(|it| it.command.current() == it.command)
+}
+
 /// Finds a command by a name that a keymap file may use.
 pub(crate) fn find(name: &str) -> Option<&'static Definition> {
     let name = action::current_name(name);
@@ -242,6 +261,21 @@ impl Command {
     pub const HELP: Command = Command::Action(Action::Help);
     pub const PALETTE: Command = Command::Action(Action::Palette);
     pub const QUIT: Command = Command::Action(Action::Quit);
+
+    /// Returns the common command that a former one stands for, or else the command itself.
+    pub const fn current(self) -> Command {
+        match self {
+            Command::Former(Former::Undo) => Command::StepBack,
+            Command::Former(Former::FreePlay | Former::OpenInLab) => Command::OpenLab,
+            Command::Former(Former::Glossary) => Command::Glossary,
+            _ => self,
+        }
+    }
+
+    /// Returns whether it is one of the common commands whose effect depends on the screen.
+    pub const fn is_contextual(self) -> bool {
+        matches!(self, Command::StepBack | Command::OpenLab | Command::Glossary)
+    }
 
     pub fn definition(self) -> Option<&'static Definition> {
         definitions().find(|it| it.command == self)

@@ -2,29 +2,14 @@
 
 use crate::faults::Target;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, LEFT_RIGHT};
+use crate::tui::input::command::LEFT_RIGHT;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::overview::footer::next_step_hint;
 use crate::tui::overview::{Controls, Picture};
 
-/// The keys that the overview lists, most useful first.
-pub(in crate::tui) const KEYS: [(&[Command], &str); 15] = [
-    (&[Command::Action(Action::Heal)], "heal"),
-    (&[Command::Action(Action::Run)], "run"),
-    (&[Command::Action(Action::Previous), Command::Action(Action::Next)], "step"),
-    (&[Command::Action(Action::Why)], "why"),
-    (&[Command::Action(Action::Details)], "details"),
-    (&[Command::Action(Action::Help)], "help"),
-    (&[Command::Manual], "manual"),
-    (&[Command::Moment], "textbook"),
-    (&[Command::Action(Action::Taxonomy)], "taxonomy"),
-    (&[Command::Action(Action::Compare)], "compare"),
-    (&[Command::ChangeProtocol], "protocol"),
-    (&[Command::Action(Action::Picture)], "sequence diagram"),
-    (&[Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)], "jump"),
-    (&[Command::Action(Action::Again)], "restart"),
-    (&[Command::Action(Action::Quit)], "quit"),
-];
+/// The keys that a still image of the lab lists.
+const KEYS: [(Action, &str); 4] =
+    [(Action::Heal, "heal"), (Action::Run, "run"), (Action::Why, "why"), (Action::Help, "help")];
 
 /// Returns the key hint for choosing the target of the next fault, as (keys, label).
 pub(crate) fn target_key_hint(keymap: &Keymap, target: &Target) -> (String, String) {
@@ -44,10 +29,8 @@ pub(in crate::tui) fn key_hint(
 /// Returns the default key hints and controls for a run that is exported as a still image.
 pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
     let target = Target::Leader;
-    let named = KEYS.iter().filter_map(|(commands, label)| {
-        key_hint(commands.iter().map(|command| keymap.in_lab().name(*command)), label)
-    });
-    let keys = named.collect();
+    let named = |(action, label)| key_hint([keymap.key(action)].into_iter(), label);
+    let keys = KEYS.into_iter().filter_map(named).collect();
     let picture = Picture::Cluster;
     Controls { keymap, aim: target, picture, said: None, keys, time: String::new(), card: None }
 }

@@ -17,7 +17,7 @@ use crate::tui::overview::side_by_side::Lane;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
-use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, RunView, ViewOptions};
 
 /// The node, client or monitor whose point of view the screen shows. The screen then hides
 /// everything that this observer cannot know.
@@ -51,6 +51,18 @@ impl Lab {
     pub(crate) fn can_show_service_levels(&self) -> bool {
         let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
         self.incident.is_none() && self.other.is_none() && self.watcher.is_none() && !in_lesson
+    }
+
+    /// Returns whether the lab's first picture is shown, with nothing in its place.
+    pub(crate) fn shows_only_overview(&self) -> bool {
+        let is_alone = self.other.is_none() && self.watcher.is_none();
+        is_alone && !self.details && self.picture == overview::Picture::Cluster
+    }
+
+    pub(crate) fn show_overview(&mut self) {
+        (self.other, self.watcher, self.picture) = (None, None, overview::Picture::Cluster);
+        (self.details, self.zoomed, self.is_inspecting) = (false, false, false);
+        (self.focus, self.event) = (Pane::Grid, None);
     }
 
     /// Returns the node, client or monitor whose point of view is shown.

@@ -29,7 +29,6 @@ pub(crate) enum Page {
     WhatIfs,
     ExternalAccount,
     Sources,
-    Help,
 }
 
 /// The target of a seek that is deferred until the background simulation has reached it.

@@ -62,9 +62,9 @@ pub(crate) const fn command_for(input: &Input) -> Option<Command> {
         Input::Next | Input::Reason(_) => Command::OPEN,
         Input::Skip => Command::Skip,
         Input::Hint => Command::Hint,
-        Input::Back => Command::Undo,
+        Input::Back => Command::StepBack,
         Input::Restart => Command::RestartStep,
-        Input::FreePlay => Command::FreePlay,
+        Input::FreePlay => Command::OpenLab,
         Input::Digit(_) | Input::Probe(_) | Input::Goto(_) => return None,
     })
 }

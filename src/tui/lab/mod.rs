@@ -143,6 +143,8 @@ pub struct Lab {
     pub(super) label: String,
     /// The state of the incident view, if the run models a real-world incident.
     pub(super) incident: Option<Box<Player>>,
+    /// The incident view that the user has left for the lab, and to which Esc returns.
+    pub(super) parked_incident: Option<Box<Player>>,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
     pub(super) why: Cursor,
@@ -213,6 +215,7 @@ impl Lab {
             variants: Vec::new(),
             label: String::new(),
             incident: None,
+            parked_incident: None,
             earlier_classes: BTreeSet::new(),
             jump: None,
             horizon: None,

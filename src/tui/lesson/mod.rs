@@ -10,7 +10,8 @@ pub use glossary::GlossaryOverlay;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::page::{self, draw_last_rows, draw_rows, key_rows};
+use super::page::{self, draw_last_rows, draw_rows, key_row};
+use super::screen_context::footer::Footer;
 use super::widgets::canvas::Canvas;
 use super::widgets::paragraphs::split_top;
 use super::widgets::stage::Spans;
@@ -24,7 +25,9 @@ const COLUMNS_MAX: u16 = 76;
 fn text_and_keys(page: &Page, theme: &Theme, width: u16) -> [Vec<Spans>; 2] {
     let style = blocks::Style { theme, width, is_spaced: true, selected: None };
     let keys: Vec<_> = page.offers.iter().map(|it| (it.key.clone(), it.does.to_owned())).collect();
-    [[vec![Spans::new()], style.lay_out(&page.blocks).rows].concat(), key_rows(&keys, &[], width)]
+    let keys = Footer::of_own(keys).rows(0, width.into(), false);
+    let keys = keys.iter().map(|row| key_row(row)).collect();
+    [[vec![Spans::new()], style.lay_out(&page.blocks).rows].concat(), keys]
 }
 
 /// Draws a lesson page without its diagram, with the key hints at the bottom. Text that does not

@@ -15,6 +15,7 @@ use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::page::{self, KeyHint, ending};
+use crate::tui::screen_context::footer::Footer;
 use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::canvas::Canvas;
@@ -243,7 +244,9 @@ fn draw_keys(
     canvas: &mut Canvas<'_>,
 ) -> Rect {
     let (needed, optional) = step_key_hints(context, lab, lesson);
-    let rest = page::draw_last_rows(&page::key_rows(&needed, &optional, area.width), area, canvas);
+    let rows = Footer::new(context, needed, optional).rows(0, area.width.into(), false);
+    let rows: Vec<Spans> = rows.iter().map(|it| page::key_row(it)).collect();
+    let rest = page::draw_last_rows(&rows, area, canvas);
     let is_task = lesson.locked().is_none();
     let bar = if is_task { failure_class_keys::height(context.keymap, area.width) } else { 0 };
     let (rest, bar) = split_top(rest, rest.height.saturating_sub(bar));
@@ -253,7 +256,7 @@ fn draw_keys(
 
 type Keys = Vec<KeyHint>;
 
-/// Returns the key hints for the current lesson step: those that are always shown, and those that
+/// Returns the step's own key hints: those that are always shown, and those that
 /// are shown only if there is room.
 pub(in crate::tui) fn step_key_hints(
     context: &Context<'_>,
@@ -264,22 +267,18 @@ pub(in crate::tui) fn step_key_hints(
         let key = Some(context.keymap.key(action)).filter(|key| !key.is_empty());
         Some((key.filter(|_| action.unavailable_reason(context).is_none())?, does.to_owned()))
     };
-    let (mut needed, mut optional, is_task) = (Keys::new(), Keys::new(), lesson.locked().is_none());
+    let (mut needed, is_task) = (Keys::new(), lesson.locked().is_none());
     if is_task {
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
         needed.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
         needed.extend(named((Action::Heal, "heal")));
     }
-    if lab.other.is_some() || lab.watcher.is_some() {
-        needed.extend(named((Action::Back, "close")));
-    }
     for offer in &lesson.page.offers {
         let key =
             command_for(&offer.input).map_or(offer.key.clone(), |it| context.hints().name(it));
-        // The fault keys take rows of their own, so the others get one.
-        let is_aside =
-            is_task && lesson.leads() && matches!(offer.input, Input::Back | Input::FreePlay);
-        if is_aside { &mut optional } else { &mut needed }.push((key, offer.does.to_owned()));
+        if !matches!(offer.input, Input::Back | Input::FreePlay) {
+            needed.push((key, offer.does.to_owned()));
+        }
     }
     let offered = |(command, does): (Command, &str)| {
         lesson.offers(command).then(|| (context.hints().name(command), does.to_owned()))
@@ -290,13 +289,9 @@ pub(in crate::tui) fn step_key_hints(
         _ if lesson.is_over() => &[],
         _ if is_task => &[(Action::Switches, "mechanisms")],
         picture if picture.shows_run() => &[(Action::Why, "why")],
-        _ => &[(Action::Taxonomy, "taxonomy")],
+        _ => &[(Action::Taxonomy, "failure classes")],
     };
-    let tools = tools.iter().copied().chain([(Action::Help, "help")]);
-    optional.splice(..0, tools.filter_map(named));
-    optional.extend(offered((Command::Glossary, "glossary")));
-    optional.extend(named((Action::Back, "leave")));
+    let optional = tools.iter().copied().filter_map(named).collect();
     needed.retain(|(key, _)| !key.is_empty());
-    optional.retain(|(key, _)| !key.is_empty() && needed.iter().all(|(known, _)| known != key));
     (needed, optional)
 }

@@ -83,19 +83,20 @@ impl Commands for Keys {
             Offer::new(&CLASSES, "faults", "Injects a fault into the selected node."),
         ];
         let looks = [
-            Offer::new(&[Action::Previous.into()], "undo", "Takes back the last action."),
             Offer::new(
                 &[Action::Picture.into()],
                 if shows_stage { "diagram" } else { "stage" },
                 "Switches between the sequence diagram and the stage.",
             ),
-            Offer::of(Command::Manual, "let it run"),
-            Offer::of(Action::Help, "keys"),
+            Offer::new(&[Command::StepBack], "back", "Takes back the last action."),
+            Offer::of(Command::BACK, "leave"),
+            Offer::new(&[Command::OpenLab], "lab", "Starts the clock again, and shows the lab."),
+            Offer::of(Action::Help, "help"),
         ];
         // While a script plays, looking at it matters more than acting.
         let steps = [
             Offer::new(&[Action::Next.into()], "step", "Delivers the next message."),
-            Offer::of(Action::Switches, "switches"),
+            Offer::of(Action::Switches, "mechanisms"),
         ];
         let groups: [&[Offer]; 3] =
             if is_script { [&steps, &looks, &acts] } else { [&acts, &looks, &steps] };
@@ -111,6 +112,8 @@ impl Commands for Keys {
                 "sentence",
                 "Takes a sentence, such as `wait 1s`, or searches.",
             ),
+            Offer::of(Command::Glossary, "glossary"),
+            Offer::new(&[Command::Manual], "let it run", "Starts the clock again."),
             Offer::of(Action::Why, "why"),
             Offer::of(Action::Heal, "heal"),
             Offer::of(Action::Details, "details"),

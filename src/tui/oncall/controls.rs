@@ -12,7 +12,7 @@ use crate::oncall::{Class, Node, System, risk};
 use crate::sim::collections::Sort;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, UP_DOWN};
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen_context::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::{Row, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -28,15 +28,10 @@ const PROBES: [Key; 5] = [
 ];
 /// The command that shows the selected node's charts.
 pub(super) const CHARTS: Command = Command::Action(Action::Details);
-const OTHERS: [(&[Command], &str); 8] = [
-    (&[Command::Hint], "hint"),
-    (&[Command::HELP], "help"),
+const OTHERS: [Labelled<'_>; 3] = [
     (&[CHARTS], "node's charts"),
     (&[Command::Logs], "all logs"),
-    (&[Command::Glossary], "glossary"),
-    (&[Command::Action(Action::Taxonomy)], "taxonomy"),
-    (&[Command::BACK], "home"),
-    (&[Command::QUIT], "quit"),
+    (&[Command::Action(Action::Taxonomy)], "failure classes"),
 ];
 /// The width from which the long labels fit.
 const WIDE: usize = 110;
@@ -100,9 +95,8 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
     rows.extend(gap());
     let commands = Class::ALL.map(naming);
     let classes = commands.iter().map(slice::from_ref).zip(Class::ALL.map(Class::title));
-    let others = if is_wide { &OTHERS[..] } else { &[OTHERS[0], (&[Command::HELP], "more keys")] };
-    let others = others.iter().copied().filter(|(it, _)| !seen.is_exam || *it != [Command::Hint]);
-    rows.extend(frame.keys(frame.row(), &classes.chain(others).collect::<Vec<_>>()));
+    let hint = (!seen.is_exam).then_some((&[Command::Hint][..], "hint"));
+    rows.extend(frame.footer(frame.row(), &classes.chain(hint).collect::<Vec<_>>(), &OTHERS));
     rows
 }
 

@@ -4,7 +4,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::controls::CHARTS;
 use super::text::{self, Advice, Grade, Report, Verdict};
-use crate::lessons;
+
 use crate::oncall::Class;
 use crate::oncall::history::History;
 use crate::tui::input::action::Action;
@@ -42,14 +42,11 @@ pub(super) fn draw(
         .row()
         .say(StyleRole::Muted, format!("diagnoses: {right} of your last {played} right"));
     let header = frame.header(&[format!("case {}: debrief", report.number)], score);
-    let lesson = lessons::label(report.lesson);
-    let is_wide = frame.width() >= 90 + lesson.width();
-    let keys: [(&[Command], &str); 5] = [
+    let keys: [(&[Command], &str); 4] = [
         (&[CHARTS], "details"),
-        (&LEVELS, if is_wide { "other level" } else { "level" }),
-        (&[Command::OpenInLab], if is_wide { "this run in the lab" } else { "lab" }),
+        (&[Command::CaseLesson], "lesson"),
+        (&LEVELS, "other level"),
         (&[Action::Share.into()], "share"),
-        (&[Command::CaseLesson], if is_wide { &lesson } else { "lesson" }),
     ];
     if is_detailed {
         let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
@@ -65,12 +62,11 @@ pub(super) fn draw(
             labelled(frame, "STILL OPEN", StyleRole::Active, &report.follow_up().join(" ")),
         ];
         sections.retain(|rows| !rows.is_empty());
-        let footer = frame
-            .keys(frame.row(), &[(&UP_DOWN, "scroll"), (&[Command::BACK], "back to the marks")]);
+        let footer = frame.full_footer(frame.row(), &[(&UP_DOWN, "scroll")]);
         return frame.draw_scrolled((header, &sections.join(&frame.row()), footer), scroll);
     }
-    let footer =
-        frame.keys(frame.main_key(&format!("Next case, level {}", history.level() as u8)), &keys);
+    let next = frame.main_key(&format!("Next case, level {}", history.level() as u8));
+    let footer = frame.footer(next, &keys[..2], &keys[2..]);
     let notice = frame.toast.map_or(0, |text| frame.paragraph(StyleRole::Accent, text).len());
     let room = usize::from(frame.area.height).saturating_sub(1 + notice + footer.len());
     let layouts = [Density::Roomy, Density::Tight, Density::Tightest];

@@ -31,15 +31,21 @@ impl OnCall {
             (Command::Glossary, _) => return Some(vec![Request::Glossary(String::new())]),
             (Command::LEFT, _) if self.page == Some(Page::Node) => self.move_cursor(-1),
             (Command::RIGHT, _) if self.page == Some(Page::Node) => self.move_cursor(1),
-            (Command::BACK | Command::OPEN | controls::CHARTS | Command::Logs, _)
-                if self.page.is_some() =>
-            {
+            (
+                Command::BACK
+                | Command::StepBack
+                | Command::OPEN
+                | controls::CHARTS
+                | Command::Logs,
+                _,
+            ) if self.page.is_some() => {
                 (self.page, self.scroll) = (None, 0);
             }
             (Command::BACK, _) => return Some(vec![Request::Home]),
             _ if command.is_global() => return None,
             (_, Phase::Investigating(_)) => return self.investigate(command, context),
             (_, Phase::Debriefing(..)) => return self.follow_up(command, context),
+            (Command::OpenLab, _) => return None,
             (_, Phase::Dealing(_) | Phase::Rerunning(_)) => {}
         }
         Some(Vec::new())
@@ -76,10 +82,12 @@ impl OnCall {
             Command::OPEN if investigation.dashboard.is_diagnosed() => return self.finish(context),
             Command::OPEN | controls::CHARTS => open(Page::Node),
             Command::Logs => open(Page::Log),
-            Command::Undo => {
-                investigation.dashboard.diagnoses.pop();
-                Ok(())
+            Command::StepBack if investigation.dashboard.diagnoses.pop().is_none() => {
+                return Some(say(
+                    "There is no diagnosis to take back. A probe or a repair cannot be undone.",
+                ));
             }
+            Command::StepBack => Ok(()),
             Command::Hint if self.is_exam => return Some(say("The exam has no hints.")),
             Command::Hint => {
                 let leads = investigation.hints();
@@ -114,7 +122,7 @@ impl OnCall {
             None => Some(text::PLAYED_BEFORE.to_owned()),
         };
         self.phase = Phase::Rerunning(Box::new(debrief));
-        Some(damage.into_iter().chain(notice).map(Request::Say).collect())
+        Some(damage.into_iter().chain(notice).map(Request::Say).chain([Request::Saved]).collect())
     }
 
     fn follow_up(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
@@ -126,7 +134,7 @@ impl OnCall {
                 Vec::new()
             }
             Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
-            Command::OpenInLab => {
+            Command::OpenLab => {
                 let (session, what) = match debrief.played() {
                     Some(session) => {
                         (session, "Your run. The lab lists the nodes that you stopped as faults.")
@@ -161,9 +169,10 @@ impl OnCall {
         }
         offers.push(Offer::new(&CLASSES, "name the class", text::NAMING));
         offers.push(Offer::of(Command::FalseAlarm, "false alarm"));
-        if !seen.diagnoses.is_empty() {
-            offers.push(Offer::new(&[Command::Undo], "undo", "Takes back your diagnosis."));
+        if self.page.is_none() {
+            offers.push(Offer::new(&[Command::StepBack], "back", "Takes back your diagnosis."));
         }
+        offers.push(Offer::new(&[Command::OpenLab], "lab", "Opens a new cluster. The case waits."));
         offers.push(Offer::new(&[Command::OPEN], "done", text::ENDING));
         for (command, _, label) in
             controls::probes(system).iter().chain(&controls::actions(seen, self.selected))
@@ -201,7 +210,7 @@ impl Commands for OnCall {
                     "Shows the chain, all the evidence and the method.",
                 ),
                 Offer::new(&LEVELS, "other level", "Deals a case of that level."),
-                Offer::of(Command::OpenInLab, "open in the lab"),
+                Offer::new(&[Command::OpenLab], "lab", "Opens your run in the lab."),
                 Offer::of(Command::CaseLesson, "lesson"),
                 Offer::new(&[Action::Share.into()], "share", "Says how others get this case."),
             ],
@@ -212,9 +221,13 @@ impl Commands for OnCall {
             Some(_) => "Returns to the dashboard.",
             None => "Goes to the home screen. The case stays open.",
         };
-        offers.push(Offer::of(Command::Glossary, "glossary"));
-        offers.push(Offer::new(&[Command::BACK], "back", leaves));
+
+        offers.push(Offer::new(&[Command::BACK], "leave", leaves));
         offers
+    }
+
+    fn allows_lab(&self) -> bool {
+        !self.is_exam
     }
 
     fn terms(&self) -> Vec<(&'static str, String)> {

@@ -107,6 +107,11 @@ impl Screen for OnCall {
         &self.name
     }
 
+    fn unsaved_work(&self) -> Option<&'static str> {
+        let Phase::Investigating(it) = &self.phase else { return None };
+        it.dashboard.is_begun().then_some("The on-call case isn't finished, and will be lost.")
+    }
+
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         self.perform(command, context)
     }

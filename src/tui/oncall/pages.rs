@@ -47,8 +47,7 @@ impl<'a> Frame<'a, '_> {
         body.extend(self.paragraph(StyleRole::Text, text));
         body.extend([self.progress(progress), self.row()]);
         body.extend(self.paragraph(StyleRole::Muted, note));
-        let footer =
-            self.keys(self.row(), &[(&[Command::BACK], "home"), (&[Command::QUIT], "quit")]);
+        let footer = self.full_footer(self.row(), &[]);
         self.draw_scrolled(
             (self.header(&text::titles(number, is_exam), self.row()), &body, footer),
             0,
@@ -62,8 +61,7 @@ impl<'a> Frame<'a, '_> {
         node: Node,
         scroll: usize,
     ) -> usize {
-        let mut keys: Vec<(&[Command], _)> =
-            vec![(&UP_DOWN, "scroll"), (&[Command::BACK], "back to the dashboard")];
+        let mut keys: Vec<(&[Command], _)> = vec![(&UP_DOWN, "scroll")];
         let mut body = Vec::new();
         if page == Page::Node {
             keys.insert(1, (&LEFT_RIGHT, "other nodes"));
@@ -72,7 +70,7 @@ impl<'a> Frame<'a, '_> {
         body.extend(self.probes_and_log(seen, (page == Page::Node).then_some(node)));
         let header = self
             .header(&text::titles(seen.number, seen.is_exam), super::dashboard::clock(self, seen));
-        self.draw_scrolled((header, &body, self.keys(self.row(), &keys)), scroll)
+        self.draw_scrolled((header, &body, self.full_footer(self.row(), &keys)), scroll)
     }
 
     /// Returns the learner's probes and the log, newest first. `node` filters the log.

@@ -1,27 +1,29 @@
-//! The help overlay. It lists every key, from the same definitions as the palette and the keymap.
+//! The help overlay. Its first page has the keys of the screen in front, and the rest explains them.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
-use crate::tui::input::action::{Action, Group};
-use crate::tui::input::command::{self, ARROWS, CLASSES, Command, Definition, Scope};
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer};
-use crate::tui::widgets::drawing::{draw_centred_box, put};
+use super::screen_keys::{self, Item, Section};
+use crate::tui::input::action::Group;
+use crate::tui::input::command::{self, Definition, Scope};
+use crate::tui::screen_context::common_keys::View;
+use crate::tui::screen_context::{Context, run_offers};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::drawing::draw_centred_box;
 use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
+use crate::tui::widgets::stage::Spans;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum width of the help box, in columns.
 const WIDTH_MAX: u16 = 100;
 /// Width of the key column.
-const KEYS_WIDTH: usize = 14;
+const KEYS_WIDTH: usize = 13;
+/// The least width of a column of keys that have only a label.
+const COLUMN_MIN: usize = 25;
 
-/// Width of one column of the key map.
-const KEY_MAP_COLUMN: usize = 32;
-
-/// The paragraphs between the key map and the description of each key.
+/// The paragraphs between the lab's keys and their descriptions.
 const INTRODUCTION: [&str; 4] = [
     "A fault is a defect. An error is the incorrect internal state that it causes. A failure is \
      what clients see. You inject faults, and the lab shows the errors and failures.",
@@ -48,173 +50,135 @@ fn rebinding_help(context: &Context<'_>) -> Option<String> {
     ))
 }
 
-/// Returns the help text as styled lines of at most `width` columns.
+/// Returns the help text as lines of at most `width` columns, each with its main style.
 pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
-    if let Some(front) = context.front {
-        return screen_text(context, front, width);
-    }
-    let mut lines: Vec<(StyleRole, String)> = Vec::new();
-    if context.presenter.is_some() {
-        lines.extend(section(context, "Talk", in_scope(Scope::Talk), width));
-    }
-    lines.extend(key_map(context, width));
-    for line in INTRODUCTION {
-        lines.extend(wrapped(line, width).into_iter().map(|row| (StyleRole::Text, row)));
-    }
-    lines.push((StyleRole::Text, String::new()));
-    for group in Group::ALL {
-        let entries = in_scope(Scope::Lab).filter(|entry| entry.group == group);
-        lines.extend(section(context, group.title(), entries, width));
-    }
-    if context.lab.is_some_and(|lab| lab.guide.is_some()) {
-        lines.extend(section(context, "Lesson", in_scope(Scope::Lesson), width));
-    }
-    lines.push((StyleRole::Title, "Keyboard".to_owned()));
-    for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(rebinding_help(context)) {
-        lines.extend(wrapped(&text, width).into_iter().map(|row| (StyleRole::Text, row)));
-    }
-    lines
+    let line = |row: Spans| {
+        let style = row.last().map_or(StyleRole::Text, |(style, _)| *style);
+        (style, row.into_iter().map(|(_, text)| text).collect())
+    };
+    rows(context, width).into_iter().map(line).collect()
 }
 
-fn in_scope(scope: Scope) -> impl Iterator<Item = &'static Definition> {
-    command::definitions().filter(move |it| it.scopes.contains(&scope))
+fn rows(context: &Context<'_>, width: usize) -> Vec<Spans> {
+    let (sections, page) =
+        (screen_keys::of(context), usize::from(context.size.1.saturating_sub(2)));
+    let described = with_headings(&sections, page, |items| descriptions(items, width));
+    let is_lab = matches!(context.view(), View::Lab(_));
+    let mut rows = described.clone();
+    if is_lab || described.len() > page {
+        rows = with_headings(&sections, page, |items| grid(items, width));
+        rows.resize(page.max(rows.len() + 1), Spans::new());
+        rows.extend(if is_lab { lab_reference(context, width) } else { described });
+    }
+    let terms = match context.view() {
+        View::Screen(screen) => screen.terms(),
+        View::Incident(_) => run_offers::INCIDENT_TERMS.map(|it| (it.0, it.1.to_owned())).into(),
+        _ => Vec::new(),
+    };
+    if !terms.is_empty() {
+        rows.extend([Spans::new(), heading("Terms")]);
+    }
+    rows.extend(terms.iter().flat_map(|(term, says)| labelled(term, says, StyleRole::Text, width)));
+    rows
 }
 
-/// Returns the help of a screen that has its own commands.
-fn screen_text(
-    context: &Context<'_>,
-    front: &dyn Commands,
-    width: usize,
-) -> Vec<(StyleRole, String)> {
-    let mut offers = front.offers(context);
-    for Definition { command, .. } in in_scope(front.scope()).filter(|it| it.command.is_global()) {
-        if offers.iter().all(|offer| !offer.commands.contains(command)) {
-            offers.push(Offer::of(*command, ""));
-        }
-    }
-    let mut lines = vec![(StyleRole::Title, "Keys on this screen".to_owned())];
-    for Offer { commands, says, .. } in offers {
-        let keys = match commands[..] {
-            [command] => context.hints().names(command).collect::<Vec<_>>().join(" "),
-            _ => context.hints().hint(&commands),
-        };
-        lines.extend(match commands[0].definition().filter(|_| keys.is_empty()) {
-            Some(it) => {
-                labelled("(search)", &format!("{}: {says}", it.name), StyleRole::Text, width)
-            }
-            None => labelled(&keys, says, StyleRole::Text, width),
-        });
-    }
-    for (index, (term, meaning)) in front.terms().into_iter().enumerate() {
-        if index == 0 {
-            lines
-                .extend([(StyleRole::Text, String::new()), (StyleRole::Title, "Terms".to_owned())]);
-        }
-        lines.extend(labelled(term, &meaning, StyleRole::Text, width));
-    }
-    lines
+fn heading(title: &str) -> Spans {
+    vec![(StyleRole::Accent, title.to_owned())]
+}
+
+/// Lays out sections, with a blank row between them if they then still fit on the `page`.
+fn with_headings(
+    sections: &[Section],
+    page: usize,
+    lay_out: impl Fn(&[Item]) -> Vec<Spans>,
+) -> Vec<Spans> {
+    let part = |it: &Section| [vec![heading(it.title)], lay_out(&it.items)].concat();
+    let parts: Vec<Vec<Spans>> = sections.iter().map(part).collect();
+    let spaced = parts.join(&Spans::new());
+    if spaced.len() <= page { spaced } else { parts.concat() }
+}
+
+fn descriptions(items: &[Item], width: usize) -> Vec<Spans> {
+    items.iter().flat_map(|it| labelled(&it.keys, &it.says, StyleRole::Text, width)).collect()
+}
+
+/// Lists keys with their labels, in as many columns as fit.
+fn grid(items: &[Item], width: usize) -> Vec<Spans> {
+    let keys_width = items.iter().map(|it| it.keys.width()).max().unwrap_or(0).max(5);
+    let widest = items.iter().map(|it| it.label.width() + keys_width + 3).max().unwrap_or(0);
+    let columns = (width / widest.max(COLUMN_MIN)).clamp(1, 3);
+    let cell = |it: &Item| {
+        let label = padded(&it.label, (width / columns).saturating_sub(keys_width + 3));
+        [
+            (StyleRole::Title, format!("  {} ", padded(&it.keys, keys_width))),
+            (StyleRole::Text, label),
+        ]
+    };
+    items.chunks(columns).map(|row| row.iter().flat_map(cell).collect()).collect()
 }
 
 /// Wraps `text` beside `label`.
-fn labelled(label: &str, text: &str, style: StyleRole, width: usize) -> Vec<(StyleRole, String)> {
-    let room = KEYS_WIDTH.max(label.width() + 3);
-    let rows = wrapped(text, width.saturating_sub(room).max(1)).into_iter();
+fn labelled(label: &str, text: &str, style: StyleRole, width: usize) -> Vec<Spans> {
+    let room = KEYS_WIDTH.max(label.width() + 1);
+    let rows = wrapped(text, width.saturating_sub(room + 2).max(1)).into_iter();
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
-    labels
-        .zip(rows)
-        .map(|(label, row)| (style, format!("  {}{row}", padded(label, room - 2))))
-        .collect()
+    let row =
+        |(label, row)| vec![(StyleRole::Title, format!("  {}", padded(label, room))), (style, row)];
+    labels.zip(rows).map(row).collect()
 }
 
-/// Lists the keys that work on the current screen, in as many columns as fit.
-fn key_map(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
-    let keys_of = |entry: &Definition| match entry.command {
-        Command::Action(Action::Class('1')) => {
-            Some((context.hints().hint(&CLASSES), "inject a fault"))
-        }
-        Command::LEFT if context.keymap.spells_arrows => Some(("arrows".to_owned(), "select")),
-        Command::LEFT => Some((context.hints().hint(&ARROWS), "select")),
-        Command::Action(
-            Action::Class(_) | Action::Move(_) | Action::Page(_) | Action::PreviousPane,
-        ) => None,
-        Command::Action(Action::Help | Action::Suspend) => None,
-        command => Some((context.hints().name(command), entry.name)),
-    };
-    let grouped =
-        Group::ALL.iter().flat_map(|group| in_scope(Scope::Lab).filter(|it| it.group == *group));
-    let available = in_scope(Scope::Lesson).chain(grouped);
-    let available = available.filter(|entry| entry.command.unavailable_reason(context).is_none());
-    let mut items: Vec<(String, &str)> = Vec::new();
-    for (key, name) in available.filter_map(keys_of) {
-        // A lesson's keys come first, and hide those of the lab.
-        if !key.is_empty() && items.iter().all(|(known, _)| *known != key) {
-            items.push((key, name));
-        }
-    }
-    let rows = items.len().div_ceil((width / KEY_MAP_COLUMN).max(1));
-    let row = |row: usize| {
-        let cells = items.iter().skip(row).step_by(rows);
-        let cell =
-            |(key, name): &(String, &str)| padded(&format!("  {key:<6} {name}"), KEY_MAP_COLUMN);
-        (StyleRole::Text, cells.map(cell).collect::<String>().trim_end().to_owned())
-    };
-    let title = (StyleRole::Title, "Keys on this screen".to_owned());
-    [title]
-        .into_iter()
-        .chain((0..rows).map(row))
-        .chain([(StyleRole::Text, String::new())])
-        .collect()
-}
-
-/// Lists actions with their keys, between a title and an empty line.
-fn section(
-    context: &Context<'_>,
-    title: &str,
-    entries: impl Iterator<Item = &'static Definition>,
-    width: usize,
-) -> Vec<(StyleRole, String)> {
-    let mut lines = vec![(StyleRole::Title, title.to_owned())];
-    for entry in entries {
+/// Describes every command of the lab, under the name that a keymap file may use.
+fn lab_reference(context: &Context<'_>, width: usize) -> Vec<Spans> {
+    let paragraph =
+        |text: &str| wrapped(text, width).into_iter().map(|row| vec![(StyleRole::Text, row)]);
+    let mut rows: Vec<Spans> = INTRODUCTION.into_iter().flat_map(paragraph).collect();
+    let describe = |entry: &Definition| {
         let keys = context.hints().names(entry.command).collect::<Vec<_>>().join(" ");
-        let unbound = if entry.scopes == [Scope::Talk] { "(no key)" } else { "(search)" };
-        let keys = if keys.is_empty() { unbound } else { &keys };
         let is_available = entry.command.unavailable_reason(context).is_none();
         let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
-        lines.extend(labelled(keys, &format!("{}: {}", entry.name, entry.says), style, width));
+        let keys = if keys.is_empty() { "(search)" } else { &keys };
+        labelled(keys, &format!("{}: {}", entry.name, entry.says), style, width)
+    };
+    for group in Group::ALL {
+        let entries = command::advertised().filter(|it| it.scopes.contains(&Scope::Lab));
+        rows.extend([Spans::new(), heading(group.title())]);
+        rows.extend(entries.filter(|it| it.group == group).flat_map(describe));
     }
-    lines.push((StyleRole::Text, String::new()));
-    lines
+    rows.extend([Spans::new(), heading("Keyboard")]);
+    for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(rebinding_help(context)) {
+        rows.extend(paragraph(&text));
+    }
+    rows
 }
 
-/// Returns the size of the help box for the current terminal.
-fn size(context: &Context<'_>) -> (u16, u16) {
-    (context.size.0.min(WIDTH_MAX), context.size.1)
+/// Returns the width of the text in the help box.
+fn text_width(context: &Context<'_>) -> usize {
+    context.size.0.min(WIDTH_MAX).saturating_sub(4).into()
 }
 
 /// Returns the maximum scroll offset, in rows.
 pub(crate) fn max_scroll(context: &Context<'_>) -> usize {
-    let (width, height) = size(context);
-    let lines = text(context, usize::from(width.saturating_sub(2)));
-    lines.len().saturating_sub(usize::from(height.saturating_sub(2)))
+    let rows = rows(context, text_width(context));
+    rows.len().saturating_sub(usize::from(context.size.1.saturating_sub(2)))
 }
 
 /// Draws the help overlay, scrolled down by `scroll` rows.
 pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut Buffer) {
-    let inner =
-        draw_centred_box(context.theme, area, WIDTH_MAX, area.height, " Help (Esc closes) ", buf);
-    let lines = text(context, usize::from(inner.width));
-    let scroll = scroll.min(lines.len().saturating_sub(usize::from(inner.height)));
-    let hidden =
-        scroll_hint(scroll, lines.len().saturating_sub(scroll + usize::from(inner.height)));
+    let context = &Context { size: (area.width, area.height), ..*context };
+    let (theme, rows) = (context.theme, rows(context, text_width(context)));
+    let height = (rows.len() as u16).saturating_add(2);
+    // A box that leaves a few rows of the screen above and beneath it looks broken.
+    let height = if height + 8 > area.height { area.height } else { height };
+    let inner = draw_centred_box(theme, area, WIDTH_MAX, height, " Help (Esc closes) ", buf);
+    let scroll = scroll.min(rows.len().saturating_sub(usize::from(inner.height)));
+    let hidden = scroll_hint(scroll, rows.len().saturating_sub(scroll + usize::from(inner.height)));
     if !hidden.is_empty() {
-        let border = Rect { y: inner.bottom(), height: 1, ..inner };
-        Row::new(context.theme)
-            .say(StyleRole::Accent, format!(" {hidden} "))
-            .draw_right(border, 0, buf);
+        let border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
+        Row::new(theme).say(StyleRole::Accent, format!(" {hidden} ")).draw_right(border, 0, buf);
     }
-    for (row, (style, line)) in (0..inner.height).zip(lines.into_iter().skip(scroll)) {
-        put(buf, inner, row, &line, context.theme.ink(style));
-    }
+    let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
+    let mut canvas = Canvas { buf, theme, area };
+    area.rows().zip(&rows[scroll..]).for_each(|(at, row)| canvas.line(at, row));
 }
 
 #[cfg(test)]
@@ -227,7 +191,8 @@ mod tests {
 
     #[test]
     fn help_names_every_action_with_its_keys() {
-        let state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        state.open_first_run();
         let text: Vec<String> = lines(&state, 200).into_iter().map(|(_, line)| line).collect();
         for entry in ACTIONS {
             let key = state.keymap.key(entry.action);

@@ -6,4 +6,5 @@ pub mod help;
 pub mod modal_prompts;
 pub mod palette;
 pub(crate) mod protocol_menu;
+mod screen_keys;
 pub mod share_token;

@@ -8,10 +8,11 @@ use tui_input::Input;
 
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::scenario::builtin;
-use crate::lessons::glossary;
 use crate::lessons::glossary::{Term, contains_words};
+use crate::lessons::{LESSONS, glossary};
 use crate::sim::collections::Sort;
 use crate::sim::script::Sentence;
+use crate::tui::home::places::{self, Place};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{self, Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
@@ -106,13 +107,6 @@ impl Palette {
         }
         Request::Nothing
     }
-
-    /// Creates a palette that lists only glossary terms.
-    pub(crate) fn of_terms(context: &Context<'_>) -> Palette {
-        let mut palette = Palette::open(context);
-        palette.found.retain(|item| item.term().is_some());
-        palette
-    }
 }
 
 /// What the palette asks the application to do.
@@ -133,6 +127,25 @@ impl Item {
         named.flatten().map_or(self.action.into(), |definition| definition.command)
     }
 
+    /// Returns the home screen's entry that the item opens. Such an item is listed as `Action::Home`.
+    pub(crate) fn place(&self, context: &Context<'_>) -> Option<Place> {
+        let all = (self.action == Action::Home).then(|| places::all(context))?;
+        all.into_iter().find(|it| it.name == self.name && it.kind == self.key)
+    }
+
+    /// Lists the names that the item's command had in earlier releases.
+    fn former_names(&self) -> impl Iterator<Item = &'static str> {
+        let id = self.action.entry().filter(|it| it.name == self.name).map(|it| it.id);
+        action::FORMER_NAMES.iter().filter(move |it| Some(it.1) == id).map(|it| it.0)
+    }
+
+    /// Returns the title of a built-in lesson, by which it is shown and found.
+    fn lesson_title(&self, context: &Context<'_>) -> Option<&'static str> {
+        let Action::Listed(place) = self.action else { return None };
+        let listed = context.home_entries.get(place).filter(|it| it.room == EntryKind::Lesson)?;
+        builtin::field(LESSONS.iter().find(|(name, _)| *name == listed.name)?.1, "title")
+    }
+
     /// Returns the item's entry if it is a built-in scenario, which is shown by its title.
     fn scenario<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
         let Action::Listed(place) = self.action else { return None };
@@ -148,7 +161,7 @@ impl Item {
 
 /// Returns every item that the palette offers.
 pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
-    let actions = command::definitions().filter_map(|definition| {
+    let actions = command::advertised().filter_map(|definition| {
         let (command, reason) = (definition.command, context.refusal(definition.command));
         // The lab also lists those of its own commands that do not work now, with the reason.
         let is_in_lab = context.front.is_none() && command.applies_in(Scope::Lab);
@@ -198,7 +211,13 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         key: String::new(),
         reason: None,
     });
-    actions.chain(variants).chain(themes).chain(terms).chain(listed).collect()
+    let places = places::all(context).into_iter().map(|place| Item {
+        action: Action::Home,
+        name: place.name,
+        key: place.kind.to_owned(),
+        reason: None,
+    });
+    actions.chain(variants).chain(themes).chain(terms).chain(places).chain(listed).collect()
 }
 
 /// Returns the matches for `query`, best first: exact matches (available actions, then glossary
@@ -214,17 +233,23 @@ pub(crate) fn search(context: &Context<'_>, query: &str) -> Vec<Item> {
     for item in all {
         let has_alias = item.term().is_some_and(|term| is_exact(term) || term.matches(query));
         let has_title = item.scenario(context).is_some_and(|it| contains_words(&it.line, query));
-        if (has_alias || has_title) && !found.contains(&item) {
+        let has_name = item
+            .former_names()
+            .chain(item.lesson_title(context))
+            .any(|it| contains_words(it, query));
+        if (has_alias || has_title || has_name) && !found.contains(&item) {
             found.push(item);
         }
     }
     found.order_by_cached_key(|item| {
         let is_action = item.action.entry().is_some() && item.reason.is_none();
+        let title = item.lesson_title(context);
         let closeness = match item.term() {
             None if is_action && same_name(&item.name, query) => 0,
+            None if is_action && item.former_names().any(|it| same_name(it, query)) => 0,
             Some(term) if is_exact(term) => 1,
-            None if same_name(&item.name, query) => 2,
-            _ if contains_words(&item.name, query) => 3,
+            None if title.into_iter().chain([&*item.name]).any(|it| same_name(it, query)) => 2,
+            _ if title.into_iter().chain([&*item.name]).any(|it| contains_words(it, query)) => 3,
             Some(term) if term.matches(query) => 4,
             _ => 5,
         };
@@ -257,7 +282,7 @@ pub(crate) fn draw(
         let hint = if context.scope() == Scope::Manual {
             "type a sentence, such as: n2 times out"
         } else {
-            "type a term, action, lesson or scenario"
+            "type a lesson, incident, scenario, term or action"
         };
         let hint = clip(hint, width);
         put(buf, line, 0, &hint, theme.ink(StyleRole::Muted));
@@ -308,9 +333,9 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
         },
         _ => &item.key,
     };
-    let mut text = format!("{kind:<8} {}", item.name);
+    let mut text = format!("{kind:<9} {}", item.lesson_title(context).unwrap_or(&item.name));
     if let Some(scenario) = item.scenario(context) {
-        text = format!("{kind:<8} {}: {}", scenario.protocol, scenario.line);
+        text = format!("{kind:<9} {}: {}", scenario.protocol, scenario.line);
     } else if area.width >= SUMMARY_WIDTH_MIN {
         text = format!("{text:<48}  {}", summary(context, item));
     }
@@ -327,7 +352,10 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
 /// unavailable, why.
 fn item_details<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a> {
     let mut prose = Prose::new(context.theme, width);
-    prose.add_paragraph(0, StyleRole::Text, summary(context, item));
+    prose.add_paragraph(0, StyleRole::Text, &summary(context, item));
+    for name in item.former_names() {
+        prose.add_paragraph(1, StyleRole::Muted, &format!("Formerly called \"{name}\"."));
+    }
     if let Some(scenario) = item.scenario(context) {
         prose.add_paragraph(0, StyleRole::Muted, &format!("Name: {}", scenario.name));
     }
@@ -348,8 +376,11 @@ fn item_details<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a>
 }
 
 /// Returns a term's definition, or the description of any other item.
-fn summary<'a>(context: &Context<'a>, item: &Item) -> &'a str {
-    match item.action {
+fn summary(context: &Context<'_>, item: &Item) -> String {
+    if let Some(place) = item.place(context) {
+        return place.about;
+    }
+    let summary = match item.action {
         Action::Term(_) => item.term().map_or("", |term| &term.definition),
         Action::Listed(place) => {
             let listed = context.home_entries.get(place);
@@ -367,7 +398,8 @@ fn summary<'a>(context: &Context<'a>, item: &Item) -> &'a str {
                 offers.iter().find(|it| it.commands.contains(&command) && !command.is_global());
             own.map(|offer| offer.says).or(command.definition().map(|it| it.says)).unwrap_or("")
         }
-    }
+    };
+    summary.to_owned()
 }
 
 #[cfg(test)]
@@ -406,9 +438,11 @@ mod tests {
         for _ in 0..2 {
             // Each case is (query, expected position in the results, index in `home.listed`).
             // `raft` and `pbft` are also glossary terms, which rank first, so their scenarios come
-            // second.
+            // next among the terms and files.
             for (query, rank, place) in [("raft", 1, 0), ("leader-cr", 0, 0), ("pbft", 1, 1)] {
-                assert_eq!(find(&state, query)[rank].action, Action::Listed(place), "{query}");
+                let mut found = find(&state, query);
+                found.retain(|item| item.place(&state.context()).is_none());
+                assert_eq!(found[rank].action, Action::Listed(place), "{query}");
             }
             state.open_first_run();
         }

@@ -47,7 +47,7 @@ pub use crate::compat::modules::tui_overview::*;
 use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Incident};
 use crate::sim::{Address, EventId};
-use crate::tui::input::command::Command;
+
 use crate::tui::views::cluster_title;
 use crate::tui::widgets::paragraphs::wrapped;
 
@@ -229,12 +229,10 @@ fn draw_keys(
         let is_wanted = |key: &String| actions.iter().any(|action| keymap.key(*action) == *key);
         controls.keys.iter().filter(|(key, _)| is_wanted(key)).cloned().collect()
     };
-    let mut keys = named(&[Action::Heal, Action::Run, Action::Why, Action::Help]);
-    // Until there is a fault to heal or explain, manual mode has their place.
-    let manual = keymap.in_lab().name(Command::Manual);
-    keys.extend(
-        controls.keys.iter().filter(|(key, _)| faults.is_empty() && *key == manual).cloned(),
-    );
+    let mut keys = named(&[Action::Heal, Action::Run, Action::Why]);
+    // Until there is a fault to heal or explain, the way out has their place.
+    keys.extend(if faults.is_empty() { named(&[Action::Back]) } else { Vec::new() });
+    keys.extend(named(&[Action::Help]));
     // Only the hint about the target may precede them. Any other is a way out of this screen.
     let is_plain = controls.keys.iter().take(2).any(|hint| keys.contains(hint));
     let used = footer::failure_class_keys::wrapped_width(keymap, area.width);

@@ -28,7 +28,7 @@ pub(crate) fn practice(exercise: Exercise) -> String {
     match exercise {
         Exercise::OnCall => "An on-call case of a class that you have met.".to_owned(),
         Exercise::Brief(name) => {
-            format!("A design challenge: {}.", crate::design::find(name).map_or("", |it| &it.title))
+            format!("A design brief: {}.", crate::design::find(name).map_or("", |it| &it.title))
         }
     }
 }

@@ -6,7 +6,6 @@ pub(crate) mod ending;
 pub(crate) mod text;
 
 use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
@@ -58,25 +57,12 @@ pub(crate) fn draw_header(
     canvas.line(Rect::new(page.right().saturating_sub(width), page.y, width, 1), &progress);
 }
 
-/// Lays out the `needed` keys in as many rows as they take, and the others where there is room.
-pub(crate) fn key_rows(needed: &[KeyHint], optional: &[KeyHint], width: u16) -> Vec<Spans> {
-    // The last key leaves the page, so the other optional keys make room for it.
-    let last = (needed.len() + optional.len()).saturating_sub(1);
-    let last_width = optional.last().map_or(0, |(key, does)| key.width() + does.width() + 3);
-    let mut rows = vec![Spans::new()];
-    for (index, (key, does)) in needed.iter().chain(optional).enumerate() {
-        let hint = [(StyleRole::Title, key.clone()), (StyleRole::Muted, format!(" {does}"))];
-        let row = rows.last_mut().expect("it starts with one");
-        let space = if row.is_empty() { "" } else { "  " };
-        let is_between = (needed.len()..last).contains(&index);
-        let kept = if is_between { last_width } else { 0 };
-        if stage::width(row) + space.len() + stage::width(&hint) + kept <= width.into() {
-            row.extend([(StyleRole::Text, space.to_owned())].into_iter().chain(hint));
-        } else if index < needed.len() {
-            rows.push(hint.into());
-        }
-    }
-    rows
+/// Lays out one row of a footer.
+pub(crate) fn key_row(hints: &[KeyHint]) -> Spans {
+    let spans = |(key, does): &KeyHint| {
+        [(StyleRole::Title, key.clone()), (StyleRole::Muted, format!(" {does}"))].to_vec()
+    };
+    hints.iter().map(spans).collect::<Vec<_>>().join(&(StyleRole::Text, "  ".to_owned()))
 }
 
 /// Draws rows from the top of `area`, and returns what is left.

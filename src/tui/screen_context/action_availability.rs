@@ -14,6 +14,7 @@ impl Command {
     pub(crate) fn unavailable_reason(self, context: &Context<'_>) -> Option<&'static str> {
         match self {
             Command::Action(action) => action.unavailable_reason(context),
+            _ if self.is_contextual() => None,
             Command::SingleStep => Action::Next.unavailable_reason(context),
             Command::SingleBack => Action::Previous.unavailable_reason(context),
             Command::Manual | Command::Moment
@@ -184,7 +185,10 @@ impl Context<'_> {
     /// Returns why a command does not work on the screen in front, or `None` if it does.
     pub(crate) fn refusal(&self, command: Command) -> Option<&'static str> {
         let Some(front) = self.front else { return command.unavailable_reason(self) };
-        let is_offered = || front.offers(self).iter().any(|it| it.commands.contains(&command));
+        let is_offered = || {
+            command.is_contextual()
+                || front.offers(self).iter().any(|it| it.commands.contains(&command))
+        };
         let works = command.applies_in(front.scope()) && (command.is_global() || is_offered());
         (!works).then_some(NOT_HERE)
     }

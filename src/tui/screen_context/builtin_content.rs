@@ -46,6 +46,11 @@ impl LessonStatus {
         }
     }
 
+    /// Returns whether the user has begun the lesson without passing it, or is ready for it.
+    pub(crate) const fn is_unfinished(self) -> bool {
+        matches!(self, LessonStatus::Started | LessonStatus::Failed | LessonStatus::Next)
+    }
+
     /// Builds the home screen entry of a built-in lesson, marked with this progress status.
     fn home_entry(self, name: &str, text: &str) -> Option<HomeEntry> {
         let (question, minutes) = lessons::heading(text)?;

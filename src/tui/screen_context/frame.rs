@@ -5,6 +5,7 @@ use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
 use super::Context;
+use super::footer::{Footer, KeyHint};
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::Hints;
 use crate::tui::widgets::big_text::{self, Size};
@@ -16,11 +17,17 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 const MARGIN_FROM: u16 = 90;
 /// The height from which a banner is drawn in block letters.
 const BANNER_HEIGHT_MIN: u16 = 30;
+/// The height from which the common keys get a row of their own if they need it.
+const ROOMY_FROM: u16 = 28;
 const PROGRESS_WIDTH: usize = 30;
+
+/// Related commands, and their label in a footer.
+pub(crate) type Labelled<'a> = (&'a [Command], &'static str);
 
 pub(crate) struct Frame<'a, 'b> {
     /// The name of the screen, which begins the header.
     name: &'static str,
+    context: Context<'a>,
     pub theme: &'a Theme,
     pub hints: Hints<'a>,
     pub toast: Option<&'a str>,
@@ -38,6 +45,7 @@ impl<'a, 'b> Frame<'a, 'b> {
         let area = area.inner(Margin::new(u16::from(area.width >= MARGIN_FROM), 0));
         Frame {
             name,
+            context: *context,
             theme: context.theme,
             hints: context.hints(),
             toast: context.toast,
@@ -94,6 +102,40 @@ impl<'a, 'b> Frame<'a, 'b> {
         let keys: Vec<String> = hints.iter().map(|(it, _)| self.hints.hint(it)).collect();
         let hints = keys.iter().zip(hints).map(|(key, (_, label))| (key.as_str(), *label));
         self.pairs(first, hints.filter(|(key, _)| !key.is_empty()))
+    }
+
+    /// Like `keys`, followed by the common keys, and by the `optional` ones that fit.
+    pub fn footer(
+        &self,
+        first: Row<'a>,
+        needed: &[Labelled<'_>],
+        optional: &[Labelled<'_>],
+    ) -> Vec<Row<'a>> {
+        self.lay_out_footer(first, (needed, optional), self.area.height >= ROOMY_FROM)
+    }
+
+    /// Like `footer`, for a page that can spare a row at any height.
+    pub fn full_footer(&self, first: Row<'a>, keys: &[Labelled<'_>]) -> Vec<Row<'a>> {
+        self.lay_out_footer(first, (keys, &[]), true)
+    }
+
+    fn lay_out_footer(
+        &self,
+        first: Row<'a>,
+        (needed, optional): (&[Labelled<'_>], &[Labelled<'_>]),
+        is_roomy: bool,
+    ) -> Vec<Row<'a>> {
+        let named = |keys: &[Labelled<'_>]| -> Vec<KeyHint<&str>> {
+            let hints = keys.iter().map(|(it, label)| (self.hints.hint(it), *label));
+            hints.filter(|(key, _)| !key.is_empty()).collect()
+        };
+        let footer = Footer::new(&self.context, named(needed), named(optional));
+        let rows = footer.rows(first.width(), self.width(), is_roomy);
+        let starts = std::iter::once(first).chain(std::iter::repeat(self.row()));
+        let row = |(start, hints): (Row<'a>, &Vec<KeyHint<&str>>)| {
+            self.pairs(start, hints.iter().map(|(key, label)| (key.as_str(), *label)))
+        };
+        starts.zip(&rows).flat_map(row).collect()
     }
 
     /// Appends bold words with their labels to `first`, on further rows if they do not fit.

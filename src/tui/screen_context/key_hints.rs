@@ -2,24 +2,17 @@
 
 use crate::faults::Target;
 
+use super::common_keys::View;
+use super::footer::{Footer, KeyHint};
+use super::screen::Offer;
+use super::{Context, run_offers};
+use crate::tui::incident;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
-use crate::tui::lab::build_control_hints::{KEYS, key_hint, target_key_hint};
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::build_control_hints::{key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};
-use crate::tui::screen_context::Context;
-
-/// The key hints that are listed first while two runs are shown side by side.
-const COMPARISON_KEYS: [(&[Command], &str); 3] = [
-    (&[Command::OPEN], "go to divergence"),
-    (&[Command::Action(Action::Compare)], "change"),
-    (&[Command::BACK], "close"),
-];
-
-/// The key hints that apply only to service graph scenarios.
-const SERVICE_GRAPH_KEYS: [(&[Command], &str); 1] =
-    [(&[Command::Action(Action::ServiceLevels)], "service levels")];
+use crate::tui::talk::presenter::Presenter;
 
 fn playback_status(lab: &Lab) -> String {
     match &lab.incident {
@@ -32,67 +25,84 @@ fn playback_status(lab: &Lab) -> String {
     }
 }
 
+/// Lists those of the lab's keys that matter now. The help has the others.
+fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
+    let is_comparing = lab.other.is_some();
+    let shows_levels = lab.picture == Picture::ServiceLevels;
+    let keys: [(bool, Command, &str); 10] = [
+        (is_comparing, Command::OPEN, "go to divergence"),
+        (is_comparing, Action::Compare.into(), "change"),
+        (matches!(lab.picture, Picture::SpaceTime(_)), Action::Picture.into(), "cluster"),
+        (lab.watcher.is_some(), Action::Observe.into(), "next point of view"),
+        (true, Action::ServiceLevels.into(), if shows_levels { "graph" } else { "service levels" }),
+        (true, Action::Heal.into(), "heal"),
+        (true, Action::Run.into(), if lab.running { "pause" } else { "run" }),
+        (!lab.running, Action::Next.into(), "step"),
+        (true, Action::Why.into(), "why"),
+        (lab.faults.is_empty(), Command::Manual, "manual"),
+    ];
+    let works = |command: Command| command.unavailable_reason(context).is_none();
+    let (arrows, label) = target_key_hint(context.keymap, &target(lab));
+    let target = (arrows, context.theme.tell(label).into_owned());
+    let keys = keys.into_iter().filter(|(matters, command, _)| *matters && works(*command));
+    let hints =
+        keys.filter_map(|(_, it, label)| key_hint(context.hints().names(it).take(1), label));
+    works(Action::Class('1').into()).then_some(target).into_iter().chain(hints).collect()
+}
+
+fn target(lab: &Lab) -> Target {
+    lab.aimed().map_or(Target::Leader, Target::Node)
+}
+
+/// Returns the footer of the open run, or of the talk that shows it.
+pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
+    if let View::Talk(lab, show) = context.view() {
+        return Footer::new(context, show.hints(lab, context.keymap), Vec::new());
+    }
+    let mut keys = if incident::is_shown(lab) {
+        let offers = run_offers::of_incident(lab);
+        let named =
+            |it: &Offer| key_hint(it.commands.iter().map(|it| context.hints().name(*it)), it.label);
+        offers.iter().take(run_offers::INCIDENT_MAIN).filter_map(named).collect()
+    } else {
+        lab_keys(context, lab)
+    };
+    if context.presenter.is_some() {
+        let of_talk = [(TalkAction::Next, "next"), (TalkAction::Replay, "back to the talk")];
+        let hint = |(action, label)| key_hint([context.keymap.talk_key(action)].into_iter(), label);
+        keys.splice(0..0, of_talk.into_iter().filter_map(hint));
+    }
+    let back = |command, label| key_hint(context.hints().names(command).take(1), label);
+    if lab.guide.as_ref().is_some_and(|lesson| !lesson.leads()) {
+        keys.splice(0..0, back(Command::OpenLab, "back to the lesson"));
+    }
+    Footer::new(context, keys, Vec::new())
+}
+
 /// Collects the controls shown with a run: the key hints, the fault target, the playback status and
 /// any notice or caption.
 pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
-    let selected = lab.aimed().map_or(Target::Leader, Target::Node);
-    let lesson = lab.guide.as_deref().filter(|lesson| lesson.leads());
-    let mut keys = Vec::new();
-    if Action::Class('1').unavailable_reason(context).is_none() {
-        keys.push(target_key_hint(context.keymap, &selected));
-    }
-    let beside: &[(&[Command], &str)] = if lab.other.is_some() { &COMPARISON_KEYS } else { &[] };
-    let is_listed = |commands: &[Command]| beside.iter().any(|(known, _)| *known == commands);
-    let usual = KEYS.iter().filter(|(commands, _)| !is_listed(commands));
-    for (commands, label) in beside.iter().chain(&SERVICE_GRAPH_KEYS).chain(usual).copied() {
-        let works = |command: &&Command| command.unavailable_reason(context).is_none();
-        let names = commands.iter().filter(works).map(|command| context.hints().name(*command));
-        let label = match (commands[0], lab.picture) {
-            (Command::Action(Action::Run), _) if lab.running => "pause",
-            (Command::Action(Action::Picture), Picture::SpaceTime(_)) => "cluster",
-            (Command::Action(Action::ServiceLevels), Picture::ServiceLevels) => "graph",
-            _ => label,
-        };
-        keys.extend(key_hint(names, label));
-    }
-    if crate::tui::incident::is_shown(lab) {
-        let offered = crate::tui::incident::footer_actions(lab).into_iter();
-        let name = |(actions, label): (&[Action], &str)| {
-            key_hint(actions.iter().map(|action| context.keymap.key(*action)), label)
-        };
-        keys = offered.filter_map(name).collect();
-    }
+    let card = context.presenter.and_then(|show| show.card(lab));
+    // A slide of an older talk has its number in the footer.
+    let counter = context.presenter.filter(|_| card.is_some()).map(Presenter::counter);
+    let taken = 2 + counter.as_ref().map_or(0, |it| it.len() + 3);
+    let mut keys = footer(context, lab).row(usize::from(context.size.0).saturating_sub(taken));
+    keys.extend(counter.map(|it| (it, String::new())));
     // While a lesson waits for an answer, hide the run's key hints, so that the learner has one
     // thing to do at a time.
-    if lesson.is_some_and(LessonController::waits) {
+    if lab.guide.as_ref().is_some_and(|lesson| lesson.leads() && lesson.waits()) {
         keys.clear();
     }
     let mut time = playback_status(lab);
-    let mut card = None;
-    if let Some(show) = context.presenter {
-        card = show.card(lab);
-        if card.is_some() {
-            keys = show.hints(lab, context.keymap);
-        } else {
-            time = format!("what if?   {time}");
-            let of_talk = [(TalkAction::Next, "next"), (TalkAction::Replay, "back to the talk")];
-            let hint =
-                |(action, label)| key_hint([context.keymap.talk_key(action)].into_iter(), label);
-            keys.splice(0..0, of_talk.into_iter().filter_map(hint));
-        }
+    if context.presenter.is_some() && card.is_none() {
+        time = format!("experiment   {time}");
     }
     // What an exercise still lacks takes the place of the usual suggestion, which would lead away from it.
     let homework = lab.homework.as_ref().filter(|_| lab.event.is_none());
     let notice = context.toast.map(str::to_owned).or_else(|| homework?.shortfall(lab.session()));
-    if lab.guide.is_some() && lesson.is_none() {
-        keys.insert(0, (context.hints().name(Command::FreePlay), "back to the lesson".to_owned()));
-    }
-    if context.stacked.is_some() && lab.guide.is_none() {
-        keys.insert(0, (context.keymap.key(Action::Back), "back".to_owned()));
-    }
     Controls {
         keymap: context.keymap,
-        aim: selected,
+        aim: target(lab),
         picture: lab.picture,
         said: notice,
         keys,

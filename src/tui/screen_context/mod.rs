@@ -3,8 +3,11 @@
 
 mod action_availability;
 pub mod builtin_content;
+pub(crate) mod common_keys;
+pub(crate) mod footer;
 pub(crate) mod frame;
 pub(crate) mod key_hints;
+pub(crate) mod run_offers;
 pub(crate) mod screen;
 pub mod startup_options;
 
@@ -66,6 +69,14 @@ pub enum OpenScreen {
     Lab,
 }
 
+/// The user's saved results on call and in design.
+#[derive(Debug, Default)]
+pub(crate) struct Practice {
+    pub cases: usize,
+    /// The names of the briefs that are passed.
+    pub briefs: Vec<&'static str>,
+}
+
 /// The parts of the application that a screen may read.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
@@ -76,6 +87,11 @@ pub(crate) struct Context<'a> {
     pub front: Option<&'a dyn Commands>,
     /// The name of the screen behind the open run. Without a run, the home screen resumes that.
     pub stacked: Option<&'a str>,
+    /// Whether the explanation covers the run.
+    pub is_explaining: bool,
+    /// Whether the home screen shows one of its lists.
+    pub is_in_home_list: bool,
+    pub practice: &'a Practice,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.

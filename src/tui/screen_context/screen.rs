@@ -45,6 +45,11 @@ pub(crate) trait Commands {
     /// Lists the screen's own commands that work now, the most useful first.
     fn offers(&self, context: &Context<'_>) -> Vec<Offer>;
 
+    /// Returns whether the user may open the lab from here.
+    fn allows_lab(&self) -> bool {
+        true
+    }
+
     /// Lists the terms on the screen that the help explains, with their meanings.
     fn terms(&self) -> Vec<(&'static str, String)> {
         Vec::new()
@@ -59,6 +64,11 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
     /// Returns whether the screen is a box over the open run, which it leaves running.
     fn is_dialog(&self) -> bool {
         false
+    }
+
+    /// Says what would be lost if the screen were closed now, if anything.
+    fn unsaved_work(&self) -> Option<&'static str> {
+        None
     }
 
     /// Carries out a command. Returns `None` if it means nothing here.

@@ -109,17 +109,19 @@ impl LessonScreen {
         match command {
             Command::BACK => return Some(vec![Request::Close]),
             Command::Glossary => return Some(vec![Request::Glossary(self.player.text().plain())]),
-            Command::Undo if !self.player.back() => {
+            Command::StepBack if !self.player.back() => {
                 return Some(say("This is the start of the lesson."));
             }
-            Command::Undo => {
+            Command::StepBack => {
                 self.begin_motion(0);
                 self.played_us = None;
             }
-            _ if self.player.is_over => return self.perform_at_end(command, context),
+            _ if self.player.is_over && command != Command::OpenLab => {
+                return self.perform_at_end(command, context);
+            }
             Command::OPEN => return Some(self.go_on(context)),
             REPLAY => self.begin_motion(LEAD_US * 2 / 3),
-            Command::FreePlay => {
+            Command::OpenLab => {
                 let mut lab =
                     Lab::new(self.player.session().clone(), self.player.story.title.clone());
                 lab.running = false;
@@ -158,7 +160,7 @@ impl Commands for LessonScreen {
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
         let (player, count) = (&self.player, self.player.beat().choices().len());
-        let back = Offer::new(&[Command::Undo], "back", "Goes back one beat.");
+        let back = Offer::new(&[Command::StepBack], "back", "Goes back one step.");
         let all = if player.is_over {
             let next = if self.next_lesson().is_some() { "next lesson" } else { "finish" };
             let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
@@ -195,7 +197,7 @@ impl Commands for LessonScreen {
         } else {
             let choose =
                 Offer::new(&CLASSES[..count], "choose", "Answers, or plays an action out.");
-            let replay = Offer::new(&[REPLAY], "replay", "Plays this beat's motion again.");
+            let replay = Offer::new(&[REPLAY], "replay", "Plays this step's motion again.");
             vec![
                 player.may_go_on().then(|| {
                     let label = if self.selected.is_some() { "try it" } else { "next" };
@@ -204,11 +206,12 @@ impl Commands for LessonScreen {
                 self.has_choices().then_some(choose),
                 Some(back),
                 (player.turn().frames.len() > 1).then_some(replay),
-                Some(Offer::new(&[Command::FreePlay], "full lab", "Opens this run in the lab.")),
+                Some(Offer::new(&[Command::OpenLab], "lab", "Opens this run in the lab.")),
                 (!player.may_go_on()).then(|| Offer::of(Command::Skip, "show me")),
             ]
         };
-        let always = [Offer::of(Command::Glossary, "glossary"), Offer::of(Command::BACK, "leave")];
-        all.into_iter().flatten().chain(always).collect()
+        let leave =
+            Offer::new(&[Command::BACK], "leave", "Leaves the lesson. Your place is saved.");
+        all.into_iter().flatten().chain([leave]).collect()
     }
 }

@@ -9,9 +9,9 @@ use super::{LessonScreen, choices};
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::markup::{Phrase, Piece};
 use crate::lessons::{COURSE, LESSONS};
-use crate::tui::page::{self, draw_last_rows, draw_rows, key_rows, notice_rows};
+use crate::tui::page::{self, draw_last_rows, draw_rows, key_row, notice_rows};
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer};
+use crate::tui::screen_context::footer::Footer;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
@@ -45,9 +45,8 @@ pub(super) fn draw_footer(
         .file_error
         .as_ref()
         .map(|it| format!("The file has an error, so this is its last valid version. {it}"));
-    let hint = |it: Offer| (context.hints().hint(&it.commands), it.label.to_owned());
-    let keys = screen.offers(context).into_iter().map(hint).filter(|it| !it.0.is_empty());
-    let rest = draw_last_rows(&key_rows(&[], &keys.collect::<Vec<_>>(), page.width), page, canvas);
+    let footer = Footer::new(context, context.key_hints(&context.own_offers()), Vec::new());
+    let rest = draw_last_rows(&[key_row(&footer.row(page.width.into()))], page, canvas);
     let notice = context.toast.map(str::to_owned).or(error).or(problem);
     let mut rows = notice_rows(notice.as_deref(), page.width);
     rows.resize(rows.len().max(1), Spans::new());

@@ -22,7 +22,7 @@ use crate::sim::collections::SmallMap;
 use crate::talks::deck::{Deck, Shown};
 use crate::talks::{Phase, SavedTalk, Talk, TalkPosition, View, Votes};
 use crate::tui::cast::motion;
-use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::action::TalkAction;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overview::Picture;
@@ -348,7 +348,6 @@ impl Presenter {
         let is_result = self.stop.phase == Phase::Stands;
         let hints = [
             (TalkAction::Next, "next", true),
-            (TalkAction::Previous, "back", true),
             (TalkAction::Replay, "replay", is_result),
             (TalkAction::Blank, "blank", true),
             (TalkAction::Vote, "count votes", is_asking),
@@ -357,13 +356,13 @@ impl Presenter {
                 if self.shows_votes { "diagram" } else { "votes" },
                 self.votes().is_some(),
             ),
-            (TalkAction::Experiment, "try it", is_result),
         ];
         let hints = hints.into_iter().filter(|(.., applies)| *applies);
         let hints = hints.map(|(action, word, _)| (keymap.talk_key(action), word));
-        let hints = hints.chain([(keymap.key(Action::Help), "help")]);
-        let hints = hints.filter(|(key, _)| !key.is_empty());
-        let counter = format!("{}/{}", self.stop.beat + 1, self.talk.beats.len());
-        hints.chain([(counter, "")]).map(|(key, word)| (key, word.to_owned())).collect()
+        hints.filter(|(key, _)| !key.is_empty()).map(|(key, it)| (key, it.to_owned())).collect()
+    }
+
+    pub(crate) fn counter(&self) -> String {
+        format!("{}/{}", self.stop.beat + 1, self.talk.beats.len())
     }
 }

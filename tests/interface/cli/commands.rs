@@ -435,8 +435,17 @@ fn completions_man_page_and_help_list_the_commands() {
     assert!(page.starts_with(".ie") && page.contains("faultlab"), "{page:.100}");
     assert!(ends(&["man", "run"], 0).contains("trace"));
     assert!(refused(&["man", "walk"]).contains("no subcommand `walk`"));
-    let help = ends(&["--help"], 0);
-    assert!(help.lines().count() <= 40, "{help}");
+    let (short, help) = (ends(&["--help"], 0), ends(&["help"], 0));
+    assert!(short.lines().count() <= 22 && short.lines().all(|it| it.len() <= 80), "{short}");
+    let (examples, listed): (Vec<&str>, Vec<&str>) = short
+        .lines()
+        .filter(|it| it.starts_with("  "))
+        .partition(|it| it.starts_with("  faultlab "));
+    assert!(examples.len() == 2 && (1..=12).contains(&listed.len()), "{short}");
+    let others = [ends(&["man"], 0), ends(&["completions", "bash"], 0)];
+    for (former, current) in [("faults", "classes"), ("matrix --tolerance", "tolerance")] {
+        assert_eq!(ends(&former.split(' ').collect::<Vec<_>>(), 0), ends(&[current], 0));
+    }
     let commands = [
         "lab",
         "learn",
@@ -449,7 +458,9 @@ fn completions_man_page_and_help_list_the_commands() {
         "experiments",
         "lessons",
         "protocols",
-        "faults",
+        "classes",
+        "effects",
+        "tolerance",
         "mechanisms",
         "scenarios",
         "completions",
@@ -457,6 +468,7 @@ fn completions_man_page_and_help_list_the_commands() {
     ];
     for command in commands {
         assert!(help.lines().any(|line| line.trim_start().starts_with(command)), "{command}");
+        assert!(others.iter().all(|it| it.contains(command)), "{command}");
     }
     assert!(help.contains(
         "Exit codes: 0 on success, 1 if an expectation fails or an SLO is missed, 2 for"

@@ -57,8 +57,8 @@ fn results_survive_a_kill_and_two_instances_and_leave_lessons_alone() {
         |arguments: &[&str]| Pty::start(env!("CARGO_BIN_EXE_faultlab"), arguments, &data, (80, 24));
     let review = || {
         let home = start(&[]);
-        home.wait_text("LESSONS");
-        home.text().lines().find(|line| line.contains("Review")).map(str::to_owned)
+        home.wait_text("Real outages");
+        home.text().lines().find(|line| line.contains("for review")).map(str::to_owned)
     };
     let due = review();
     // Both instances have read the file before either saves.

@@ -492,3 +492,13 @@ fn an_overload_that_ends_by_itself_is_not_called_metastable() {
         assert_eq!(report.contains("Recovered "), !is_metastable, "{report}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_readme_shows_a_real_report() {
+    let readme = include_str!("../../../README.md");
+    let sample = readme.split_once("```text\n").and_then(|it| it.1.split_once("```"));
+    let sample = sample.expect("the README has a sample").0;
+    let printed = super::commands::ends(&["run", "majority-crash"], 0);
+    assert!(sample.lines().count() > 5 && printed.starts_with(sample), "{printed}");
+}

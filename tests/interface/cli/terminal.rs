@@ -25,7 +25,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
 fn home(at: (u16, u16)) -> Pty {
     let pty = Pty::start(PROGRAM, &[], &[], at);
-    pty.wait_text("LESSONS");
+    pty.wait_text("Real outages");
     pty
 }
 
@@ -194,7 +194,7 @@ fn mouse_selects_and_capture_is_released_on_exit() {
 #[ignore = "slow"]
 fn panic_restores_the_terminal_and_prints_its_message() {
     let mut pty = Pty::start(PROGRAM, &[], &[("FAULTLAB_PANIC_KEY", "1")], (80, 24));
-    pty.wait_text("LESSONS");
+    pty.wait_text("Real outages");
     pty.send("\x1b[24~");
     assert_eq!(pty.exit_code(), 101);
     pty.assert_restored();
@@ -219,7 +219,7 @@ fn ctrl_z_suspends_and_fg_resumes() {
     let mut pty = Pty::start("/bin/bash", &arguments, &[], (100, 30));
     pty.wait_text("PROMPT>");
     pty.send(&format!("{PROGRAM}\n"));
-    pty.wait_text("LESSONS");
+    pty.wait_text("Real outages");
     pty.send("\r");
     pty.wait_text("n1 leader");
     for key in ["\x1a", ":\x1a"] {

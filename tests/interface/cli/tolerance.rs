@@ -218,16 +218,18 @@ fn the_commands_print_the_stored_table() {
     assert!(text.contains("blocks crash-stop, correlated, partition unsafe Byzantine"), "{text}");
     assert!(refused(&["matrix", "--tolerance", "--seeds", "3"]).contains("--seeds"));
     let elsewhere = env!("CARGO_TARGET_TMPDIR");
-    assert!(refused(&["matrix", "--store", elsewhere]).contains("not a checkout"));
+    assert!(refused(&["tolerance", "--store", elsewhere]).contains("not a checkout"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_stored_tables_and_the_readme_are_current() {
+fn the_stored_tables_are_current() {
     let checkout = Path::new(env!("CARGO_MANIFEST_DIR"));
     let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tolerance");
-    fs::create_dir_all(copy.join("assets")).expect("a temporary folder");
-    let files = ["assets/tolerance.json", "README.md", "assets/remedies.txt"];
+    for folder in ["assets", "docs"] {
+        fs::create_dir_all(copy.join(folder)).expect("a temporary folder");
+    }
+    let files = ["assets/tolerance.json", "docs/tolerance.md", "assets/remedies.txt"];
     let read = |folder: &Path, name| fs::read_to_string(folder.join(name)).expect("it is text");
     for name in files {
         // Spoil the copy, so that the test fails if the command does not rewrite it.
@@ -235,10 +237,13 @@ fn the_stored_tables_and_the_readme_are_current() {
         let spoiled = spoiled.replace(" 0 ", " ");
         fs::write(copy.join(name), spoiled).expect("the folder can be written to");
     }
-    ends(&["matrix", "--store", copy.to_str().expect("a plain name")], 0);
+    ends(&["tolerance", "--store", copy.to_str().expect("a plain name")], 0);
     for name in files {
         let (old, new) = (read(checkout, name), read(&copy, name));
         let changed = old.lines().zip(new.lines()).find(|(old, new)| old != new);
-        assert!(old == new, "run `cargo run --release -- matrix --store .`; {name}: {changed:#?}");
+        assert!(
+            old == new,
+            "run `cargo run --release -- tolerance --store .`; {name}: {changed:#?}"
+        );
     }
 }

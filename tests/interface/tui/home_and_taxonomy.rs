@@ -18,11 +18,11 @@ use ratatui::layout::{Position, Rect};
 const CLASSES: &str = "1 crash-stop, 2 crash-recovery, 3 omission, 4 timing, 5 gray, 6 Byzantine, \
                        7 correlated, 8 partition, 9 overload";
 
-fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<HomeEntry> {
+pub(super) fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<HomeEntry> {
     [builtin_content::course(progress, 0), builtin_content::scenarios()].concat()
 }
 
-fn at_home(size: (u16, u16)) -> State {
+pub(super) fn at_home(size: (u16, u16)) -> State {
     let options = Options {
         listing: || listed(&BTreeMap::new()),
         open: |kind, name| {
@@ -37,13 +37,13 @@ fn at_home(size: (u16, u16)) -> State {
 }
 
 /// Presses keys, which are separated by spaces and named as in a keymap.
-fn press(state: &mut State, keys: &str) {
+pub(super) fn press(state: &mut State, keys: &str) {
     for key in keys.split(' ') {
         app::input(state, Button::pressed(key).expect("a key"));
     }
 }
 
-fn screen(state: &mut State) -> String {
+pub(super) fn screen(state: &mut State) -> String {
     let area = Rect::new(0, 0, state.size.0, state.size.1);
     let mut buffer = Buffer::empty(area);
     state.drawn = draw::draw(state, area, &mut buffer);
@@ -52,7 +52,7 @@ fn screen(state: &mut State) -> String {
 }
 
 #[track_caller]
-fn shows<'a>(state: &mut State, texts: impl IntoIterator<Item = &'a str>) -> String {
+pub(super) fn shows<'a>(state: &mut State, texts: impl IntoIterator<Item = &'a str>) -> String {
     let screen = screen(state);
     for text in texts {
         assert!(screen.contains(text), "no `{text}` in:\n{screen}");
@@ -82,59 +82,124 @@ fn run_name(state: &State) -> &str {
     &lab.name
 }
 
+const ENTRIES: [&str; 6] = ["Lab", "Course", "Real outages", "Practice", "Teach", "Reference"];
+
 #[test]
-#[ignore = "slow"]
-fn the_home_screen_shows_everything_without_scrolling() {
-    let lessons = LESSONS[..COURSE].iter().map(|(name, text)| read_lesson(name, text));
-    let titles: Vec<String> = lessons.map(|lesson| lesson.expect("it is valid").title).collect();
-    let others = "Lab, Taxonomy, Glossary, Facebook 2021, Exercises, Talks, Protocols, Service \
-                  graphs, Your files, Start in the lab, GitHub 2018, DynamoDB 2015";
-    for size in [(80, 24), (100, 30), (200, 60), (44, 51)] {
+fn the_home_screen_has_its_pitch_six_entries_and_a_cluster_that_runs() {
+    for size in [(80, 24), (120, 36), (200, 60), (44, 51)] {
         let mut state = at_home(size);
-        // Check both before and after opening a run, since an open run adds an entry to the home
-        // screen.
-        for keys in ["up", "enter H"] {
-            press(&mut state, keys);
-            let shown =
-                shows(&mut state, titles.iter().map(String::as_str).chain(others.split(", ")));
-            assert!(!shown.contains("more below"), "{shown}");
+        let pitch = ["Inject a fault", "then a failure", "n1", "n3", "leader", "follower"];
+        shows(&mut state, ENTRIES.into_iter().chain(pitch));
+        assert_eq!(state.drawn.rows.len(), ENTRIES.len());
+        let mut frames = String::new();
+        for _ in 0..30 {
+            app::tick(&mut state, 100_000, &mut || false);
+            frames += &screen(&mut state);
         }
+        assert!(frames.contains("heartbeat") && frames.contains("ack"), "{frames}");
     }
-    shows(&mut at_home((40, 16)), ["Lab", "more below"]);
+    shows(&mut at_home((40, 12)), ENTRIES);
 }
 
 #[test]
-fn the_home_screen_shows_progress() {
-    let mut state = at_home((100, 30));
+fn the_cluster_rests_when_nobody_watches_it() {
+    let mut state = at_home((80, 24));
+    for _ in 0..200 {
+        app::tick(&mut state, 1_000_000, &mut || false);
+    }
+    assert!(!state.is_busy());
+    press(&mut state, "down");
+    assert!(state.is_busy());
+    press(&mut state, "enter");
+    assert!(!state.is_busy(), "a list hides it");
+    state.options.reduced_motion = true;
+    press(&mut state, "esc");
+    assert!(!state.is_busy());
+}
+
+#[test]
+fn a_returning_user_sees_where_they_left_off() {
+    let mut state = at_home((80, 24));
     let done = LessonProgress { finished: 1, ..LessonProgress::default() };
-    state.home.listed = Some(listed(&BTreeMap::from([(LESSONS[0].0.to_owned(), done)])));
-    let shown = shows(&mut state, ["1 of 14 lessons done"]);
-    let row = |number| shown.lines().find(|line| line.starts_with(number)).unwrap_or_default();
-    assert!(row("   1 ").contains('✓') && row("   2 ").contains("next"), "{shown}");
+    let begun = LessonProgress { reached: 2, ..LessonProgress::default() };
+    let mut progress = BTreeMap::from([(LESSONS[0].0.to_owned(), done)]);
+    state.home.listed = Some(listed(&progress));
+    shows(&mut state, ["●○○○○○○○○○○○○○", "next: 2 Crash-stop"]);
+    progress.insert(LESSONS[1].0.to_owned(), begun);
+    state.home.listed = Some(listed(&progress));
+    shows(&mut state, ["resume: 2 Crash-stop", "follower"]);
+    press(&mut state, "down enter");
+    shows(&mut state, ["1 Fault, error, failure ✓", "►  2 Crash-stop", "Break it: too many"]);
+    press(&mut state, "right enter");
+    assert_eq!(run_name(&state), "silence-five");
+    press(&mut state, "H");
+    shows(&mut state, ["► Resume  silence-five"]);
+}
+
+#[test]
+fn each_exercise_is_listed_with_the_one_lesson_that_offers_it() {
+    let mut state = at_home((80, 24));
+    press(&mut state, "down enter");
+    let mut pages = Vec::new();
+    for _ in 0..COURSE {
+        pages.push(screen(&mut state));
+        press(&mut state, "down");
+    }
+    for (name, text) in &LESSONS[COURSE..LESSONS.len() - 1] {
+        let title = read_lesson(name, text).expect("it is valid").title;
+        let shown: Vec<usize> = (0..COURSE).filter(|it| pages[*it].contains(&title)).collect();
+        let offering = (0..COURSE).filter(|it| LESSONS[*it].1.contains(&format!("\"{name}\"")));
+        assert_eq!((shown.len(), shown), (1, offering.collect()), "{name}");
+    }
 }
 
 #[test]
 #[ignore = "slow"]
-fn arrows_reach_both_columns_and_groups_open_sub_lists() {
+fn the_lists_open_by_arrows_and_by_clicks() {
     let mut state = at_home((100, 30));
-    press(&mut state, "down down right enter");
-    assert_eq!(run_name(&state), LESSONS[COURSE / 2].0);
+    press(&mut state, "down right down enter");
+    assert_eq!(run_name(&state), LESSONS[1].0);
     press(&mut state, "H");
+    click(&mut state, "Reference");
     click(&mut state, "Protocols");
-    click(&mut state, "PBFT");
-    shows(&mut state, ["faultlab › Protocols › PBFT"]);
-    press(&mut state, "enter");
-    assert_eq!(run_name(&state), "pbft-steady");
-    press(&mut state, "H esc left");
-    shows(&mut state, ["► Protocols"]);
-    click(&mut state, "4 October 2021");
+    shows(&mut state, ["faultlab › Reference › Protocols"]);
+    press(&mut state, "esc left");
+    shows(&mut state, ["► Reference"]);
+    click(&mut state, "Real outages");
+    click(&mut state, "locked the engineers out");
     assert_eq!(run_name(&state), "facebook-2021");
     press(&mut state, "H");
-    click(&mut state, "Talks");
+    click(&mut state, "Teach");
     press(&mut state, "enter H esc");
     assert!(state.show.is_some());
+    press(&mut state, "H");
+    click(&mut state, "Teach");
     click(&mut state, "End the talk");
     assert!(state.show.is_none());
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_search_opens_what_the_lists_have_and_knows_the_older_names() {
+    for (query, listed, opened) in [
+        ("GitHub 2018", "A partition of 43 seconds", "GitHub, 21 October 2018"),
+        ("fencing tokens", "Timing failures, fencing tokens", "4  Timing failures"),
+        ("the day facebook", "A talk.", "1 of "),
+        ("ledger shared", "brief", "THE BRIEF"),
+        ("On call", "You are paged", "On call  case"),
+        ("Textbook moments", "famous runs", "Teach › Textbook moments"),
+        ("taxonomy", "Formerly called", "The nine failure classes"),
+        ("table of remedies", "mechanism effects", "Effect of each mechanism"),
+    ] {
+        for before in [":", "enter :", "T :"] {
+            let mut state = at_home((80, 24));
+            press(&mut state, before);
+            query.chars().for_each(|c| _ = app::input(&mut state, Key::from(Code::Char(c))));
+            shows(&mut state, [listed]);
+            press(&mut state, "enter");
+            shows(&mut state, [opened]);
+        }
+    }
 }
 
 #[test]
@@ -235,7 +300,22 @@ fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
 #[ignore = "slow"]
 fn no_menu_panics_on_a_small_screen() {
     let mut state = at_home((80, 24));
-    for keys in ["down", "T", "tab", "t", "L", "R", "esc : a", "esc up enter 6", "esc M"] {
+    for keys in [
+        "down",
+        "enter down right",
+        "esc esc down enter",
+        "esc down down down enter",
+        "?",
+        "esc esc home down",
+        "T",
+        "tab",
+        "t",
+        "L",
+        "R",
+        "esc : a",
+        "esc up enter 6",
+        "esc M",
+    ] {
         press(&mut state, keys);
         for size in [(40, 10), (41, 13), (40, 30), (75, 11), (76, 10), (76, 21), (300, 12)] {
             state.size = size;

@@ -91,7 +91,7 @@ fn check_help_and_search(state: &mut State, screen: &str, [help, search]: [&str;
     for key in help.split(' ') {
         let shown = press(state, key);
         assert!(shown.to_lowercase().contains("keys") && shown != screen, "{key}:\n{shown}");
-        // An incident's help is one of its pages, which pauses it.
+
         assert_eq!(press(state, "esc"), screen, "after {key}");
     }
     assert!(press(state, search).contains("Search"), "{screen}");
@@ -181,7 +181,7 @@ fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
     app::update(&mut state, Action::Listed(0));
     assert!(state.lab.is_some());
     assert_eq!(press(&mut state, "esc"), form);
-    assert!(press(&mut state, "H").contains("design challenges"));
+    assert!(press(&mut state, "H").contains("design briefs"));
     assert_eq!(press(&mut state, "esc"), form);
     press(&mut state, "H");
     app::update(&mut state, Action::Listed(0));
@@ -218,7 +218,7 @@ fn a_character_typed_with_alt_graph_is_the_plain_key() {
         assert!(plain.is_some() && plain == with_alt_graph, "{link}: {with_alt_graph:?}");
     }
     let mut state = open("home", with_keys(r#"{ "taxonomy": ["ctrl-alt-t"] }"#));
-    assert!(press(&mut state, "ctrl-alt-t").contains("[ Ctrl-Alt-t classes ]"));
+    assert!(press(&mut state, "ctrl-alt-t").contains("[ Ctrl-Alt-t failure classes ]"));
 }
 
 /// Programs get these actions by name or by key, although `Action` has no variant for them.

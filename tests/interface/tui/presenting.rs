@@ -83,7 +83,7 @@ fn an_experiment_has_the_keys_of_the_lab_and_ends_at_the_same_step() {
         let mut state = open("silence", TalkPosition::stands(0), "");
         let before = screen(&mut state);
         press(&mut state, "x right . 1");
-        assert!(screen(&mut state).contains("what if?"));
+        assert!(screen(&mut state).contains("experiment"));
         press(&mut state, ends);
         assert_eq!((state.place, screen(&mut state)), (OpenScreen::Lab, before), "{ends}");
     }

@@ -194,7 +194,7 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
     let shown = text(&mut state, 80, 24);
     assert!(
         shown.contains("NOT SOLVED")
-            && shown.contains("lists the switches.")
+            && shown.contains("lists the mechanisms.")
             && shown.contains("FAILURE"),
         "{shown}"
     );

@@ -52,7 +52,7 @@ impl Tutor {
         let mut writer = self.writer(session);
         if self.saved_run.is_some() {
             writer.paragraph(
-                "Free play: change this run as you like. The lesson will resume where you left it.",
+                "This is the lab: change this run as you like. The lesson will resume where you left it.",
             );
         } else if self.is_finished {
             writer.blocks = end_page::blocks(&writer.ending());
@@ -159,7 +159,7 @@ impl Tutor {
             offer(Input::Back, "backspace", "back");
         }
         if self.step_state != StepState::AwaitingReason && !self.withholds_feedback() {
-            offer(Input::FreePlay, "F", "full lab");
+            offer(Input::FreePlay, "F", "lab");
         }
         offers
     }

@@ -20,8 +20,9 @@ pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>
 
 /// Opens a brief, or else the list of briefs.
 pub(crate) fn open(state: &mut State, brief: Option<&Brief>) {
-    if brief.is_none() && state.app().top_as::<Designer>().is_some() {
+    if let Some(designer) = state.app_mut().top_as_mut::<Designer>() {
         // Keep the designs that the learner has begun.
+        brief.inspect(|it| designer.show(it));
         return state.reveal_screen();
     }
     let (saved, damage) = state.options.progress(PROGRESS_NAME);

@@ -86,7 +86,8 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     // Letters such as `j` always select a node, because the arrows may be needed to scroll.
     let selects = |it: &Command| UP_DOWN.contains(it) && matches!(key.code, Code::Char(_));
     let shared = state.keymap.dialog_command(Scope::Lab, key).filter(|it| !selects(it));
-    let commands: Vec<Command> = state.keymap.commands(Scope::Lesson, key).chain(shared).collect();
+    let own = state.keymap.commands(Scope::Lesson, key).map(Command::current);
+    let commands: Vec<Command> = own.chain(shared).collect();
     commands.into_iter().any(|command| perform(state, command))
 }
 
@@ -108,7 +109,8 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             practise(state, &name);
         }
         Command::Glossary => {
-            state.over = Some(Overlay::Glossary(GlossaryOverlay::of(&lesson.page)));
+            let glossary = GlossaryOverlay::of(&lesson.page);
+            state.cover(Overlay::Glossary(glossary));
         }
         Command::UP | Command::LEFT if count > 0 && hidden_rows(state) == 0 => {
             select(state, -1, count);
@@ -238,7 +240,7 @@ pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
     if let Some(Overlay::Glossary(lookup)) = &mut state.over
         && !lookup.handle_key(key)
     {
-        state.over = None;
+        state.close_overlay();
     }
 }
 

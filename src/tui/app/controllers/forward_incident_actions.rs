@@ -12,8 +12,7 @@ pub(crate) fn handle_action(state: &mut State, action: Action) -> bool {
     let Some(lab) = state.lab.as_deref_mut().filter(|_| state.place == OpenScreen::Lab) else {
         return false;
     };
-    let Handled::Yes(message) =
-        incident::handle_action(lab, &state.keymap, &state.theme, state.size, action)
+    let Handled::Yes(message) = incident::handle_action(lab, &state.theme, state.size, action)
     else {
         return false;
     };

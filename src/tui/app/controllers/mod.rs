@@ -3,6 +3,7 @@
 //! A screen reads a `Context` and changes only its own state. The functions here pass input to it
 //! and carry out what it asks for, such as opening a run or showing a message.
 
+pub(crate) mod common_keys;
 #[cfg(test)]
 mod course_tests;
 pub mod design;

@@ -11,7 +11,7 @@ use crate::tui::input::action;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, new_branch_message};
-use crate::tui::overlays::palette::Palette;
+
 use crate::tui::screen_context::screen::Commands;
 use crate::tui::screen_context::startup_options;
 use crate::tui::screen_context::startup_options::Start;
@@ -148,9 +148,6 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         Some(BoardRequest::OpenRun(run)) => start_run(state, run),
         Some(BoardRequest::ToggleMechanism(index)) => toggle_mechanism(state, index),
         Some(BoardRequest::Inject(digit)) => start_with_fault(state, digit),
-        Some(BoardRequest::SearchGlossary) => {
-            state.cover(Overlay::Palette(Palette::of_terms(&state.context())));
-        }
     }
     true
 }

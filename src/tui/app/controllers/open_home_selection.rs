@@ -1,12 +1,19 @@
 //! Opens what is chosen on the home screen.
 
+use crate::design::{self, records};
+use crate::lab::parse::name_lookup;
+use crate::lab::scenario::builtin;
 use crate::tui::app::controllers;
 use crate::tui::app::state::State;
+use crate::tui::design::Designer;
 use crate::tui::home::Choice;
-use crate::tui::home::entries::{Target, entries};
-use crate::tui::input::action::Arrow;
+use crate::tui::home::entries::{Page, Target, entries};
+use crate::tui::home::showcase::Showcase;
+use crate::tui::input::action::Action;
+use crate::tui::lab::Lab;
+use crate::tui::oncall::saved_history;
 use crate::tui::screen_context::startup_options::HomeEntry;
-use crate::tui::screen_context::{OpenScreen, builtin_content};
+use crate::tui::screen_context::{OpenScreen, Practice, builtin_content};
 use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
@@ -16,23 +23,56 @@ pub fn list(state: &mut State) {
     let listed =
         controllers::load_user_lessons::listed(state).chain((state.options.listing)()).collect();
     state.home.listed = Some(listed);
-    state.home.selected = home::selected(&state.home, &entries(&state.context()));
+    let (designs, _) = state.options.progress(records::PROGRESS_NAME);
+    let passed = design::all().iter().filter(|it| records::best_cost(&designs, it).is_some());
+    let cases = saved_history(&state.options).0.recent(usize::MAX).1;
+    let app = state.app_mut();
+    app.practice = Practice { cases, briefs: passed.map(|it| it.name.as_str()).collect() };
+    app.showcase.get_or_insert_with(Showcase::new);
+    if state.home.is_in_list() {
+        state.home.selected = home::selected(&state.home, &entries(&state.context()));
+    }
+}
+
+/// Lets the home screen's cluster run, if it is visible.
+pub(crate) fn play(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+    if state.shows_showcase() {
+        state.app_mut().showcase.iter_mut().for_each(|it| it.play(real_us, out_of_time));
+    }
+}
+
+/// Returns to the lab, or starts a cluster if what is open is something else.
+pub(crate) fn open_lab(state: &mut State) {
+    let is_free = |lab: &Lab| lab.guide.is_none() && lab.incident.is_none() && lab.cue.is_none();
+    if state.lab.as_deref().is_some_and(is_free) && state.show.is_none() {
+        state.place = OpenScreen::Lab;
+    } else {
+        state.discard_run(State::open_running_cluster);
+    }
+}
+
+/// Opens the selected entry.
+pub(crate) fn choose_selected(state: &mut State) {
+    choose(state, home::selected(&state.home, &entries(&state.context())));
 }
 
 /// Opens the home screen entry with this index.
 pub(crate) fn choose(state: &mut State, index: usize) {
     let entries = entries(&state.context());
     let Some(entry) = entries.get(index) else { return };
-    // Choose the entry to select afterwards. For a sub-list, it is the list's first entry. Opening
-    // an entry of the `Start` section changes which entries that section has, so select the top of
-    // the home screen.
+    // After the lab, the user returns to the entry that resumes it.
     let next = match entry.target {
-        Target::Page(page) => entries.iter().position(|entry| entry.page == page),
-        _ => entry.section.is_first().then_some(0),
+        Target::Page(page) => home::first_of(page, &entries),
+        Target::Choice(Choice::FirstRun | Choice::Return(_)) | Target::EndTalk => Some(0),
+        _ => Some(index),
     };
     match entry.target {
+        Target::Page(Page::Files) if next.is_none() => {
+            let share = state.keymap.key(Action::Share);
+            state.say(format!("You have no files yet. In the lab, {share} saves a run."));
+        }
         Target::Page(_) if next.is_none() => state.say("This list is empty."),
-        Target::Page(_) => {}
+        Target::Page(_) => state.place = OpenScreen::Home,
         Target::Choice(Choice::Return(_)) => state.place = OpenScreen::Lab,
         Target::Choice(Choice::FirstRun) => state.discard_run(State::open_running_cluster),
         Target::Choice(Choice::Listed(listed)) => {
@@ -43,14 +83,25 @@ pub(crate) fn choose(state: &mut State, index: usize) {
         Target::Incident(name) => state.open_or_report(builtin_content::open_incident(name)),
         Target::Talk(name) => state.open_or_report(builtin_content::open_talk(name)),
         Target::Moment(name) => state.open_or_report(builtin_content::named(name)),
-        Target::OnCall => state.discard_run(|it| controllers::on_call::open(it, None, None)),
-        Target::Design => state.discard_run(|it| controllers::design::open(it, None)),
+        Target::Protocol(name) => {
+            let steady = name_lookup::protocol(name).map(builtin::steady);
+            state.open_or_report(steady.and_then(|it| builtin_content::named(&it)));
+        }
+        Target::OnCall => state.replace_screens(|it| controllers::on_call::open(it, None, None)),
+        Target::Design(brief) => {
+            let open = move |it: &mut State| {
+                controllers::design::open(it, brief.map(|it| &design::all()[it]));
+            };
+            // The designs that are begun stay open.
+            let is_open = state.lab.is_none() && state.app().top_as::<Designer>().is_some();
+            if is_open { open(state) } else { state.replace_screens(open) }
+        }
         Target::EndTalk => state.discard_run(|state| {
             controllers::navigate_talk::leave(state);
-            state.lab = None;
+            (state.lab, state.place) = (None, OpenScreen::Home);
         }),
     }
-    state.home.selected = next.unwrap_or(index);
+    select(state, next);
 }
 
 /// Opens a lesson or scenario from the home screen's list.
@@ -66,20 +117,24 @@ pub fn choices(state: &State) -> Vec<Choice<'_>> {
 /// Goes from a sub-list of the home screen back to its parent page. Returns `false` on the top
 /// page.
 pub(crate) fn back(state: &mut State) -> bool {
-    let parent = home::parent(&state.home, &state.context());
+    let parent = home::parent(&state.home, &entries(&state.context()));
     select(state, parent);
     parent.is_some()
 }
 
-/// Moves the home screen's selection down its column by `by` entries, or up if `by` is negative.
+/// Moves the selection down by `by` entries, or up if `by` is negative.
 pub(crate) fn move_selection(state: &mut State, by: isize) {
-    select(state, home::vertical_neighbour(&state.home, &state.context(), by));
+    state.home.selected = home::neighbour(&state.home, &entries(&state.context()), by);
 }
 
-/// Moves the selection to the home screen's other column. In a sub-list, left returns to the parent
-/// page.
-pub(crate) fn switch_column(state: &mut State, direction: Arrow) {
-    select(state, home::horizontal_neighbour(&state.home, &state.context(), direction));
+/// Goes into the selected entry's list or exercises, if it has any.
+pub(crate) fn go_deeper(state: &mut State) {
+    let entries = entries(&state.context());
+    let next = match entries[home::selected(&state.home, &entries)].target {
+        Target::Page(page) => home::first_of(page, &entries),
+        _ => home::exercises(&state.home, &entries),
+    };
+    select(state, next);
 }
 
 fn select(state: &mut State, index: Option<usize>) {

@@ -21,6 +21,11 @@ pub(crate) fn choose(state: &mut State, place: usize) {
     let Some(item) = palette.found.get(place) else {
         return state.say(NO_MATCH);
     };
+    if let Some(place) = item.place(&state.context()) {
+        state.close_overlay();
+        super::open_full_screen_pages::leave(state);
+        return super::open_home_selection::choose(state, place.index);
+    }
     let command = item.command();
     state.close_overlay();
     // A full-screen page takes the command. A prompt is abandoned for it.

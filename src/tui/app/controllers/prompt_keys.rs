@@ -25,7 +25,7 @@ fn handle_list_command(state: &mut State, command: Option<Command>) {
         _ => return,
     };
     match command {
-        Some(Command::BACK) => state.over = None,
+        Some(Command::BACK | Command::StepBack) => state.over = None,
         Some(Command::UP) => *selected = selected.saturating_sub(1),
         Some(Command::DOWN) => *selected = (*selected + 1).min(count.max(1) - 1),
         Some(Command::OPEN) => {
@@ -117,7 +117,7 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
             let place = *selected;
             choose(state, place);
         }
-        Some(Command::BACK) => state.over = None,
+        Some(Command::BACK | Command::StepBack) => state.over = None,
         Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
         _ => state.say("No variant has that letter. Esc cancels."),
     }

@@ -64,6 +64,6 @@ fn draw_table(theme: &Theme, area: Rect, buf: &mut Buffer) {
         row([StyleRole::Title, StyleRole::Text], cells)
     });
     let heading =
-        row([StyleRole::Muted; 2], ["KEY AND CLASS", "LESSON", "REMEDIES", "CLIENTS SEE"]);
+        row([StyleRole::Muted; 2], ["KEY AND CLASS", "LESSON", "MECHANISMS", "CLIENTS SEE"]);
     std::iter::once(heading).chain(classes).zip(rows(area)).for_each(|(row, at)| row.draw(at, buf));
 }

@@ -94,10 +94,9 @@ impl Taxonomy {
 
     /// Lists the commands that only the taxonomy screen has.
     pub(super) fn offers(&self) -> Vec<Offer> {
-        let other = if self.selected_row.is_some() { "classes" } else { "who tolerates it" };
+        let other = if self.selected_row.is_some() { "classes" } else { "tolerance" };
         let mut offers = vec![
             Offer::new(&[SWITCH], other, "Switches between the classes and the table."),
-            Offer::of(Command::PALETTE, "glossary"),
             Offer::of(Command::ClassLesson, "lesson"),
         ];
         offers
@@ -125,7 +124,7 @@ impl Taxonomy {
                     None => BoardRequest::Notify("No built-in incident shows this class."),
                 });
             }
-            Command::PALETTE => return Some(BoardRequest::SearchGlossary),
+
             _ => return None,
         }
         Some(BoardRequest::Nothing)

@@ -53,7 +53,7 @@ impl Taxonomy {
         let theme = context.theme;
         let count = context.lab.map_or(0, |lab| lab.injected_classes().len());
         let injected = format!("you have injected {count} of {} classes", PROFILES.len());
-        let body = boards::draw_title(theme, "The failure taxonomy", &injected, area, buf);
+        let body = boards::draw_title(theme, "The nine failure classes", &injected, area, buf);
         let is_wide = body.width >= TWO_COLUMN_WIDTH;
         let width = if is_wide { (body.width * 2 / 5 + 6).min(72) } else { body.width };
         let needs = |roomy| classes_height(theme, width, roomy);
@@ -247,7 +247,7 @@ fn describe<'a>(
         &[
             (3, "Detected by", profile.detected_by),
             (5, "Missed by", profile.missed_by),
-            (3, "Remedies", profile.remedies),
+            (3, "Mechanisms", profile.remedies),
         ],
         &[(4, "Example", profile.example), (6, "Source", profile.source)],
     ];

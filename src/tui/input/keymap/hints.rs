@@ -14,8 +14,12 @@ impl Hints<'_> {
     /// Lists the display names of a command's keys: on this screen, or else on its first.
     pub fn names(self, command: Command) -> impl Iterator<Item = String> {
         let scope = if command.applies_in(self.scope) { self.scope } else { command.scopes()[0] };
+        let here = || self.keymap.bindings.iter().filter(|it| it.scope == scope);
+        // The key of a former command is named only if a keymap has left the command no other.
+        let has_own = here().any(|it| it.command == command);
+        let is_named = move |it: Command| if has_own { it } else { it.current() } == command;
         let bindings = self.keymap.bindings.iter();
-        let bindings = bindings.filter(move |it| (it.command, it.scope) == (command, scope));
+        let bindings = bindings.filter(move |it| it.scope == scope && is_named(it.command));
         bindings.map(move |binding| self.keymap.display(binding.key))
     }
 

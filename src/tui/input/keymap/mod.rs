@@ -197,7 +197,7 @@ impl Keymap {
         let find = |key| self.commands(scope, key).min_by_key(|command| command.scopes().len());
         // Only the lab tells keys such as Shift-Tab from the plain ones.
         let is_lenient = scope != Scope::Lab && !matches!(key.code, Code::Char(_));
-        find(key).or_else(|| find(key.code.into()).filter(|_| is_lenient))
+        find(key).or_else(|| find(key.code.into()).filter(|_| is_lenient)).map(Command::current)
     }
 
     /// Like `command`, but Enter and Esc keep their usual meaning if they have no other. The text
@@ -331,7 +331,7 @@ fn gives_way(own: Binding, default: Binding) -> bool {
     (own.key, own.scope) == (default.key, default.scope)
         && has_priority
         && (is_action(own) && !DEFAULTS.contains(&own))
-        && (!is_action(default) && DEFAULTS.contains(&default))
+        && (!is_action(default) && !default.command.is_contextual() && DEFAULTS.contains(&default))
 }
 
 /// Returns whether a command's bindings are unaffected by `changes`.
@@ -365,11 +365,10 @@ mod tests {
         shared.dedup();
         // A lesson offers the incident only on its last page, which has no hint. The same goes for
         // its practice, and that page has nothing to replay.
+        let lesson = [("run", "practise"), ("hint", "open-incident")];
         let right = ["class-lesson", "logs", "open-in-lab"].map(|own| ("right", own));
-        assert_eq!(
-            shared,
-            [&[("run", "practise"), ("hint", "open-incident")], &right[..]].concat()
-        );
+        let former = [("step-back", "undo"), ("lab", "free-play")];
+        assert_eq!(shared, [&lesson, &right[..2], &former, &right[2..]].concat());
     }
 
     #[test]
@@ -394,7 +393,9 @@ mod tests {
     fn no_key_for_a_lab_action_hides_a_key_of_a_lesson() {
         let of_lessons =
             DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Lesson | Scope::Story));
-        for default in of_lessons.filter(|it| !matches!(it.command, Command::Action(_))) {
+        for default in of_lessons.filter(|it| {
+            !it.command.applies_everywhere() && !matches!(it.command, Command::Action(_))
+        }) {
             let key = display_name(default.key).to_lowercase();
             for action in ["run", "crash-stop", "taxonomy", "quit", "why"] {
                 let mut keymap = Keymap::default();
@@ -423,6 +424,22 @@ mod tests {
             .change("my.ron", r#"{ "run": ["g"], "go-to": [], "glossary": ["G"] }"#)
             .expect("sound");
         assert_eq!(keymap.command(Scope::Story, Code::Char('g').into()), Some(Action::Run.into()));
+    }
+
+    #[test]
+    fn a_stored_keymap_keeps_the_keys_that_the_common_commands_now_have() {
+        let mut keymap = Keymap::default();
+        let text = r#"{ "run": ["G"], "why": ["F"], "back": ["backspace"], "glossary": ["w"] }"#;
+        assert_eq!(keymap.take("my.ron", text), []);
+        let command = |scope, key| keymap.command(scope, parse(key).expect("a key"));
+        for scope in [Scope::Lab, Scope::Story, Scope::Taxonomy] {
+            assert_eq!(command(scope, "G"), Some(Action::Run.into()));
+        }
+        assert_eq!(command(Scope::Lab, "F"), Some(Action::Why.into()));
+        assert_eq!(command(Scope::Lab, "backspace"), Some(Command::BACK));
+        assert_eq!(command(Scope::Story, "backspace"), Some(Command::StepBack));
+        assert_eq!(command(Scope::Story, "w"), Some(Command::Glossary));
+        assert_eq!(keymap.hints(Scope::Story).name(Command::Glossary), "w");
     }
 
     #[test]

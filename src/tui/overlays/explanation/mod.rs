@@ -10,11 +10,13 @@ use ratatui::layout::Rect;
 
 use crate::causes::{CauseAnalysis, Line, Progress, Stage};
 use crate::lab::text::narration::as_sentence;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::action::Action;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::Explained;
 use crate::tui::lab::remedy_search::NO_FIX;
-use crate::tui::screen_context::Context;
+use crate::tui::page::key_row;
+use crate::tui::screen_context::footer::Footer;
+use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
@@ -125,27 +127,9 @@ fn conclusion(context: &Context<'_>, lab: &Lab, explained: &Explained) -> Vec<(S
 }
 
 fn draw_keys(context: &Context<'_>, lab: &Lab, page: Rect, canvas: &mut Canvas<'_>) {
-    let key = |action| context.keymap.key(action);
-    let arrows = key(Action::Move(Arrow::Up)) + &key(Action::Move(Arrow::Down));
-    let mut keys = match (lab.explanation(), lab.why.details) {
-        (None, _) => Vec::new(),
-        (_, Some(_)) => vec![(arrows, "scroll")],
-        (_, None) => {
-            let open = lab.guide.is_none().then(|| (key(Action::Open), "go to that moment"));
-            [Some((arrows, "select")), open, Some((key(Action::Details), "counts and times"))]
-                .into_iter()
-                .flatten()
-                .collect()
-        }
-    };
-    keys.push((key(Action::Back), "back"));
-    let pieces = keys.into_iter().flat_map(|(key, label)| {
-        [(StyleRole::Title, key), (StyleRole::Muted, format!(" {label}  "))]
-    });
-    canvas.line(
-        Rect { y: page.bottom().saturating_sub(1), height: 1, ..page },
-        &pieces.collect::<Vec<_>>(),
-    );
+    let own = context.key_hints(&run_offers::of_explanation(lab));
+    let keys = Footer::new(context, own, Vec::new()).row(page.width.into());
+    canvas.line(Rect { y: page.bottom().saturating_sub(1), height: 1, ..page }, &key_row(&keys));
 }
 
 /// Draws the explanation that the user requested most recently.
@@ -207,6 +191,7 @@ mod tests {
     use crate::tui::app;
     use crate::tui::app::draw;
     use crate::tui::app::state::State;
+    use crate::tui::input::action::Arrow;
     use crate::tui::input::action::variant;
     use crate::tui::screen_context::startup_options::{Options, Start};
 

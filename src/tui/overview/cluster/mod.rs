@@ -127,6 +127,17 @@ pub(super) fn draw(
     key.draw(key_at, frame);
 }
 
+/// Draws only the nodes' roles and the messages between them.
+pub(in crate::tui) fn draw_roles(
+    summary: &RunSummary<'_>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
+    let hits = &mut Vec::new();
+    staging::draw_roles(area, &mut Frame::new(summary, options, None, (area, buf), hits));
+}
+
 /// Draws one row for each node.
 fn draw_list(area: Rect, frame: &mut Frame<'_>) {
     let nodes = &frame.summary.moment.scene.nodes;

@@ -1,6 +1,6 @@
 //! Puts a run's cards, walls and messages on a stage, and draws it.
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Rect, Size};
 
 use super::key_row::KeyRow;
 use super::seating::Plan;
@@ -8,6 +8,8 @@ use super::{Frame, draw_list, fences, outsiders, packets};
 use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 use crate::tui::widgets::stage::{Card, Stage};
+
+const ROLE_CARD: Size = Card::size_for(10, 1);
 
 /// Draws the cards and the messages. Returns what the key row has to add.
 pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
@@ -82,4 +84,21 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
         }
     }
     key
+}
+
+/// Draws cards that have only a name and a role, and the messages between them.
+pub(super) fn draw_roles(area: Rect, frame: &mut Frame<'_>) {
+    let card = |node| {
+        let card = frame.nodes.card(node, ROLE_CARD, false);
+        let (ink, role) = card.role.clone();
+        let lines = role.into_iter().take(1).map(|it| vec![(ink, it)]).collect();
+        Card { border: card.border, name: card.name, lines, ..Card::new("", ROLE_CARD) }
+    };
+    let cards = frame.summary.moment.scene.nodes.iter().map(card).collect();
+    let card_of = |who: Address| who.is_node().then(|| who.index());
+    let traffic = packets::Traffic::read(frame, &card_of, None, packets::Room::OneHub);
+    let stage = Stage { cards, packets: traffic.packets, links: traffic.links, ..Stage::default() };
+    if let Some(seating) = stage.triangle(area) {
+        stage.draw(&seating, &mut frame.canvas);
+    }
 }

@@ -93,6 +93,20 @@ impl Stage {
         Some(Seating { area, seats, middle: area, is_grid: false })
     }
 
+    /// Seats three cards in the corners of a triangle, the first at the top.
+    pub fn triangle(&self, area: Rect) -> Option<Seating> {
+        let [top, right, left] =
+            [self.cards.first()?, self.cards.get(1)?, self.cards.get(2)?].map(|it| it.size);
+        let at =
+            |x: u16, y: u16, size: Size| Rect::new(area.x + x, area.y + y, size.width, size.height);
+        let seats = vec![
+            at(area.width.checked_sub(top.width)? / 2, 0, top),
+            at(area.width.checked_sub(right.width)?, area.height.checked_sub(right.height)?, right),
+            at(0, area.height.checked_sub(left.height)?, left),
+        ];
+        Some(Seating { area, seats, middle: area, is_grid: true })
+    }
+
     /// Seats each card in the given column and row, if they fit.
     pub fn grid(&self, places: &[Seat], area: Rect) -> Option<Seating> {
         let sizes: Vec<Size> = self.cards.iter().map(|card| card.size).collect();
