@@ -356,6 +356,8 @@ fn back(state: &mut State) {
         lab.event = None;
     } else if lab.aim != Selection::Nothing || lab.mark.is_some() {
         (lab.aim, lab.mark) = (Selection::Nothing, None);
+        let key = state.keymap.key(Action::Back);
+        state.say(format!("The target is reset. Press {key} again to leave."));
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
     } else if controllers::navigate_talk::is_in_front(state) {
@@ -368,9 +370,12 @@ fn back(state: &mut State) {
     } else if state.app().top().is_some() {
         state.discard_run(State::reveal_screen);
     } else {
-        state.place = OpenScreen::Home;
-        state.home.selected = 0;
-        state.say("The run is paused. Press Esc or Enter to return to it.");
+        state.serve(vec![Request::Home]);
+        state.say(if state.home.is_in_list() {
+            "The run is paused. The home screen offers to resume it."
+        } else {
+            "The run is paused. Press Esc or Enter to return to it."
+        });
     }
 }
 

@@ -144,6 +144,8 @@ impl State {
                 }
                 Request::Saved => self.home.listed = None,
                 Request::Practise(lesson) => drive_lesson::practise(self, &lesson),
+                // What was opened from a list returns to that list.
+                Request::Home if self.home.is_in_list() => self.place = OpenScreen::Home,
                 Request::Home => (self.place, self.home.selected) = (OpenScreen::Home, 0),
                 Request::Close => {
                     let covered = self.app_mut().screens.pop().and_then(|layer| layer.covered);

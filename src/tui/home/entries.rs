@@ -11,7 +11,7 @@ use crate::sim::collections::Sort;
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
 use crate::tui::screen_context::builtin_content::LessonStatus;
-use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
+use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::widgets::styled_row::count;
 use crate::{design, lessons};
@@ -125,6 +125,9 @@ fn practice_note(context: &Context<'_>) -> String {
 /// Lists the entries of the top page.
 pub(super) fn top<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     let resume = match all_choices(context)[0] {
+        choice @ Choice::Return(FIRST_RUN) => {
+            entry(Page::Top, Target::Choice(choice), "Resume", "the lab")
+        }
         choice @ Choice::Return(name) => entry(Page::Top, Target::Choice(choice), "Resume", name),
         choice => entry(Page::Hidden, Target::Choice(choice), "", ""),
     };
@@ -201,7 +204,7 @@ fn outages<'a>() -> impl Iterator<Item = Entry<'a>> {
 
 fn practice<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     let on_call = "You are paged. Read the dashboard, probe the nodes, name the failure class and \
-        restore service. Each case is new.";
+        restore service.";
     let design = "Choose a protocol, replicas and mechanisms for one of these briefs. The simulator \
         then attacks your design.";
     let brief = |(index, brief): (usize, &'static design::Brief)| {

@@ -19,7 +19,7 @@ pub(crate) fn all(context: &Context<'_>) -> Vec<Place> {
         let (kind, name) = match target {
             Target::Page(Page::Glossary) | Target::Action(_) => return None,
             Target::Page(_) => ("list", name),
-            Target::Incident(_) => ("incident", name),
+            Target::Incident(_) => ("outage", name),
             Target::Talk(_) | Target::EndTalk => ("talk", name),
             Target::Moment(_) => ("moment", format!("{name}: {about}")),
             Target::Protocol(_) => ("protocol", format!("{name} cluster")),

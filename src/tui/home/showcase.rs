@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::{Session, read_scenario};
+use crate::lab::{Names, Session, read_scenario};
 use crate::tui::lab::Lab;
 use crate::tui::overview::cluster;
 use crate::tui::overview::summary::RunSummary;
@@ -56,7 +56,9 @@ impl Showcase {
     }
 
     pub(super) fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer) {
-        with_run_view(context, &self.lab, |run, options| {
+        // The theme has the names of the open run, which may be a service graph.
+        let theme = &context.theme.clone().with_names(Names::default());
+        with_run_view(&Context { theme, ..*context }, &self.lab, |run, options| {
             cluster::draw_roles(&RunSummary::read(&run), options, area, buf);
         });
     }

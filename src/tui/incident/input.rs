@@ -63,10 +63,11 @@ pub(in crate::tui) fn handle_action(
             message = Some("This would give the answers away. Press F for the lab.".to_owned());
         }
         Action::Why | Action::Open if selected.is_none() && !is_led => {
-            message = Some("No step of the cascade has happened yet.".to_owned());
+            message =
+                Some("Nothing has gone wrong yet, so there is nothing to explain.".to_owned());
         }
         Action::Compare if player.incident.what_ifs.is_empty() => {
-            message = Some("This incident has no what-ifs.".to_owned());
+            message = Some("This outage has no what-ifs.".to_owned());
         }
         Action::Why | Action::Open if !is_led => toggle_page(lab, Page::Explanation),
         Action::Class(_) if !player.compared_what_ifs.is_empty() => {

@@ -217,7 +217,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
 /// events, such as an article.
 fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     let Some(by) = &view.incident.retold_by else {
-        return sheet.text(StyleRole::Text, "This incident has no second account to compare with.");
+        return sheet.text(StyleRole::Text, "This outage has no second account to compare with.");
     };
     let half = usize::from(sheet.width.min(COLUMNS_MAX + 20)) / 2;
     let mut heads = Row::new(sheet.theme).say(StyleRole::Title, by.to_uppercase());

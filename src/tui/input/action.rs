@@ -312,7 +312,7 @@ pub static ACTIONS: &[Entry] = &[
     entry(Action::Remedies, "remedies", "mechanism effects", None, Looking,
         "Measures each mechanism against each failure class, with the mechanism on and off."),
     entry(Action::Palette, "palette", "search", Some("search"), Program,
-        "Finds any lesson, incident, scenario, term or action."),
+        "Finds any lesson, outage, scenario, term or action."),
     entry(Action::Home, "home", "home screen", None, Program,
         "Goes to the home screen. The run stays open."),
     entry(Action::Theme, "theme", "next theme", None, Program, "Switches to the next theme."),

@@ -145,7 +145,7 @@ fn prompt<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) -> Row<'a
         (true, _) => (
             &enter,
             format!("You say: {named}."),
-            vec![format!("Press {enter} for the debrief."), "Done?".to_owned()],
+            vec![format!("{enter} ends the case, as it is now."), "Done?".to_owned()],
         ),
     };
     advice.push(String::new());

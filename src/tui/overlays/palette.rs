@@ -282,7 +282,7 @@ pub(crate) fn draw(
         let hint = if context.scope() == Scope::Manual {
             "type a sentence, such as: n2 times out"
         } else {
-            "type a lesson, incident, scenario, term or action"
+            "type a lesson, outage, scenario, term or action"
         };
         let hint = clip(hint, width);
         put(buf, line, 0, &hint, theme.ink(StyleRole::Muted));

@@ -62,6 +62,8 @@ impl<'a> Context<'a> {
     pub fn common_offers(&self) -> Vec<Offer> {
         let own = self.front.map(|front| front.offers(self)).unwrap_or_default();
         let offer = |(command, label): (Command, &'static str)| {
+            let is_in_lab = matches!((self.view(), command), (View::Lab(_), Command::OpenLab));
+            let label = if is_in_lab { "overview" } else { label };
             let said_by_screen = own.iter().find(|it| it.commands == [command]).map(|it| it.says);
             let says = self.describe(command).or(said_by_screen);
             says.map_or_else(|| Offer::of(command, label), |it| Offer::new(&[command], label, it))
@@ -92,7 +94,7 @@ impl<'a> Context<'a> {
             (View::Talk(..), Command::StepBack) => "Goes back in the talk.",
             (View::Talk(..), Command::BACK) => "Leaves the talk, after a question.",
             (View::Talk(..), Command::OpenLab) => "Opens this slide's run in the lab.",
-            (View::Incident(_), Command::OpenLab) => "Opens this incident's services in the lab.",
+            (View::Incident(_), Command::OpenLab) => "Opens this outage's services in the lab.",
             (View::Lab(_), Command::StepBack) => "Steps back to the previous event that matters.",
             (View::Lab(_), Command::OpenLab) => "Returns to the lab's overview.",
             _ => return None,

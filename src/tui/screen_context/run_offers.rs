@@ -102,7 +102,7 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
                     if lab.running { "pause" } else { "run" },
                     "Runs or pauses.",
                 )),
-                Some(Offer::new(&MILESTONES, "step", "Goes to the previous or next sentence.")),
+                Some(Offer::new(&MILESTONES, "step", "Goes to the previous or next step.")),
                 Some(one(Action::Why, "why", "Explains the selected step.")),
                 (!player.incident.what_ifs.is_empty()).then_some(compare),
                 Some(one(Action::Details, "sources", "Lists the sources, and what is assumed.")),

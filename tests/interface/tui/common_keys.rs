@@ -87,7 +87,8 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
         state.size = (160, 48);
         let hints = ["Backspace back", "Esc leave", "G glossary", ": s", "? help"];
         let is_overview = shows(&mut state, hints.into_iter().chain([text])).contains("HEALTHY");
-        assert!(is_overview || screen(&mut state).contains("F lab"), "{what} {keys}");
+        let has_key = ["F lab", "F overview"].iter().any(|it| screen(&mut state).contains(it));
+        assert!(is_overview || has_key, "{what} {keys}");
         state.size = (80, 24);
         let before = shows(&mut state, ["? help"]);
         for (key, title) in [("?", "On every screen"), ("G", "Glossary: type"), (":", " Search ")] {

@@ -168,7 +168,10 @@ fn the_lists_open_by_arrows_and_by_clicks() {
     click(&mut state, "Real outages");
     click(&mut state, "locked the engineers out");
     assert_eq!(run_name(&state), "facebook-2021");
-    press(&mut state, "H");
+    press(&mut state, "esc");
+    shows(&mut state, ["► Facebook 2021"]);
+    press(&mut state, "esc");
+    shows(&mut state, ["Resume", " n1 ", " n3 "]);
     click(&mut state, "Teach");
     press(&mut state, "enter H esc");
     assert!(state.show.is_some());

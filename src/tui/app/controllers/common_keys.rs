@@ -104,7 +104,7 @@ fn leave_incident(state: &mut State) {
     (lab.parked_incident, lab.running) = (lab.incident.take(), false);
     lab.refresh();
     let back = state.keymap.key(Action::Back);
-    state.say(format!("Here, one second is one minute of the incident. {back} returns to it."));
+    state.say(format!("Here, one second is one minute of the outage. {back} returns to it."));
 }
 
 /// Returns from the lab to the incident that the user has left for it.

@@ -99,8 +99,7 @@ impl Taxonomy {
             Offer::new(&[SWITCH], other, "Switches between the classes and the table."),
             Offer::of(Command::ClassLesson, "lesson"),
         ];
-        offers
-            .extend(self.profile().incident.map(|_| Offer::of(Command::OpenIncident, "incident")));
+        offers.extend(self.profile().incident.map(|_| Offer::of(Command::OpenIncident, "outage")));
         offers
     }
 
@@ -121,7 +120,7 @@ impl Taxonomy {
             Command::OpenIncident => {
                 return Some(match profile.incident {
                     Some(name) => BoardRequest::OpenRun(builtin_content::open_incident(name)),
-                    None => BoardRequest::Notify("No built-in incident shows this class."),
+                    None => BoardRequest::Notify("No built-in outage shows this class."),
                 });
             }
 

@@ -44,7 +44,7 @@ pub(crate) fn alerts(system: System, alerts: &[Alert]) -> String {
         Alert::ReplicationLag(nodes) => {
             format!("{} {} behind", names(system, nodes), plural(nodes, "lags", "lag"))
         }
-        Alert::Load(rate) => format!("{rate} requests/s"),
+        Alert::Load(rate) => format!("high load, {rate} requests/s"),
     };
     alerts.iter().map(alert).collect::<Vec<_>>().join("; ")
 }
