@@ -357,10 +357,6 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
 /// Says what is at stake if `action` is carried out, and names the keys that answer.
 fn leave_question(state: &State, action: Action) -> (&'static str, String) {
     let [agree, save] = [action, Action::Share].map(|action| state.keymap.key(action));
-    if action == Action::Home {
-        let agree = state.keymap.key(Action::Open);
-        return ("Leave the talk?", format!("{agree} home screen · Esc stay"));
-    }
     let does = if action == Action::Quit { "quit" } else { "discard it and continue" };
     let asks = match (state.place, state.app().unsaved_work()) {
         _ if state.show.is_some() && action == Action::Quit => "End the talk?",

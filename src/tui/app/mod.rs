@@ -147,7 +147,7 @@ fn offer_to_overlay(state: &mut State, command: Command) -> bool {
         Some(Overlay::Share(_)) => Action::Share,
         _ => return false,
     };
-    if opened_by == Action::Why && command == Command::HELP {
+    if opened_by == Action::Why && matches!(command, Command::HELP | Command::PALETTE) {
         return false;
     }
     if let (Action::Why, Command::Action(action)) = (opened_by, command)
@@ -360,9 +360,6 @@ fn back(state: &mut State) {
         state.say(format!("The target is reset. Press {key} again to leave."));
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
-    } else if controllers::navigate_talk::is_in_front(state) {
-        // Some remotes send Esc, so it must not end a talk by itself.
-        unsaved::ask(state, Action::Home.into(), |it| it.serve(vec![Request::Home]));
     } else if state.show.is_some() {
         controllers::navigate_talk::resume(state);
     } else if state.lab.as_ref().is_some_and(|lab| lab.parked_incident.is_some()) {

@@ -161,13 +161,17 @@ pub(super) fn draw(
     let body = draw_pitch(split_top(rest, rest.height.saturating_sub(1)).0, canvas);
     let widest = entries[1..].iter().map(|it| it.about.width() as u16 + 3).max().unwrap_or(0);
     let usual = if body.width >= 100 { COLUMN.1 } else { COLUMN.0 };
-    let left = Rect { width: widest.max(usual).min(body.width), ..body };
+    let mut left = Rect { width: widest.max(usual).min(body.width), ..body };
+    if body.width < left.width + STAGE_MIN.0 {
+        // The picture goes beneath the entries, and needs their spare rows.
+        left.height = left.height.min(ENTRY_ROWS);
+    }
     draw_entries((entries, selected), context, left, canvas, drawn);
     let beside = Rect { x: left.right(), width: body.width - left.width, ..body };
 
     if let Some(showcase) = showcase {
         // The picture ends level with the entries.
-        let height = (5 * entry_step(body.height) as u16 + 2).min(body.height);
+        let height = (5 * entry_step(left.height) as u16 + 2).min(body.height);
         let area = if beside.width >= STAGE_MIN.0 {
             Rect { height, ..beside }
         } else {

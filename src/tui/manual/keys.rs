@@ -92,6 +92,12 @@ impl Commands for Keys {
             Offer::of(Command::BACK, "leave"),
             Offer::new(&[Command::OpenLab], "lab", "Starts the clock again, and shows the lab."),
             Offer::of(Action::Help, "help"),
+            Offer::of(Command::Glossary, "glossary"),
+            Offer::new(
+                &[Command::PALETTE],
+                "search or sentence",
+                "Searches, or takes a sentence such as `wait 1s`.",
+            ),
         ];
         // While a script plays, looking at it matters more than acting.
         let steps = [
@@ -107,12 +113,6 @@ impl Commands for Keys {
                 "save",
                 "Saves the run as a replay and as a script.",
             ),
-            Offer::new(
-                &[Command::PALETTE],
-                "sentence",
-                "Takes a sentence, such as `wait 1s`, or searches.",
-            ),
-            Offer::of(Command::Glossary, "glossary"),
             Offer::new(&[Command::Manual], "let it run", "Starts the clock again."),
             Offer::of(Action::Why, "why"),
             Offer::of(Action::Heal, "heal"),

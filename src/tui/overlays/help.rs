@@ -169,7 +169,8 @@ pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut B
     let height = (rows.len() as u16).saturating_add(2);
     // A box that leaves a few rows of the screen above and beneath it looks broken.
     let height = if height + 8 > area.height { area.height } else { height };
-    let inner = draw_centred_box(theme, area, WIDTH_MAX, height, " Help (Esc closes) ", buf);
+    let inner =
+        draw_centred_box(theme, area, WIDTH_MAX, height, " Help and keys (Esc closes) ", buf);
     let scroll = scroll.min(rows.len().saturating_sub(usize::from(inner.height)));
     let hidden = scroll_hint(scroll, rows.len().saturating_sub(scroll + usize::from(inner.height)));
     if !hidden.is_empty() {

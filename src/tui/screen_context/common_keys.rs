@@ -68,15 +68,17 @@ impl<'a> Context<'a> {
             let says = self.describe(command).or(said_by_screen);
             says.map_or_else(|| Offer::of(command, label), |it| Offer::new(&[command], label, it))
         };
-        // The first screen has nothing to leave, so it names the key that quits.
-        let is_first = matches!(self.view(), View::Home) && !self.is_in_home_list;
+        // A screen that Esc does not leave names the key that quits.
+        let is_last = !self.has_common(Command::BACK);
         let working = COMMON.into_iter().filter(|(it, _)| self.has_common(*it));
-        working.chain(is_first.then_some((Command::QUIT, "quit"))).map(offer).collect()
+        working.chain(is_last.then_some((Command::QUIT, "quit"))).map(offer).collect()
     }
 
     fn has_common(&self, command: Command) -> bool {
         match (self.view(), command) {
             (View::Home, Command::StepBack | Command::BACK) => self.is_in_home_list,
+            // Some remotes send Esc, so it leads back to the slide and no further.
+            (View::Talk(..), Command::BACK) => false,
             (View::Screen(screen), Command::OpenLab) => screen.allows_lab(),
             (View::Exercise(_, lesson), Command::StepBack | Command::OpenLab) => {
                 lesson.offers(command)
@@ -92,7 +94,7 @@ impl<'a> Context<'a> {
             (View::Home, Command::BACK) => "Closes this list.",
             (View::Explanation(_), Command::BACK) => "Closes the explanation.",
             (View::Talk(..), Command::StepBack) => "Goes back in the talk.",
-            (View::Talk(..), Command::BACK) => "Leaves the talk, after a question.",
+
             (View::Talk(..), Command::OpenLab) => "Opens this slide's run in the lab.",
             (View::Incident(_), Command::OpenLab) => "Opens this outage's services in the lab.",
             (View::Lab(_), Command::StepBack) => "Steps back to the previous event that matters.",

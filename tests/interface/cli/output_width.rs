@@ -123,7 +123,7 @@ fn the_matrix_has_one_mark_per_cell_and_a_total() {
 #[ignore = "slow"]
 fn the_lattice_and_a_sweep_fit() {
     let text = fitting(&["lattice", "--trials", "1"]);
-    assert!(text.contains("crash ⊂ omission") && text.contains("impossible"), "{text}");
+    assert!(text.contains("crash-stop ⊂ omission") && text.contains("impossible"), "{text}");
     assert!(unwrapped(&text).contains("no counterexample in 1 run with"), "{text}");
     let sweep = ["sweep", "majority-crash", "--set", "nodes=5,7", "--seeds", "1"];
     assert!(fitting(&sweep).contains("availability"));

@@ -124,9 +124,9 @@ fn fault_class_with_variants_prompts_for_one() {
 fn help_and_palette_overlays_open_and_close() {
     let mut pty = home((100, 30));
     pty.send("?");
-    pty.wait_text("Inject and heal");
+    pty.wait_text("On every screen");
     pty.send("\x1b");
-    pty.wait_gone("Inject and heal");
+    pty.wait_gone("On every screen");
     pty.send(":");
     pty.wait_text(" Search ");
     pty.send("home sc");
@@ -152,7 +152,7 @@ fn a_resize_is_drawn_at_once_at_any_size() {
     pty.resize(300, 100);
     pty.wait("the whole screen", |screen| {
         let text = screen.contents();
-        text.lines().count() > 90 && text.contains("quit")
+        text.lines().count() > 90 && text.contains("Esc leave")
     });
     pty.resize(80, 24);
     pty.wait("24 rows", |screen| {
@@ -284,9 +284,9 @@ fn unterminated_escape_sequence_does_not_block_input() {
     }
     let mut pty = lab((80, 24));
     pty.send("\x1b[?");
-    pty.wait_text("Inject and heal");
+    pty.wait_text("On every screen");
     pty.send("\x1b:");
-    pty.wait_gone("Inject and heal");
+    pty.wait_gone("On every screen");
     pty.wait_text(" Search ");
     // Start a bracketed paste but never send its end marker. The program must end the paste at the
     // next key press, and must handle that key normally.
@@ -306,9 +306,9 @@ fn late_terminal_response_injects_no_fault() {
     let mut pty = lab((120, 36));
     pty.send("\x1b]11;rgb:1111/2222/3333\x1b\\\x1b[?62;1;2;8c\x1b[1;1R");
     pty.send("?");
-    pty.wait_text("Inject and heal");
+    pty.wait_text("On every screen");
     pty.send("\x1b");
-    pty.wait_gone("Inject and heal");
+    pty.wait_gone("On every screen");
     pty.wait_text("None injected");
     assert!(!pty.text().contains("or a letter"), "{}", pty.text());
     pty.send("q");
@@ -349,7 +349,7 @@ fn ctrl_z_does_not_suspend_without_job_control() {
     pty.wait_text("there is no shell with job control");
     pty.signal("TSTP");
     pty.send("?");
-    pty.wait_text("Inject and heal");
+    pty.wait_text("On every screen");
     pty.send("\x03");
     assert_eq!(pty.exit_code(), 0);
     pty.assert_restored();

@@ -66,9 +66,9 @@ fn a_burst_is_a_paste_but_repeated_and_scripted_keys_work() {
         pty.send(text);
         pty.wait_text("Pasted text is ignored");
         pty.send("?");
-        pty.wait_text("Inject and heal");
+        pty.wait_text("On every screen");
         pty.send(&format!("{}\x1b", "j".repeat(40)));
-        pty.wait_gone("Inject and heal");
+        pty.wait_gone("On every screen");
         pty.wait_text("None injected");
         assert!(!pty.text().contains("Pasted text"), "{}", pty.text());
     }

@@ -17,7 +17,7 @@ const SCREENS: [Visit; 29] = [
     ("", "t", "Tolerance table"),
     ("", "R", "Effect of each mechanism"),
     ("", "L", "Which class can simulate which"),
-    ("", "enter space", "HEALTHY"),
+    ("", "enter space", "Crash the leader"),
     ("", "enter space d", "Inspector"),
     ("", "enter space c", "c cluster"),
     ("", "enter space o", "next point of view"),
@@ -28,12 +28,12 @@ const SCREENS: [Visit; 29] = [
     ("mesh-cold-cache", "space S", "S graph"),
     ("paxos-adopts", "", "play the next line"),
     ("facebook-2021", "space", "AT STAKE"),
-    ("facebook-2021", "space d", "documented"),
+    ("facebook-2021", "space d", "SOURCES"),
     ("facebook-2021", "space =", "combine"),
     ("talk/silence", "pagedown pagedown", "1 of 11"),
     ("lesson dead-or-silent", "enter enter enter", "Crash-stop, or only silent?"),
     ("lesson silence-five", "x x enter", "Break it: too many crashes"),
-    ("oncall-8101", "", "PAGED"),
+    ("oncall-8101", "", "What is wrong with"),
     ("oncall-8101", "l", "newest first"),
     ("oncall-8101", "1 enter", "debrief"),
     ("oncall-8101", "1 enter d", "STILL OPEN"),
@@ -85,8 +85,11 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
     for (what, keys, text) in SCREENS {
         let mut state = open(what, keys);
         state.size = (160, 48);
-        let hints = ["Backspace back", "Esc leave", "G glossary", ": s", "? help"];
-        let is_overview = shows(&mut state, hints.into_iter().chain([text])).contains("HEALTHY");
+        // Some remotes send Esc, so it does not leave a slide.
+        let leave = if state.show.is_some() { "q quit" } else { "Esc leave" };
+        let hints = ["Backspace back", leave, "G glossary", ": search", "? help"];
+        let is_overview =
+            shows(&mut state, hints.into_iter().chain([text])).contains("Crash the leader");
         let has_key = ["F lab", "F overview"].iter().any(|it| screen(&mut state).contains(it));
         assert!(is_overview || has_key, "{what} {keys}");
         state.size = (80, 24);
@@ -98,7 +101,7 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
                 // The common keys come after the screen's own, so all are on the first page.
                 let last = opened.split_once(title).map_or("", |it| it.1);
                 assert!(
-                    ["Backspace", "Esc", "G ", ": ", "? "].iter().all(|it| last.contains(it)),
+                    ["Backspace", "G ", ": ", "? "].iter().all(|it| last.contains(it)),
                     "{opened}"
                 );
             }
@@ -121,11 +124,11 @@ fn f_opens_the_lab_from_every_screen() {
 
 #[test]
 #[ignore = "slow"]
-fn esc_leads_home_from_every_screen() {
+fn esc_leads_home_from_every_screen_but_a_slide() {
     for (what, keys, _) in SCREENS {
         let mut state = open(what, keys);
         for _ in 0..4 {
-            let key = if screen(&mut state).contains("Leave the talk?") { "enter" } else { "esc" };
+            let key = if state.show.is_some() { "H" } else { "esc" };
             if !is_home(&mut state) {
                 play(&mut state, key);
             }
@@ -137,20 +140,21 @@ fn esc_leads_home_from_every_screen() {
 #[test]
 #[ignore = "slow"]
 fn backspace_takes_back_one_step_and_esc_returns_from_the_lab() {
+    let mut wrong = Vec::new();
     for (what, keys, there, back) in [
         ("", "down", "enter", "backspace"),
         ("", "T", "t", "backspace"),
-        ("", "enter space . .", ".", "backspace"),
-        ("", "enter space . . d", ".", "backspace"),
+        ("", "enter space . . . ,", ".", "backspace"),
+        ("", "enter space . . d . . , ,", ".", "backspace"),
         ("", "enter space", "P", "backspace"),
         ("", "enter space", "4", "backspace"),
         ("", "enter space", "?", "backspace"),
         ("majority-crash", "space g 9 s enter w", "d", "backspace"),
-        ("paxos-adopts", ". .", ".", "backspace"),
+        ("paxos-adopts", ". backspace", ".", "backspace"),
         ("facebook-2021", "] ]", "]", "backspace"),
         ("facebook-2021", "] ]", "d", "backspace"),
         ("facebook-2021", "] ]", "F", "esc"),
-        ("talk/silence", "pagedown pagedown", "pagedown pagedown", "backspace"),
+        ("talk/silence", "pagedown pagedown", "pagedown", "backspace"),
         ("talk/silence", "pagedown pagedown", "F", "esc"),
         ("talk/silence", "pagedown pagedown", "x", "esc"),
         ("lesson dead-or-silent", "enter", "enter", "backspace"),
@@ -167,8 +171,12 @@ fn backspace_takes_back_one_step_and_esc_returns_from_the_lab() {
         let mut state = open(what, keys);
         let before = play(&mut state, "");
         assert_ne!(play(&mut state, there), before, "{what} {keys} {there}");
-        assert_eq!(play(&mut state, back), before, "{what} {keys} {there}");
+        let after = play(&mut state, back);
+        wrong.extend(
+            (after != before).then(|| format!("{what} {keys}, {there}:\n{before}\n{after}")),
+        );
     }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]

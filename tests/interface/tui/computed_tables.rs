@@ -139,7 +139,7 @@ fn lattice_is_computed_and_an_arrow_opens_its_run() {
     wait(&mut state);
     let shown = text(&mut state, 120, 40);
     assert!(shown.contains("→ omission can simulate crash"), "{shown}");
-    assert!(shown.contains("╳ omission cannot simulate amnesia"), "{shown}");
+    assert!(shown.contains("╳ omission cannot simulate crash-recovery with amnesia"), "{shown}");
     let is_undecided = shown.replace("? help", "").contains('?');
     assert!(!is_undecided && !shown.contains("byzantine"), "{shown}");
     let shown = text(&mut state, 120, 36);

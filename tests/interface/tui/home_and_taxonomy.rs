@@ -187,7 +187,7 @@ fn the_search_opens_what_the_lists_have_and_knows_the_older_names() {
     for (query, listed, opened) in [
         ("GitHub 2018", "A partition of 43 seconds", "GitHub, 21 October 2018"),
         ("fencing tokens", "Timing failures, fencing tokens", "4  Timing failures"),
-        ("the day facebook", "A talk.", "1 of "),
+        ("the day facebook", "A talk.", "PgDn next"),
         ("ledger shared", "brief", "THE BRIEF"),
         ("On call", "You are paged", "On call  case"),
         ("Textbook moments", "famous runs", "Teach › Textbook moments"),

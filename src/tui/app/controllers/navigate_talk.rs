@@ -87,7 +87,7 @@ pub(super) fn is_on_script(state: &State) -> bool {
 }
 
 /// Returns whether the screen shows the talk's current step, with nothing opened over it.
-pub(crate) fn is_in_front(state: &State) -> bool {
+pub(super) fn is_in_front(state: &State) -> bool {
     let is_covered = state.lab.as_ref().is_some_and(|lab| {
         let has_page = lab.incident.as_ref().is_some_and(|player| player.page != Page::Cascade);
         has_page || lab.details || lab.other.is_some() || lab.watcher.is_some()

@@ -74,10 +74,6 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
         let edits = matches!(key.code, Code::Enter | Code::Esc | Code::Backspace);
         return !edits && !matches!(key.code, Code::Char('0'..='9' | ' ' | ','));
     }
-    if matches!(state.over, Some(Overlay::Prompt(Prompt::Leave(Action::Home)))) {
-        // A remote may have sent the Esc that opened this question.
-        return matches!(action, TalkAction::Next | TalkAction::Previous | TalkAction::Resume);
-    }
     if state.has_text_input() || matches!(state.over, Some(Overlay::Prompt(_))) {
         let is_remote = matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_remote && action != TalkAction::Vote;
