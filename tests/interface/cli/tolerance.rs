@@ -233,7 +233,8 @@ fn the_stored_tables_are_current() {
     let read = |folder: &Path, name| fs::read_to_string(folder.join(name)).expect("it is text");
     for name in files {
         // Spoil the copy, so that the test fails if the command does not rewrite it.
-        let spoiled = read(checkout, name).replace("| tolerated", "|").replace("\"verdict\"", "");
+        let spoiled =
+            read(checkout, name).replace("| Raft | tolerated", "|").replace("\"verdict\"", "");
         let spoiled = spoiled.replace(" 0 ", " ");
         fs::write(copy.join(name), spoiled).expect("the folder can be written to");
     }
