@@ -19,6 +19,7 @@ mod causes {
 }
 
 mod experiments {
+    mod matrix;
     mod published_results;
 }
 

@@ -234,6 +234,7 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
 /// replaced first. Old replays, files and `--set` paths may refer to them. A test fails if a
 /// released version is missing.
 pub const FORMER: &[(&str, &str)] = scenarios![
+    "former/3807767d" / "raft-s7-retry-budget",
     "former/0024192f" / "facebook-2021",
     "former" / "generals-steady",
     "former" / "gossip-steady",

@@ -75,6 +75,21 @@ fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
     assert_eq!(cured(|of| of.mechanisms.push(Mechanism::LoadShedding)), State::Stalled);
 }
 
+/// A retry budget stops a queue from growing, but the requests that are already in it must still be
+/// served. After a large surge, that takes longer than `progress` allows.
+#[test]
+#[ignore = "slow"]
+fn retry_budget_ends_a_storm_but_does_not_empty_the_queue() {
+    let states = |scenario: &Scenario| ["metastable", "progress"].map(|it| state(scenario, 1, it));
+    let mut small_surge = scenario("raft-s7-retry-budget");
+    assert_eq!(states(&small_surge), [State::Held, State::Held]);
+    small_surge.mechanisms.retain(|it| *it != Mechanism::RetryBudget);
+    assert_eq!(states(&small_surge), [State::Stalled, State::Stalled]);
+    let mut large_surge = scenario("raft-v9-retry-storm");
+    large_surge.mechanisms.push(Mechanism::RetryBudget);
+    assert_eq!(states(&large_surge), [State::Held, State::Stalled]);
+}
+
 #[test]
 #[ignore = "slow"]
 fn metastable_failure_is_traced_to_its_trigger() {
