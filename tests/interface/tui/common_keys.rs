@@ -1,5 +1,7 @@
 //! Visits every screen, and tries the keys that all of them have.
 
+use faultlab::lessons::LessonProgress;
+use faultlab::lessons::progress::Answer;
 use faultlab::tui::app::controllers::{design, on_call};
 use faultlab::tui::screen_context::startup_options::Start;
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
@@ -10,7 +12,10 @@ use super::home_and_taxonomy::{at_home, press, screen, shows};
 /// A screen: what to open, the keys that lead from there to it, and a text that only it has.
 type Visit = (&'static str, &'static str, &'static str);
 
-const SCREENS: [Visit; 29] = [
+/// The one screen without a lab, which would give the answers away.
+const EXAM: &str = "lesson exam";
+
+const SCREENS: [Visit; 32] = [
     ("", "down enter", "faultlab › Course"),
     ("", "end enter", "faultlab › Reference"),
     ("", "T", "The nine failure classes"),
@@ -33,6 +38,9 @@ const SCREENS: [Visit; 29] = [
     ("talk/silence", "pagedown pagedown", "1 of 11"),
     ("lesson dead-or-silent", "enter enter enter", "Crash-stop, or only silent?"),
     ("lesson silence-five", "x x enter", "Break it: too many crashes"),
+    ("last page", "", "Remember"),
+    ("review", "", "Review"),
+    (EXAM, "enter", "Final exam"),
     ("oncall-8101", "", "What is wrong with"),
     ("oncall-8101", "l", "newest first"),
     ("oncall-8101", "1 enter", "debrief"),
@@ -68,11 +76,32 @@ fn open(what: &str, keys: &str) -> State {
         (Some(opened), _) => opened.expect("the link is valid"),
         (_, Some(name)) => state.open(Start::Lesson(name.to_owned())),
         _ if what.is_empty() => {}
+        _ if what == "review" => open_review(&mut state),
+        _ if what == "last page" => finish_lesson(&mut state),
         _ => state.open(builtin_content::named(what).expect("it is built in")),
     }
     settle(&mut state);
     play(&mut state, keys);
     state
+}
+
+/// Opens the review of a learner who has missed a question in the first lesson.
+fn open_review(state: &mut State) {
+    state.options.today = || 100;
+    state.options.kept = |_| {
+        let wrong = Answer { choice: Some(0), ..Answer::default() };
+        let answers = [("when".to_owned(), wrong)].into();
+        Ok(LessonProgress { answers, reached: 3, ..LessonProgress::default() })
+    };
+    state.open(Start::Review);
+}
+
+/// Takes the first lesson, choosing the first answer to each question and skipping each task.
+fn finish_lesson(state: &mut State) {
+    state.open(Start::Lesson("fault-error-failure".to_owned()));
+    let mut keys = ["1", "x", "enter", "enter"].into_iter().cycle().take(200);
+    let has_ended = keys.any(|key| play(state, key).contains("Remember"));
+    assert!(has_ended, "{}", screen(state));
 }
 
 fn is_home(state: &mut State) -> bool {
@@ -87,11 +116,14 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
         state.size = (160, 48);
         // Some remotes send Esc, so it does not leave a slide.
         let leave = if state.show.is_some() { "q quit" } else { "Esc leave" };
-        let hints = ["Backspace back", leave, "G glossary", ": search", "? help"];
+        // A review's question has no step before it.
+        let has_back = what != "review";
+        assert_eq!(screen(&mut state).contains("Backspace back"), has_back, "{what} {keys}");
+        let hints = [leave, "G glossary", ": search", "? help"];
         let is_overview =
             shows(&mut state, hints.into_iter().chain([text])).contains("Crash the leader");
         let has_key = ["F lab", "F overview"].iter().any(|it| screen(&mut state).contains(it));
-        assert!(is_overview || has_key, "{what} {keys}");
+        assert_eq!(is_overview || has_key, what != EXAM, "{what} {keys}");
         state.size = (80, 24);
         let before = shows(&mut state, ["? help"]);
         for (key, title) in [("?", "On every screen"), ("G", "Glossary: type"), (":", " Search ")] {
@@ -100,10 +132,8 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
             if key == "?" {
                 // The common keys come after the screen's own, so all are on the first page.
                 let last = opened.split_once(title).map_or("", |it| it.1);
-                assert!(
-                    ["Backspace", "G ", ": ", "? "].iter().all(|it| last.contains(it)),
-                    "{opened}"
-                );
+                assert!(["G ", ": ", "? "].iter().all(|it| last.contains(it)), "{opened}");
+                assert_eq!(last.contains("Backspace"), has_back, "{opened}");
             }
             assert_eq!(play(&mut state, "esc"), before, "{what} {keys} {key}");
         }
@@ -112,13 +142,13 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
 
 #[test]
 #[ignore = "slow"]
-fn f_opens_the_lab_from_every_screen() {
+fn f_opens_the_lab_from_every_screen_but_the_exam() {
     for (what, keys, _) in SCREENS {
         let mut state = open(what, keys);
         let shown = play(&mut state, "F");
         let takes_faults = shown.contains("1 crash-stop") || shown.contains("1-9 faults");
         let is_lab = state.lab.is_some() && state.place == OpenScreen::Lab && state.over.is_none();
-        assert!(is_lab && takes_faults, "{what} {keys}:\n{shown}");
+        assert_eq!(is_lab && takes_faults, what != EXAM, "{what} {keys}:\n{shown}");
     }
 }
 
