@@ -80,7 +80,8 @@ const SCENARIO_CHANGED_HELP: &str = "differs from the released scenario, so toke
 fn every_released_scenario_version_is_found() {
     let named = concat!(
         include_str!("../../stored/named.txt"),
-        include_str!("../../stored/named-homework.txt")
+        include_str!("../../stored/named-homework.txt"),
+        include_str!("../../stored/named-0.5.0.txt")
     );
     let mut lost = Vec::new();
     for line in named.lines() {
@@ -107,8 +108,12 @@ fn every_released_scenario_version_is_found() {
 }
 
 #[test]
-fn tokens_of_former_default_clusters_open_with_their_digests() {
-    for line in include_str!("../../stored/former-scenario-tokens.txt").lines() {
+fn tokens_of_former_scenarios_open_with_their_digests() {
+    let tokens = concat!(
+        include_str!("../../stored/former-scenario-tokens.txt"),
+        include_str!("../../stored/former-scenario-tokens-0.4.0.txt")
+    );
+    for line in tokens.lines() {
         let [name, digest, token] = line.split(' ').collect::<Vec<_>>()[..] else {
             panic!("expected a name, a digest and a token: {line}")
         };

@@ -75,7 +75,7 @@ fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
     assert_eq!(cured(|of| of.mechanisms.push(Mechanism::LoadShedding)), State::Stalled);
 }
 
-/// A retry budget stops a queue from growing, but the requests that are already in it must still be
+/// A retry budget keeps retries from refilling a queue, but the requests that are in it must still be
 /// served. After a large surge, that takes longer than `progress` allows.
 #[test]
 #[ignore = "slow"]
