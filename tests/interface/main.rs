@@ -42,8 +42,10 @@ mod formats {
     mod former_scenarios;
     mod mutations;
     mod release_0_4;
+    mod release_0_5;
     mod scenario_files;
     mod script_spelling;
+    mod stored;
     mod user_files;
 }
 

@@ -1,0 +1,83 @@
+//! Opens what release 0.5.0 wrote or came with, as users who kept or copied it would.
+
+use std::fs;
+use std::path::PathBuf;
+
+use faultlab::lab::replay::Digest;
+use faultlab::lessons::LessonProgress;
+use faultlab::talks::{Phase, SavedTalk, read_talk};
+
+use super::{release_0_4, stored};
+use crate::share::share;
+
+const PROGRESS: &str = "b5197a8c/progress.json";
+
+fn progress(lesson: &str) -> Result<LessonProgress, String> {
+    stored::progress_of(PROGRESS, lesson)
+}
+
+#[test]
+fn its_replays_and_tokens_open_with_their_digests() {
+    stored::assert_run_opens("b5197a8c/", "c2e923099a92da6e", 2);
+    stored::assert_run_opens("b5197a8c/manual-", "9ab290b204e65989", 8);
+}
+
+#[test]
+fn its_saved_script_still_acts() {
+    stored::assert_check_exits_with(0, &stored::path("b5197a8c/manual-script.ron"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn its_token_for_each_protocol_opens_with_its_digest() {
+    let tokens = stored::read("b5197a8c/protocol-tokens.txt");
+    assert_eq!(tokens.lines().count(), 14);
+    for line in share(tokens.lines()) {
+        let (name, digest, replay) = stored::parse_token_line(line);
+        let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
+        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        assert_eq!(session.commands().len(), 1, "{name}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn its_changed_lessons_talks_and_templates_pass_their_checks() {
+    let bytes = |file: &PathBuf| fs::read(file).expect("it is stored");
+    let checked: Vec<_> = stored::files_in(release_0_4::CHECKED).iter().map(bytes).collect();
+    let mut files = stored::files_in(&["b5197a8c/lessons", "b5197a8c/talks", "b5197a8c/templates"]);
+    files.retain(|file| !checked.contains(&bytes(file)));
+    assert_eq!(files.len(), 40);
+    for file in share(files) {
+        stored::assert_check_exits_with(0, &file);
+    }
+}
+
+#[test]
+fn its_talk_state_keeps_the_position_and_both_votes() {
+    let saved: SavedTalk =
+        ron::from_str(&stored::read("b5197a8c/talk-state.ron")).expect("it is valid");
+    let text = stored::read(&format!("b5197a8c/talks/{}.ron", saved.talk));
+    let talk = read_talk(&saved.talk, &text).unwrap_or_else(|report| panic!("{report}"));
+    let position = saved.stop(&talk).expect("the talk has the step");
+    assert_eq!(talk.beats[position.beat].name, "stop");
+    assert!(matches!(position.phase, Phase::Stands));
+    assert_eq!(saved.votes["stop"].first, [4, 7, 3]);
+    assert_eq!(saved.votes["stop"].second, [1, 9, 4]);
+}
+
+#[test]
+fn its_progress_keeps_a_finished_lesson_and_an_on_call_result() {
+    stored::assert_progress_round_trips(PROGRESS);
+    let lesson = progress("fault-error-failure").expect("it is stored");
+    assert_eq!((lesson.finished, lesson.answers.values().filter(|it| it.right).count()), (1, 8));
+    assert!(stored::open_lesson("fault-error-failure", progress).toast.is_none());
+    let on_call = progress("on-call").expect("it is stored");
+    assert_eq!(on_call.answers["000001/4/byzantine"].choice, Some(6));
+}
+
+#[test]
+fn its_half_finished_lesson_and_exam_resume_without_a_notice() {
+    stored::assert_lesson_resumes("dead-or-silent", progress);
+    stored::assert_exam_resumes_at(2, progress);
+}

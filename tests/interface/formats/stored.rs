@@ -1,0 +1,87 @@
+//! Helpers for the tests that open a release's files. Names are relative to `tests/stored`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use faultlab::lab::Replay;
+use faultlab::lab::replay::Digest;
+use faultlab::lessons::{self, LessonProgress, Progress, Tutor};
+use faultlab::tui::{Options, Start, State};
+
+use crate::common::text;
+
+/// Loads the progress of the lesson with the given name.
+type LoadProgress = fn(&str) -> Result<LessonProgress, String>;
+
+pub fn path(name: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/stored").join(name)
+}
+
+pub fn read(name: &str) -> String {
+    fs::read_to_string(path(name)).expect("it is stored")
+}
+
+pub fn files_in(folders: &[&str]) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for folder in folders {
+        let entries = fs::read_dir(path(folder)).expect("it is stored");
+        files.extend(entries.map(|entry| entry.expect("it can be listed").path()));
+    }
+    files.sort();
+    files
+}
+
+pub fn assert_check_exits_with(code: i32, file: &Path) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_faultlab"));
+    let output = command.arg("check").arg(file).output().expect("it starts");
+    assert_eq!(output.status.code(), Some(code), "{}: {output:?}", file.display());
+}
+
+/// Opens a run from both `{prefix}replay.ron` and `{prefix}token.txt`.
+pub fn assert_run_opens(prefix: &str, digest: &str, commands: usize) {
+    let file = Replay::from_ron("replay", &read(&format!("{prefix}replay.ron")));
+    let token = Replay::from_token(&read(&format!("{prefix}token.txt")));
+    for replay in [file, token] {
+        let session = replay.and_then(|it| it.open()).unwrap_or_else(|it| panic!("{it}"));
+        assert_eq!(Digest(session.digest()).to_string(), digest);
+        assert_eq!(session.commands().len(), commands);
+    }
+}
+
+/// Parses a line of a token list into its name, digest and replay.
+pub fn parse_token_line(line: &str) -> (&str, &str, Replay) {
+    let [name, digest, token] = line.split(' ').collect::<Vec<_>>()[..] else {
+        panic!("expected a name, a digest and a token: {line}")
+    };
+    (name, digest, Replay::from_token(token).expect(name))
+}
+
+pub fn open_lesson(name: &str, kept: LoadProgress) -> State {
+    let options = Options { kept, ..Options::default() };
+    State::new(Start::Lesson(name.to_owned()), options).expect("the standard keys")
+}
+
+pub fn progress_of(file: &str, lesson: &str) -> Result<LessonProgress, String> {
+    let mut progress = Progress::read(&read(file)).map_err(|damage| damage.to_string())?;
+    Ok(progress.lessons.remove(lesson).unwrap_or_default())
+}
+
+pub fn assert_progress_round_trips(file: &str) {
+    let stored = read(file);
+    let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
+    assert_eq!(json(&Progress::read(&stored).expect("it is valid").write()), json(&stored));
+}
+
+pub fn assert_lesson_resumes(name: &str, kept: LoadProgress) {
+    let mut lesson = open_lesson(name, kept);
+    let mut fresh = open_lesson(name, |_| Ok(LessonProgress::default()));
+    assert!(lesson.toast.is_none() && fresh.toast.is_none());
+    assert_ne!(text(&mut lesson, 80, 24), text(&mut fresh, 80, 24));
+}
+
+pub fn assert_exam_resumes_at(step: usize, kept: LoadProgress) {
+    let exam = lessons::find("exam").expect("it is built in").expect("it is valid");
+    assert_eq!(Tutor::resume(exam, kept("exam").expect("it is stored")).0.step_index(), step);
+    assert!(open_lesson("exam", kept).toast.is_none());
+}
