@@ -23,6 +23,9 @@ use ratatui::layout::Rect;
 const STILLS: &[(&str, &str, u64, (u16, u16))] =
     &[("leader-crash", "leader-crash", 5_210, (120, 36))];
 
+/// The last part before a still is played, so that the lab has a subject to follow.
+const PLAYED_MILLIS: u64 = 200;
+
 /// The on-call case that is shown, and the keys that select a node and probe it.
 const ON_CALL: (&str, &str) = ("oncall-4817", "jjjjpr");
 
@@ -88,7 +91,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     write("taxonomy", svg(&screen(&mut home, (120, 36)), &paper))?;
     for (name, scenario, millis, size) in STILLS {
         let mut state = lab(scenario);
-        play(&mut state, "", *millis);
+        play(&mut state, "", millis - PLAYED_MILLIS);
+        while state.lab.as_ref().is_some_and(|lab| lab.session.clock().0 < millis * 1_000) {
+            app::tick(&mut state, 33_000, &mut || false);
+        }
         write(name, svg(&screen(&mut state, *size), &paper))?;
     }
     let mut moment = open(builtin_content::named("paxos-adopts")?);

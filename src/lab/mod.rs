@@ -3,6 +3,7 @@
 //! Non-goals: root-cause analysis (`causes`), rendering (`tui`), file I/O (`cli`).
 
 pub(crate) mod assessment;
+pub(crate) mod following;
 pub(crate) mod incidents;
 pub mod parse;
 pub mod replay;

@@ -4,6 +4,7 @@
 //! no other code has to guess them from message names or display words.
 
 use super::common::diagram::{Diagram, Moment, Storage};
+use super::common::topic::Topic;
 use super::message_facts::{Label, MessageFacts, Phase};
 use super::{
     Entry, PROTOCOLS, ProtocolSpec, byzantine_generals, gossip, hotstuff, mesh, paxos, pbft,
@@ -32,6 +33,8 @@ pub(crate) struct Facts {
     pub uses_disk: bool,
     /// Whether the nodes read the time of day. Timers measure durations, and do not count.
     pub reads_clock: bool,
+    /// Whether its rounds take far longer than its messages, as those of gossip do.
+    pub acts_over_seconds: bool,
     /// Whether the nodes decide one value, and send each other nothing once all have learned it.
     pub decides_once: bool,
     /// Whether any message has an opposite, which a Byzantine node could send instead.
@@ -47,6 +50,12 @@ pub(crate) struct Facts {
     pub diagram: fn(&Moment<'_>) -> Option<Diagram>,
     /// Shows all that each node believes and counts, for manual mode. The default is `diagram`.
     pub own_state: fn(&Moment<'_>) -> Option<Diagram>,
+    /// Returns what a record is about, if it says so itself. Any other has the topic of its cause.
+    pub topic: fn(&Record) -> Option<Topic>,
+    /// The timeouts that are worth watching, each with what its node waits for.
+    pub(super) waits: &'static [(&'static str, &'static str)],
+    /// What the protocol calls an election, and the regular signs that a node is alive.
+    pub topic_words: [&'static str; 2],
     /// Lists the values, requests or blocks in one of the protocol's messages.
     pub contents: ReadContents,
     pub storage: fn(&Moment<'_>, u16) -> Option<Storage>,
@@ -104,6 +113,7 @@ impl Facts {
         refused_write: RefusedWrite::Failure,
         uses_disk: true,
         reads_clock: true,
+        acts_over_seconds: false,
         decides_once: false,
         has_invertible_messages: true,
         is_granted_vote: |_| false,
@@ -111,6 +121,9 @@ impl Facts {
         notices: Notice::common,
         diagram: |_| None,
         own_state: |_| None,
+        topic: |_| None,
+        waits: &[],
+        topic_words: ["an election", "the heartbeats"],
         contents: |_| None,
         storage: |_, _| None,
         epoch: |_, _| None,
@@ -122,6 +135,11 @@ impl Facts {
         label: |_, _| None,
         message: |_, _| MessageFacts::default(),
     };
+
+    /// Returns what a node waits for while a timer runs, if that is worth watching.
+    pub(crate) fn awaited(&self, name: &str) -> Option<&'static str> {
+        self.waits.iter().find(|(timer, _)| *timer == name).map(|(_, awaited)| *awaited)
+    }
 
     /// Returns what the timer with the given name is for, if it has a special meaning.
     pub(crate) fn timer(&self, name: &str) -> Option<TimerPurpose> {

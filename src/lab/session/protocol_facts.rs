@@ -11,6 +11,11 @@ pub(super) fn of(scenario: &Scenario, custom: Option<&CustomProtocol>) -> &'stat
 }
 
 impl Session {
+    /// Returns the longest that a message usually takes, which is the unit of slow motion.
+    pub(crate) fn hop(&self) -> crate::sim::Span {
+        self.scenario.network.longest_latency().max(crate::sim::Span(100))
+    }
+
     /// Returns the facts of the running protocol. A custom protocol gets neutral facts, and not
     /// those of the protocol that its scenario names.
     pub(crate) fn facts(&self) -> &'static Facts {

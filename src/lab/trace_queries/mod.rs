@@ -9,3 +9,4 @@ pub mod pair_sends_and_deliveries;
 pub mod received_messages;
 pub mod service_traffic;
 pub(crate) mod standing;
+pub(crate) mod topics;

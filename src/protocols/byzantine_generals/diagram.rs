@@ -8,18 +8,23 @@ use super::{Generals, Order, Path, ReceivedOrders, State};
 use crate::protocols::common::diagram::{
     CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, differ, nodes_that,
 };
+use crate::protocols::common::topic::Topic;
 use crate::sim::Address;
 
-/// What a lieutenant had received when it last decided. This has no effect on its behaviour, so
+/// Orders overlap, so the next ones may be decided while one is still being shown.
+const HEARINGS: usize = 4;
+
+/// What a lieutenant had received for its last decisions. This has no effect on its behaviour, so
 /// states that differ only in this are equal.
 #[derive(Clone, Debug, Default)]
-pub(super) struct LastHearing(Option<Arc<(u64, ReceivedOrders)>>);
+pub(super) struct LastHearing([Option<Arc<(u64, ReceivedOrders)>>; HEARINGS]);
 
 impl LastHearing {
-    /// Keeps the hearing of the highest order, since orders can be decided out of turn.
+    /// Keeps the hearings of the highest orders, since orders can be decided out of turn.
     pub fn keep(&mut self, slot: u64, received: ReceivedOrders) {
-        if self.0.as_ref().is_none_or(|last| last.0 <= slot) {
-            self.0 = Some(Arc::new((slot, received)));
+        let kept = &mut self.0[(slot % HEARINGS as u64) as usize];
+        if kept.as_ref().is_none_or(|last| last.0 <= slot) {
+            *kept = Some(Arc::new((slot, received)));
         }
     }
 }
@@ -40,7 +45,9 @@ impl Hash for LastHearing {
 type Told = Option<Order>;
 
 fn hearing(state: &State, slot: u64) -> Option<&ReceivedOrders> {
-    let last = state.last_hearing.0.as_deref().filter(|(decided, _)| *decided == slot);
+    let last = state.last_hearing.0[(slot % HEARINGS as u64) as usize]
+        .as_deref()
+        .filter(|(decided, _)| *decided == slot);
     last.map(|(_, received)| received).or_else(|| state.hearing(slot))
 }
 
@@ -85,7 +92,8 @@ fn facts(moment: &Moment<'_>, generals: &Generals, state: &State, slot: u64) -> 
     };
     if state.me == generals.commander() {
         let stored = moment.stored(state.store.get(&CARD_KEY).copied());
-        return vec![Fact::new("order no.", Cell::plain(state.last_issued)), stored];
+        let issued = state.last_issued.min(moment.instance().unwrap_or(u64::MAX));
+        return vec![Fact::new("order no.", Cell::plain(issued)), stored];
     }
     let received = if generals.spec.signatures {
         hearing(state, slot).and_then(|it| it.signed().next())
@@ -107,8 +115,13 @@ fn with_former_names(column: Column, attacks: &[String]) -> Column {
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Generals>()?;
     let (generals, commander) = (states.protocol(), states.protocol().commander());
-    let last = |node: u16| Some(states.state(node).last_hearing.0.as_ref()?.0);
-    let slot = moment.correct().filter_map(last).max().unwrap_or(1);
+    let last = |node: u16| states.state(node).last_hearing.0.iter().flatten().map(|it| it.0).max();
+    let decided = moment.correct().filter_map(last).max().unwrap_or(1);
+    // A lieutenant forgets what it was told once it has decided some later orders.
+    let slot = moment
+        .instance()
+        .filter(|slot| slot.saturating_add(HEARINGS as u64) > decided)
+        .unwrap_or(decided);
     let is_signed = generals.spec.signatures;
     let relays = moment.all().filter(|it| *it != commander && generals.depth() > 0);
     let sources: Vec<u16> = std::iter::once(commander).chain(relays).collect();
@@ -158,6 +171,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         moment.all().flat_map(values).flatten().filter(Option::is_some).map(word).collect();
     let columns = columns.into_iter().map(|it| with_former_names(it.showing(orders), &attacks));
     Some(Diagram {
+        proposer: None,
+        topic: Some(Topic::Instance("order", slot)),
         title: format!("Order {slot}: who was told what"),
         body: moment.table(columns.collect(), cells),
         caption: caption(moment, slot, &word)

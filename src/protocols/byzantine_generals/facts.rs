@@ -5,6 +5,7 @@ use std::any::Any;
 use super::message::Message;
 use super::message::Order;
 use super::message::{ORDER, SIGNED_ORDER};
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{Facts, Leadership, Notice, Proposal, Sign, is};
 use crate::protocols::message_facts::{Claim, MessageFacts};
 use crate::sim::names::{Contents, Item};
@@ -23,8 +24,18 @@ pub(crate) static FACTS: Facts = Facts {
     message,
     timer_names: &["round", "rejoin"],
     trusted_timers: &["round"],
+    topic,
+    waits: &[("round", "the end of the round")],
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    let order = match record.what {
+        EventKind::Noted(ProtocolEvent::Decided { slot, .. }) => slot,
+        _ => field(record, "order")?,
+    };
+    Some(Topic::Instance("order", order))
+}
 
 fn proposal(message: &MessageSummary) -> Option<Proposal> {
     let [sequence, digest, ..] = message.values;

@@ -2,10 +2,13 @@
 //!
 //! Each protocol builds a [`Diagram`] in the `diagram.rs` of its folder. Shared widgets draw it.
 
+use super::topic::{Followed, Topic};
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::kernel::node_states::NodeStates;
 use crate::sim::names::{self, RunNames};
-use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Protocol, Record, Sim};
+use crate::sim::{
+    Address, EventId, EventKind, Instant, NodeSnapshot, Op, ProcessState, Protocol, Record, Sim,
+};
 
 /// Maximum number of nodes that get a row in a table.
 const ROWS_MAX: usize = 16;
@@ -33,6 +36,11 @@ pub(crate) struct Diagram {
     pub rule: String,
     /// The facts about each of the first nodes.
     pub cards: Vec<Vec<Fact>>,
+    /// What it is about, unless that is the whole cluster. It is the followed topic for as long as
+    /// the nodes remember that.
+    pub topic: Option<Topic>,
+    /// The node with the latest turn to propose, if the nodes take turns.
+    pub proposer: Option<Address>,
 }
 
 /// One line of a node's card, such as `executed 37`. The label may be empty.
@@ -52,6 +60,14 @@ impl Fact {
     /// Creates a fact that says `none` if there is no value.
     pub fn or_none(label: impl Into<String>, value: Option<impl ToString>) -> Fact {
         Fact::new(label, value.map_or_else(|| Cell::of(Tone::Muted, "none"), Cell::plain))
+    }
+
+    /// Says that a node lacks some of the blocks or requests that others have decided.
+    pub fn behind(count: u64, noun: &str) -> Fact {
+        let whole = format!("{count} {noun}{} behind", if count == 1 { "" } else { "s" });
+        let text =
+            if whole.len() <= FACT_WIDTHS[0] + 2 { whole } else { format!("{count} behind") };
+        Fact::new("", Cell::of(Tone::Bad, text))
     }
 
     /// Drops the label if a corrupted value or a large number leaves no room for it.
@@ -240,6 +256,8 @@ pub(crate) struct Curve {
     pub axis: &'static str,
     pub end: crate::sim::Span,
     pub detector: Option<Detection>,
+    /// A mark for each node, if the curve counts nodes.
+    pub marks: Vec<Option<Mark>>,
 }
 
 /// What a failure detector makes of the present silence.
@@ -275,6 +293,7 @@ pub(crate) struct Moment<'a> {
     pub is_healed: &'a dyn Fn(Address) -> bool,
     /// The node that the latest fault hit.
     pub subject: Option<u16>,
+    pub followed: Option<&'a Followed>,
     pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
     pub names: RunNames<'a>,
     pub is_in_lesson: bool,
@@ -283,6 +302,37 @@ pub(crate) struct Moment<'a> {
 impl<'a> Moment<'a> {
     pub fn states<P: Protocol>(&self) -> Option<NodeStates<'a, P>> {
         NodeStates::of(self.world)
+    }
+
+    pub fn topic(&self) -> Option<Topic> {
+        self.followed.map(|it| it.topic)
+    }
+
+    /// Returns the number of the followed instance.
+    pub fn instance(&self) -> Option<u64> {
+        if let Topic::Instance(_, number) = self.topic()? { Some(number) } else { None }
+    }
+
+    pub fn member(&self) -> Option<u16> {
+        if let Topic::Member(node) = self.topic()? {
+            self.all().find(|it| *it == node)
+        } else {
+            None
+        }
+    }
+
+    /// Returns the followed request, with the latest record in which it was sent or arrived.
+    pub fn request(&self) -> Option<(&'a Record, Op)> {
+        let Topic::Request(client, serial) = self.topic()? else { return None };
+        self.recent().find_map(|record| {
+            let (from, detail) = match &record.what {
+                EventKind::Sent { detail, .. } => (record.who?, detail),
+                EventKind::Delivered { from, detail } => (*from, detail),
+                _ => return None,
+            };
+            (from == client && detail.request_serial() == Some(serial)).then_some(())?;
+            Some((record, detail.asks()?))
+        })
     }
 
     pub fn all(&self) -> impl Iterator<Item = u16> + Clone + use<> {

@@ -8,6 +8,7 @@ pub(crate) mod former_labels;
 pub mod kv_store;
 pub(crate) mod leader_rotation;
 pub(crate) mod quorum_and_timeout_summary;
+pub(crate) mod topic;
 pub(crate) mod transaction_diagram;
 pub mod transaction_participant;
 pub mod vote_set;

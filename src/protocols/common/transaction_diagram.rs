@@ -2,8 +2,9 @@
 
 use super::defer_until_durable::DeferredEvents;
 use super::diagram::{Cell, Column, Diagram, Fact, Moment, Tone, nodes_that};
+use super::topic::Topic;
 use super::transaction_participant::{KnownOutcome, Outcomes, Phase, Records};
-use crate::sim::{Address, CallId, EventKind, ProtocolEvent};
+use crate::sim::{Address, CallId, EventKind, Op, ProcessState, ProtocolEvent};
 
 const IN_DOUBT: &str = "yes, in doubt";
 /// A vote counts only once it is on disk. Until then the participant has promised nothing.
@@ -42,6 +43,26 @@ impl Transactions<'_> {
             participants.find(|node| (self.records)(*node).outcomes.of(transaction) == outcome)
         };
         Some((with(KnownOutcome::Committed)?, with(KnownOutcome::Aborted)?))
+    }
+
+    /// Returns the latest attempt of the followed transaction, even if it has not begun.
+    fn followed(&self, moment: &Moment<'_>) -> Option<CallId> {
+        let topic @ Topic::Request(client, serial) = moment.topic()? else { return None };
+        let prepared = moment.all().flat_map(|node| (self.records)(node).prepared.keys().copied());
+        let noted = moment.recent().filter_map(|record| match record.what {
+            EventKind::Noted(
+                ProtocolEvent::TransactionBegan { transaction, .. }
+                | ProtocolEvent::TransactionEnded { transaction, .. },
+            ) => Some(transaction),
+            _ => None,
+        });
+        prepared.chain(noted).find(|it| topic == (*it).into()).or_else(|| {
+            matches!(moment.request()?.1, Op::Write { .. }).then_some(CallId {
+                client,
+                serial,
+                attempt: 1,
+            })
+        })
     }
 
     /// Chooses the transaction to show: a recent one with two outcomes, one that is in doubt, or
@@ -106,7 +127,15 @@ impl Transactions<'_> {
         };
         let in_doubt: Vec<u16> = moment.correct().filter(waits).collect();
         if in_doubt.is_empty() {
-            return String::new();
+            let is_stalled =
+                moment.followed.is_some() && moment.life(self.coordinator) == ProcessState::Down;
+            let stall = is_stalled.then(|| {
+                format!(
+                    "No participant awaits this decision. New transactions wait for n{}.",
+                    self.coordinator
+                )
+            });
+            return stall.unwrap_or_default();
         }
         let nodes = nodes_that(&in_doubt, ["awaits", "await"]);
         let remedy = transaction.and_then(self.remedy).unwrap_or_default();
@@ -128,13 +157,17 @@ impl Transactions<'_> {
         let second = if node == self.coordinator {
             Fact::new("aborts", Cell::plain(ended - commits))
         } else {
-            Fact::or_none("locks", self.locks(node))
+            Fact::or_none("locks", self.locks(node, transaction.filter(|_| !moment.is_in_lesson)))
         };
         vec![Fact::new("", state), second, Fact::new("commits", Cell::plain(commits))]
     }
 
-    fn locks(&self, node: u16) -> Option<String> {
-        let mut keys = (self.records)(node).prepared.values().map(|it| it.write.key);
+    /// Names the keys that a node has locked for one transaction, or else for all.
+    fn locks(&self, node: u16, transaction: Option<CallId>) -> Option<String> {
+        let prepared = (self.records)(node).prepared.iter();
+        let mut keys = prepared
+            .filter(|it| transaction.is_none_or(|own| own == *it.0))
+            .map(|it| it.1.write.key);
         keys.next().map(|key| match keys.count() {
             0 => format!("k{key}"),
             more => format!("{} keys", more + 1),
@@ -146,9 +179,10 @@ impl Transactions<'_> {
     }
 
     pub fn diagram(&self, moment: &Moment<'_>) -> Diagram {
-        let transaction = self.choose(moment);
+        let transaction = self.followed(moment).or_else(|| self.choose(moment));
+        let is_followed = moment.followed.is_some();
         let cells = |node: u16| {
-            let locks = self.locks(node).map(Cell::plain);
+            let locks = self.locks(node, transaction.filter(|_| is_followed)).map(Cell::plain);
             let (ended, commits) = self.outcomes(node).counts();
             let state = transaction.and_then(|it| self.state(moment, node, it));
             let cells = [state, locks].map(|cell| cell.unwrap_or_else(Cell::none));
@@ -166,12 +200,15 @@ impl Transactions<'_> {
                 "aborted",
                 "#",
             ]),
-            Column::new("all locks", 6).showing(&["k#", "# keys"]),
+            if is_followed { Column::new("locks", 9) } else { Column::new("all locks", 6) }
+                .showing(&["k#", "# keys"]),
             Column::optional("commits", 3),
             Column::optional("aborts", 3),
         ];
         let name = transaction.map(|it| format!("Transaction {} of {}", it.serial, it.client));
         Diagram {
+            proposer: None,
+            topic: transaction.map(Topic::from),
             title: name.unwrap_or_else(|| "No recent transaction".to_owned()),
             body: moment.table(columns, cells),
             caption: self.caption(moment, transaction),

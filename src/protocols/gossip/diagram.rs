@@ -1,23 +1,67 @@
-//! The spread of the newest update over time.
+//! The spread of one update over time.
 
-use super::Gossip;
+use std::cmp::Ordering;
+
+use super::state::State;
+use super::{Gossip, GossipSpec};
 use crate::protocols::common::diagram::{
-    Body, CARD_KEY, Cell, Column, Curve, Diagram, Fact, Moment, POINTS,
+    Body, CARD_KEY, Cell, Column, Curve, Diagram, Fact, Mark, Moment, POINTS, Tone,
 };
+use crate::protocols::common::topic::Topic;
 use crate::sim::event_and_timer_text::format_duration;
-use crate::sim::{ProcessState, Span};
+use crate::sim::{Address, ProcessState, Span};
+
+/// Returns the key and the timestamp of the followed update, or else of the newest.
+fn update(moment: &Moment<'_>) -> Option<(Option<u64>, u64)> {
+    let states = moment.states::<Gossip>()?;
+    let running = moment.all().filter(|node| moment.life(*node) == ProcessState::Up);
+    let source = running.map(|node| states.state(node)).max_by_key(|it| it.newest)?;
+    if let Some(Topic::Update { key, stamp }) = moment.topic() {
+        return Some((Some(key), stamp));
+    }
+    let key = source.items.iter().find(|(_, it)| it.claim.version == source.newest).map(|it| *it.0);
+    Some((key, source.newest.stamp))
+}
+
+fn mark(state: &State, key: Option<u64>, stamp: u64) -> Mark {
+    let held = key.and_then(|key| state.items.get(&key)).map(|it| it.claim.version.stamp);
+    let (tone, glyph, means) = match held.cmp(&Some(stamp)) {
+        Ordering::Less => (Tone::Muted, '□', "without the update"),
+        Ordering::Greater => (Tone::Good, '▣', "with a later update"),
+        Ordering::Equal if state.hot.iter().any(|it| Some(it.key) == key) => {
+            (Tone::Plain, '●', "spreading it")
+        }
+        Ordering::Equal => (Tone::Good, '■', "with the update"),
+    };
+    Mark { tone, glyph, means }
+}
+
+fn rule(spec: &GossipSpec) -> String {
+    let rumours = spec.rumours.then(|| {
+        format!("Rumours pass between random peers every {}.", format_duration(spec.period))
+    });
+    let repair = spec.anti_entropy.then(|| {
+        format!("Anti-entropy compares replicas every {}.", format_duration(spec.exchange_period))
+    });
+    rumours.into_iter().chain(repair).collect::<Vec<_>>().join(" ")
+}
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Gossip>()?;
     let spec = &states.protocol().spec;
     let running = moment.all().filter(|node| moment.life(*node) == ProcessState::Up);
-    let source = running.clone().map(|node| states.state(node)).max_by_key(|it| it.newest)?;
-    let key = source.items.iter().find(|(_, it)| it.claim.version == source.newest).map(|it| *it.0);
-    // A node dates an update by its own clock, so only its age means the same at every node.
+    let (key, stamp) = update(moment)?;
+    let item = |node: u16| {
+        states.state(node).items.get(&key?).filter(|it| it.claim.version.stamp >= stamp)
+    };
+    let arrivals = moment.followed.map_or(&[][..], |it| &it.arrivals);
     let age = |node: u16| {
-        let item = states.state(node).items.get(&key?)?;
-        let (clock, _) = states.clocks(node, moment.now);
-        (item.claim.version == source.newest).then(|| clock.since(item.learnt))
+        let item = item(node)?;
+        Some(match arrivals.binary_search_by_key(&Address::Node(node), |it| it.0) {
+            Ok(place) => moment.now.since(arrivals[place].1),
+            // A node dates an update by its own clock, so only its age means the same at every node.
+            Err(_) => states.clocks(node, moment.now).0.since(item.learnt),
+        })
     };
     let mut ages: Vec<Span> = running.clone().filter_map(age).collect();
     ages.sort_unstable();
@@ -38,6 +82,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         axis: "time since the write",
         end,
         detector: None,
+        marks: moment.all().map(|it| Some(mark(states.state(it), key, stamp))).collect(),
     };
     let took = format_duration(took);
     let caption = match key {
@@ -50,12 +95,6 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             ages.len()
         ),
     };
-    let rumours = spec.rumours.then(|| {
-        format!("Rumours pass between random peers every {}.", format_duration(spec.period))
-    });
-    let repair = spec.anti_entropy.then(|| {
-        format!("Anti-entropy compares replicas every {}.", format_duration(spec.exchange_period))
-    });
     let facts = |node: u16| {
         let (state, shown) = (states.state(node), key.unwrap_or(CARD_KEY));
         let value = state.items.get(&shown).map(|it| it.claim.value);
@@ -64,11 +103,16 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         facts
     };
     Some(Diagram {
-        title: "Nodes that have the newest update".to_owned(),
+        proposer: None,
+        topic: key.map(|key| Topic::Update { key, stamp }),
+        title: match key.filter(|_| moment.followed.is_some()) {
+            Some(key) => format!("Nodes that have the update of k{key}"),
+            None => "Nodes that have the newest update".to_owned(),
+        },
         body: Body::Curve(curve),
         caption,
         cards: moment.cards(facts),
-        rule: rumours.into_iter().chain(repair).collect::<Vec<_>>().join(" "),
+        rule: rule(spec),
     })
 }
 

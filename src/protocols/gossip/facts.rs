@@ -3,6 +3,7 @@
 use std::any::Any;
 
 use super::message::Message;
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{Facts, Notice, Sign};
 use crate::protocols::message_facts::{MessageFacts, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
@@ -17,8 +18,24 @@ pub(crate) static FACTS: Facts = Facts {
     message,
     timer_names: &["rumour", "exchange"],
     own_state: super::diagram::own_state,
+    topic,
+    acts_over_seconds: true,
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    match record.what {
+        EventKind::Noted(ProtocolEvent::Holds(it)) => {
+            Some(Topic::Update { key: it.key, stamp: it.version.0 })
+        }
+        // A summary names only the first of the updates in its message.
+        EventKind::Sent { .. } => Some(match field(record, "key").zip(field(record, "stamp")) {
+            Some((key, stamp)) => Topic::Update { key, stamp },
+            None => Topic::Background,
+        }),
+        _ => None,
+    }
+}
 
 fn notices(record: &Record) -> Option<Notice> {
     let (of, sign) = match record.what {

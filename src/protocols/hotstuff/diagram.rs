@@ -3,19 +3,40 @@
 use std::collections::BTreeMap;
 
 use super::HotStuff;
-use super::message::Phase;
+use super::message::{Certificate, Phase};
+use super::state::State;
 use crate::protocols::common::blocks_and_mempool::quorum;
 use crate::protocols::common::diagram::{
     Body, Cell, Column, Diagram, Fact, Moment, Tone, nodes_that,
 };
+use crate::protocols::common::topic::Topic;
+use crate::sim::Address;
 
 const PHASES: [Phase; 3] = [Phase::Prepare, Phase::PreCommit, Phase::Commit];
 /// The most blocks of a chain that are shown.
 const BLOCKS: usize = 3;
+/// The most views that the followed one can lie in the past.
+const VIEWS: usize = 4;
+
+/// Returns the certificate with which a recent view decided its block.
+fn certificate(state: &State, view: u64) -> Option<&Certificate> {
+    let mut proofs = state.chain.iter().rev().take(VIEWS + 1).filter_map(|it| it.proof.as_deref());
+    proofs.find(|it| it.view == view)
+}
 
 fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
     let states = moment.states::<HotStuff>()?;
     let (leader, needed) = (states.protocol().leader(view), quorum(states.protocol().nodes));
+    if let Some(proof) = moment.correct().find_map(|it| certificate(states.state(it), view)) {
+        let block = moment.names.of(proof.block.item());
+        return Some(format!(
+            "Three certificates have decided block {block}. The next view has another leader."
+        ));
+    }
+    if moment.correct().any(|node| states.state(node).view > view) {
+        let next = states.protocol().leader(view + 1);
+        return Some(format!("The replicas leave view {view}. n{next} leads the next one."));
+    }
     let members = moment.correct().filter(|node| states.state(*node).view == view);
     let impatient: Vec<u16> = members.clone().filter(|node| states.state(*node).wished).collect();
     if !impatient.is_empty() {
@@ -38,14 +59,22 @@ fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<HotStuff>()?;
-    let view = moment.correct().map(|node| states.state(node).view).max()?;
+    let newest = moment.correct().map(|node| states.state(node).view).max()?;
+    let view = moment
+        .instance()
+        .filter(|it| (newest.saturating_sub(VIEWS as u64)..=newest + 1).contains(it))
+        .unwrap_or(newest);
+    let height = moment.correct().map(|node| states.state(node).height()).max()?;
     let (leader, needed) = (states.protocol().leader(view), quorum(states.protocol().nodes));
     let locked =
         |node: u16| Some(moment.names.of(states.state(node).promise.locked.as_ref()?.block.item()));
     let cells = |node: u16| {
         let state = states.state(node);
         let voted = state.promise.voted.filter(|_| state.promise.view == view);
+        let is_decided = state.view > view && certificate(state, view).is_some();
         let phase = |phase: Phase| match voted {
+            _ if is_decided && node == leader => Cell::votes(needed, needed),
+            _ if is_decided => Cell::of(Tone::Muted, "done"),
             _ if state.view != view && phase == Phase::Prepare => {
                 Cell::of(Tone::Muted, format!("view {}", state.view))
             }
@@ -66,8 +95,14 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let decided = state.chain.last().map(|it| &it.block);
         let newest = state.tree.values().max_by_key(|it| it.height()).or(decided);
         let [decided, newest] = [decided, newest].map(|it| Some(moment.names.of(it?.item())));
+        let behind = height.saturating_sub(state.height());
+        let is_behind = behind > 0 && state.view < view && !moment.is_in_lesson;
         vec![
-            Fact::or_none("decided", decided),
+            if is_behind {
+                Fact::behind(behind, "block")
+            } else {
+                Fact::or_none("decided", decided)
+            },
             Fact::or_none("locked", locked(node)),
             Fact::or_none("newest", newest),
         ]
@@ -79,6 +114,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         .map(|phase| Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]))
         .into_iter();
     Some(Diagram {
+        proposer: (!moment.is_in_lesson).then_some(Address::Node(states.protocol().leader(newest))),
+        topic: Some(Topic::Instance("view", view)),
         title: format!("View {view}, led by n{leader}"),
         body: moment.table(columns.chain([lock]).collect(), cells),
         caption: caption(moment, view)?,

@@ -5,6 +5,7 @@ use std::any::Any;
 use super::message::Message;
 use super::message::PREPARE;
 use crate::protocols::common::blocks_and_mempool;
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
@@ -27,8 +28,20 @@ pub(crate) static FACTS: Facts = Facts {
     timer_names: &["view timeout", "retry"],
     deciding_fields: &["view"],
     own_state: super::diagram::own_state,
+    topic,
+    waits: &[("view timeout", "the leader")],
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    let EventKind::Sent { detail, .. } = &record.what else { return None };
+    // A replica sends this as it leaves a view, which may be long before the next has a request.
+    let is_handover = detail.kind.name == "NewView";
+    Some(match field(record, "view")?.saturating_sub(is_handover.into()) {
+        0 => Topic::Background,
+        view => Topic::Instance("view", view),
+    })
+}
 
 pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum::of_all(nodes, blocks_and_mempool::quorum(nodes).into())

@@ -8,6 +8,7 @@ use super::message::PRE_PREPARE;
 use super::message::{Digest, Request};
 use crate::mechanisms::rules;
 use crate::protocols::common::diagram::Moment;
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
@@ -31,8 +32,26 @@ pub(crate) static FACTS: Facts = Facts {
     rules: &[rules::MATCHING_REPLIES],
     deciding_fields: &["view"],
     epoch,
+    topic,
+    waits: &[("view timeout", "the primary")],
+    topic_words: ["a view change", "the heartbeats"],
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    let seq = match &record.what {
+        EventKind::Sent { detail, .. } => match detail.kind.name {
+            "ViewChange" | "NewView" => return Some(Topic::Election),
+            "Checkpoint" | "State" | "Status" => return Some(Topic::Background),
+            _ => field(record, "seq")?,
+        },
+        EventKind::Noted(
+            ProtocolEvent::Prepared { slot, .. } | ProtocolEvent::Decided { slot, .. },
+        ) => *slot,
+        _ => return None,
+    };
+    Some(Topic::Instance("request", seq))
+}
 
 pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum::of_all(nodes, quorum_size(nodes))

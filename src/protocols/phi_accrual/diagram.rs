@@ -4,6 +4,7 @@ use super::{Peer, PhiAccrual};
 use crate::protocols::common::diagram::{
     Body, Cell, Curve, Detection, Diagram, Fact, Moment, POINTS, nodes_that,
 };
+use crate::protocols::common::topic::Topic;
 use crate::sim::event_and_timer_text::format_duration;
 use crate::sim::{Address, ProcessState, Span};
 
@@ -31,7 +32,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let states = &states;
         running.filter_map(move |node| Some((node, states.state(node).peer(subject)?)))
     };
-    let mut subjects = moment.subject.into_iter().chain([2, 1]);
+    let mut subjects = moment.member().into_iter().chain(moment.subject).chain([2, 1]);
     let (subject, (observer, peer)) = subjects.find_map(|it| Some((it, observers(it).next()?)))?;
     let silence_of = |node: u16, peer: &Peer| {
         let ((wall, monotonic), last) = (states.clocks(node, moment.now), peer.last_heartbeat_at);
@@ -51,6 +52,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         threshold: Some(threshold),
         axis: "time without a heartbeat",
         end,
+        marks: Vec::new(),
         detector: Some(Detection {
             observer: Address::Node(observer),
             subject: Address::Node(subject),
@@ -83,6 +85,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         vec![Fact::or_none("suspects", suspects), phi]
     };
     Some(Diagram {
+        proposer: None,
+        topic: Some(Topic::Member(subject)),
         title: format!("Phi of n{subject}, as n{observer} computes it"),
         body: Body::Curve(curve),
         caption: format!(

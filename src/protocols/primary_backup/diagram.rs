@@ -39,6 +39,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let spec = &states.protocol().spec;
     let lock = spec.lock.node()?;
     let granted = states.state(lock).granted;
+    let key = moment.request().map(|(_, op)| op.key());
     let cells = |node: u16| {
         let state = states.state(node);
         if node == lock {
@@ -76,7 +77,16 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         };
         let is_primary = moment.nodes[usize::from(node - 1)].glance.role == Role::Primary;
         let lease = is_primary.then(|| Fact::new("lease", cells(node).swap_remove(0)));
-        let facts = [Fact::new("token", token), moment.stored(state.store.read(CARD_KEY))];
+        let facts = match key {
+            Some(key) => {
+                let value = state.store.read(key).map(|it| moment.names.value(it));
+                [Fact::or_none(format!("k{key} ="), value), Fact::new("token", token)]
+            }
+            None if moment.followed.is_some() => {
+                [Fact::new("token", token), Fact::new("writes", Cell::plain(state.version.number))]
+            }
+            None => [Fact::new("token", token), moment.stored(state.store.read(CARD_KEY))],
+        };
         facts.into_iter().chain(lease).collect()
     };
     let columns = vec![
@@ -86,6 +96,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let fencing =
         if spec.fencing { " Replicas reject tokens older than they have seen." } else { "" };
     Some(Diagram {
+        proposer: None,
+        topic: None,
         title: "The lease and its fencing token".to_owned(),
         body: moment.table(columns, cells),
         caption: caption(moment, lock)?,

@@ -4,6 +4,7 @@ use std::any::Any;
 
 use super::message::Message;
 use super::{PrimaryBackupSpec, replica_majority};
+use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Quorum, Sign, Switches, TimerPurpose, switch,
 };
@@ -33,8 +34,20 @@ pub(crate) static FACTS: Facts = Facts {
     trusted_timers: &["lease timeout"],
     deciding_fields: &["epoch"],
     own_state: super::diagram::own_state,
+    topic,
+    waits: &[("lease timeout", "a lease renewal")],
+    topic_words: ["a failover", "the lease"],
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    let EventKind::Sent { detail, .. } = &record.what else { return None };
+    match detail.kind.name {
+        "Acquire" | "Renew" | "Granted" | "Denied" => Some(Topic::Leadership),
+        "Fence" => Some(Topic::Election),
+        _ => None,
+    }
+}
 
 /// Returns the quorum of the replicas. The lock server stores no data and does not vote, although
 /// no replica stays primary without it.

@@ -106,16 +106,68 @@ fn history(moment: &Moment<'_>, pair: [Option<u64>; 2], latest: Option<u64>) -> 
     )
 }
 
+/// The quorums of the followed request so far and, if it is a read, of the write before it.
+#[derive(Default)]
+struct Quorums<'a> {
+    key: u64,
+    readers: Vec<u16>,
+    writers: Vec<u16>,
+    /// The read and the write, once both are complete.
+    pair: Option<(Served<'a>, Served<'a>)>,
+    progress: String,
+}
+
+fn followed<'a>(moment: &Moment<'a>, sizes: [usize; 2]) -> Option<Quorums<'a>> {
+    let (request, op) = moment.request()?;
+    let (_, members, _) = progress(moment, request, sizes).unwrap_or_default();
+    let (needed, replies) =
+        if matches!(op, Op::Write { .. }) { (sizes[1], "acks") } else { (sizes[0], "replies") };
+    let progress = members
+        .first()
+        .map(|node| {
+            format!("n{node} has {} of {needed} {replies}, counting its own.", members.len())
+        })
+        .unwrap_or_default();
+    let own = Quorums { key: op.key(), progress, ..Quorums::default() };
+    if matches!(op, Op::Write { .. }) {
+        return Some(Quorums { writers: members, ..own });
+    }
+    let served = || moment.recent().filter_map(|record| Served::of(moment, record));
+    let read =
+        served().take_while(|it| it.response > request.id).find(|it| it.request.id == request.id);
+    let write = served().find(|it| {
+        it.response < request.id && it.outcome == Outcome::Written && it.op.key() == op.key()
+    });
+    let writers = write.map(|it| it.quorum(moment, &KEPT, sizes[1])).unwrap_or_default();
+    Some(Quorums { readers: members, writers, pair: read.zip(write), ..own })
+}
+
+const fn rule(overlaps: bool, is_sloppy: bool) -> &'static str {
+    match (overlaps, is_sloppy) {
+        (_, true) => "The quorums are sloppy: after a timeout, fewer replicas will do.",
+        (true, false) => {
+            "R + W > N, so the quorums overlap. A read returns the highest version that it finds."
+        }
+        (false, false) => "R + W is at most N, so a read's quorum can miss a write's.",
+    }
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<QuorumStore>()?;
     let store = states.protocol();
     let (count, r, w) = (moment.nodes.len(), store.read_quorum(), store.write_quorum());
-    let pair = read_and_write(moment);
     let stored = || moment.all().filter_map(|it| Some(states.state(it).store.from(0).next()?.0));
-    let key = pair.map(|(read, _)| read.op.key()).or_else(|| stored().min()).unwrap_or(1);
-    let (readers, writers) = pair.map_or_else(Default::default, |(read, write)| {
-        (read.quorum(moment, &TELL, r), write.quorum(moment, &KEPT, w))
-    });
+    let followed = followed(moment, [r, w]);
+    let pair = followed.as_ref().map_or_else(|| read_and_write(moment), |it| it.pair);
+    let key = followed.as_ref().map(|it| it.key).or(pair.map(|(read, _)| read.op.key()));
+    let key = key.or_else(|| stored().min()).unwrap_or(1);
+    let (readers, writers) = match (&followed, pair) {
+        (Some(it), _) => (it.readers.clone(), it.writers.clone()),
+        (None, Some((read, write))) => {
+            (read.quorum(moment, &TELL, r), write.quorum(moment, &KEPT, w))
+        }
+        (None, None) => Default::default(),
+    };
     let held = |node: u16| states.state(node).store.get(key);
     let newest = moment.correct().filter_map(held).map(|it| it.version).max();
     let pair_values = pair.map(values).unwrap_or_default();
@@ -150,23 +202,21 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let shared: Vec<u16> =
         moment.all().filter(|node| readers.contains(node) && writers.contains(node)).collect();
     let shared = if shared.is_empty() { "no replica".to_owned() } else { names(&shared) };
-    let rule = match (r + w > count, store.spec.sloppy) {
-        (_, true) => "The quorums are sloppy: after a timeout, fewer replicas will do.",
-        (true, false) => {
-            "R + W > N, so the quorums overlap. A read returns the highest version that it finds."
-        }
-        (false, false) => "R + W is at most N, so a read's quorum can miss a write's.",
-    };
     Some(Diagram {
+        proposer: None,
+        topic: followed.as_ref().and(moment.topic()),
         title: format!("N = {count} replicas, R = {r}, W = {w}"),
         body: moment.table(columns, cells),
-        caption: pair.map_or_else(String::new, |_| {
-            let latest = moment.correct().filter_map(held).max_by_key(|it| it.version);
-            let history = history(moment, pair_values, latest.map(|it| it.value));
-            format!("{history} The quorums share {shared}.")
-        }),
+        caption: pair.map_or_else(
+            || followed.map(|it| it.progress).unwrap_or_default(),
+            |_| {
+                let latest = moment.correct().filter_map(held).max_by_key(|it| it.version);
+                let history = history(moment, pair_values, latest.map(|it| it.value));
+                format!("{history} The quorums share {shared}.")
+            },
+        ),
         cards: moment.cards(facts),
-        rule: rule.to_owned(),
+        rule: rule(r + w > count, store.spec.sloppy).to_owned(),
     })
 }
 

@@ -18,6 +18,7 @@ pub(crate) static FACTS: Facts = Facts {
     message,
     timer_names: &["patience", "anti-entropy"],
     own_state: super::diagram::own_state,
+    waits: &[("patience", "a quorum")],
     ..Facts::NEUTRAL
 };
 

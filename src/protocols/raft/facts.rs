@@ -10,6 +10,7 @@ use super::message::{APPEND_REFUSAL, HEARTBEAT, PRE_VOTE_REPLY, VOTE};
 use crate::mechanisms::rules;
 use crate::protocols::common::diagram::{Moment, Storage};
 use crate::protocols::common::kv_store::Command;
+use crate::protocols::common::topic::Topic;
 use crate::protocols::common::vote_set::majority;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
@@ -32,6 +33,8 @@ pub(crate) static FACTS: Facts = Facts {
     rules: &[rules::LEADER_NO_OP, rules::COMMIT_OWN_TERM],
     deciding_fields: &["term"],
     own_state: super::diagram::own_state,
+    topic: Topic::of_log_entry,
+    waits: &[("election timeout", "a leader's heartbeat")],
     ..Facts::NEUTRAL
 };
 

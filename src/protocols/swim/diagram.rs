@@ -9,6 +9,7 @@ use super::message::{ACK, PING};
 use super::state::Probe;
 use crate::protocols::common::diagram::names;
 use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Fact, Mark, Moment, Tone};
+use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::is;
 use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::format_duration;
@@ -19,6 +20,8 @@ use crate::sim::{ProcessState, Span};
 const TABLE_MAX: usize = 9;
 /// The largest group in which all beliefs fit side by side.
 const MATRIX_MAX: usize = 4;
+/// The most members whose lists of the dead are read.
+const OBSERVERS_MAX: usize = 32;
 
 pub(super) const fn mark(health: Health) -> (&'static str, Mark) {
     match health {
@@ -35,7 +38,12 @@ fn current_probe(moment: &Moment<'_>, subject: u16) -> Option<(u16, Probe)> {
     let states = moment.states::<Swim>()?;
     let running = moment.correct().filter(|node| moment.life(*node) == ProcessState::Up);
     let probes = running.filter_map(|node| Some((node, states.state(node).probe?)));
-    probes.min_by_key(|(_, it)| (it.target != subject, it.answered))
+    let is_followed = |(node, probe): &(u16, Probe)| {
+        moment
+            .followed
+            .is_none_or(|it| probe.target == subject && it.initiator == Some(Address::Node(*node)))
+    };
+    probes.filter(is_followed).min_by_key(|(_, it)| (it.target != subject, it.answered))
 }
 
 fn probe(moment: &Moment<'_>, subject: u16) -> Option<String> {
@@ -70,21 +78,57 @@ fn probe(moment: &Moment<'_>, subject: u16) -> Option<String> {
         since.filter(|(_, it)| is(it, &PING_REQUEST)).map(|(to, _)| to).collect();
     helpers.sort_unstable();
     Some(match helpers[..] {
+        [] if moment.followed.is_some() => format!("{ping}: no ack has arrived yet."),
         [] => format!("{ping}: no ack yet."),
         _ => format!("{ping}: no ack, so it asks {} to try.", names(&helpers)),
     })
 }
 
+/// Returns the member that is wrongly dead, or else suspected, or else the target of the fault.
+fn most_doubted(moment: &Moment<'_>) -> Option<u16> {
+    let states = moment.states::<Swim>()?;
+    let observers = || moment.correct().map(|node| states.state(node));
+    let commonest = |nodes: &mut dyn Iterator<Item = u16>| {
+        let mut counts: SmallMap<u16, usize> = SmallMap::new();
+        nodes.for_each(|node| *counts.entry(node).or_default() += 1);
+        let rank =
+            |(node, count): &(u16, usize)| (*count, Some(*node) == moment.subject, Reverse(*node));
+        counts.into_iter().max_by_key(rank).map(|it| it.0)
+    };
+    let suspected = || commonest(&mut observers().filter_map(|it| Some(it.suspects.get_min()?.1)));
+    // A lesson's text is about the node that it has hit.
+    if moment.is_in_lesson {
+        return moment.subject.or_else(suspected);
+    }
+    let dead = observers().take(OBSERVERS_MAX).flat_map(|it| it.dead.iter().copied());
+    commonest(&mut dead.filter(|node| moment.life(*node) != ProcessState::Down))
+        .or_else(suspected)
+        .or(moment.subject)
+}
+
+/// Counts the members that doubt the subject.
+fn doubts(moment: &Moment<'_>, subject: u16) -> Option<String> {
+    let states = moment.states::<Swim>()?;
+    let others = moment.all().filter(|it| *it != subject && moment.life(*it) != ProcessState::Down);
+    let count =
+        |health| others.clone().filter(|it| states.state(*it).health(subject) == health).count();
+    let all = others.clone().count();
+    Some(match (count(Health::Suspect), count(Health::Dead)) {
+        (0, 0) => format!("No member suspects n{subject}."),
+        (suspect, 0) => format!(
+            "n{subject} is suspected by {suspect} of {all} members. They wait for a refutation."
+        ),
+        (_, dead) => format!("n{subject} is declared dead by {dead} of {all} members."),
+    })
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
+    beliefs(moment, moment.member().or_else(|| most_doubted(moment)).unwrap_or(1))
+}
+
+fn beliefs(moment: &Moment<'_>, subject: u16) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
     let swim = states.protocol();
-    let most_suspected = || {
-        let mut counts: SmallMap<u16, usize> = SmallMap::new();
-        let suspects = moment.correct().filter_map(|node| states.state(node).suspects.get_min());
-        suspects.for_each(|(_, suspect)| *counts.entry(*suspect).or_default() += 1);
-        counts.into_iter().max_by_key(|(node, count)| (*count, Reverse(*node))).map(|it| it.0)
-    };
-    let subject = moment.subject.or_else(most_suspected).unwrap_or(1);
     let belief = |node: u16| {
         let has_view = node != subject && moment.life(node) != ProcessState::Down;
         has_view.then(|| states.state(node).health(subject))
@@ -138,9 +182,13 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         "is declared dead".to_owned()
     };
     Some(Diagram {
+        proposer: None,
+        topic: Some(Topic::Member(subject)),
         title: format!("What each member believes about n{subject}"),
         body,
-        caption: probe(moment, subject).unwrap_or_default(),
+        caption: probe(moment, subject)
+            .or_else(|| moment.followed.and_then(|_| doubts(moment, subject)))
+            .unwrap_or_default(),
         cards: if moment.nodes.len() <= TABLE_MAX { moment.cards(facts) } else { Vec::new() },
         rule: format!("A member that fails a probe {silent}. Probes carry the news."),
     })
@@ -151,7 +199,8 @@ pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
     let own = moment.subject.and_then(|node| states.state(node).probe);
     let probed = own.or_else(|| Some(current_probe(moment, 0)?.1)).map(|it| it.target);
-    let mut diagram = diagram(&Moment { subject: probed, ..*moment })?;
+    let subject = probed.or_else(|| most_doubted(&Moment { subject: None, ..*moment }));
+    let mut diagram = beliefs(&Moment { subject: probed, ..*moment }, subject.unwrap_or(1))?;
     if let (Body::Table(table), ..=MATRIX_MAX) = (&mut diagram.body, moment.nodes.len()) {
         table.columns.splice(..1, moment.all().map(|it| Column::new(format!("n{it} is"), 7)));
         for (node, cells) in &mut table.rows {

@@ -3,6 +3,7 @@
 use std::any::Any;
 
 use super::message::Message;
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{Facts, Notice, RefusedWrite, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
 use crate::sim::names::{Contents, Item, Name};
@@ -21,8 +22,17 @@ pub(crate) static FACTS: Facts = Facts {
     timer_names: &["period", "ack timeout"],
     deciding_fields: &["target"],
     own_state: super::diagram::own_state,
+    topic,
+    waits: &[("ack timeout", "an ack")],
+    acts_over_seconds: true,
+    topic_words: ["an election", "the probes"],
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    let EventKind::Sent { to, .. } = record.what else { return Topic::of_belief(record) };
+    field(record, "target").map(|it| it as u16).or(to.node()).map(Topic::Member)
+}
 
 fn notices(record: &Record) -> Option<Notice> {
     let (of, sign) = match record.what {

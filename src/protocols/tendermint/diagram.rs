@@ -6,13 +6,14 @@ use super::Tendermint;
 use super::facts::vote_item;
 use super::message::{Vote, VoteKind};
 use super::received_votes::Round;
-use super::state::State;
+use super::state::{Phase, State};
 use crate::protocols::common::blocks_and_mempool::{BlockId, quorum};
 use crate::protocols::common::diagram::{
     Body, CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, names, nodes_that,
 };
-use crate::sim::Signed;
+use crate::protocols::common::topic::Topic;
 use crate::sim::collections::SmallMap;
+use crate::sim::{Address, Signed};
 
 /// Returns the round that a validator reached at a height, and the votes that it got in that round.
 fn round_at(state: &State, height: u64) -> Option<(u64, Vec<&Signed<Vote>>)> {
@@ -58,10 +59,27 @@ fn caption(moment: &Moment<'_>, height: u64) -> Option<String> {
         let same = decided.filter(|(_, it)| it.commit.block.id() == block);
         let nodes = nodes_that(&same.map(|it| it.0).collect::<Vec<_>>(), ["has", "have"]);
         let block = moment.names.of(first.commit.block.item());
-        return Some(format!("{nodes} decided block {block}.{evidence}"));
+        let next = if moment.followed.is_some() { " The turn to propose passes on." } else { "" };
+        return Some(format!(
+            "{nodes} decided block {block}.{}",
+            if evidence.is_empty() { next } else { &evidence }
+        ));
     }
     let current = validators.filter(|(_, state)| state.height() == height);
-    let round = current.map(|(_, state)| state.round).max()?;
+    let Some(round) = current.clone().map(|(_, state)| state.round).max() else {
+        return Some(format!("No correct validator has reached this height.{evidence}"));
+    };
+    let current = current.filter(|(_, state)| state.round == round);
+    let phases = [(Phase::Precommit, "precommits"), (Phase::Prevote, "prevotes")];
+    for (phase, votes) in phases.into_iter().filter(|_| !moment.is_in_lesson) {
+        let waiting: Vec<u16> =
+            current.clone().filter(|it| it.1.phase == phase).map(|it| it.0).collect();
+        if !waiting.is_empty() {
+            let (nodes, needed) =
+                (nodes_that(&waiting, ["waits", "wait"]), quorum(states.protocol().nodes));
+            return Some(format!("{nodes} for {needed} {votes} for a block.{evidence}"));
+        }
+    }
     let proposer = states.protocol().proposer(height, round);
     Some(format!("In round {round}, it is the turn of n{proposer} to propose.{evidence}"))
 }
@@ -70,7 +88,8 @@ fn caption(moment: &Moment<'_>, height: u64) -> Option<String> {
 fn shown_height(moment: &Moment<'_>) -> Option<u64> {
     let states = moment.states::<Tendermint>()?;
     let latest = |state: &State| (state.height() - u64::from(!state.begun)).max(1);
-    moment.correct().map(|node| latest(states.state(node))).max()
+    let newest = moment.correct().map(|node| latest(states.state(node))).max()?;
+    Some(moment.instance().filter(|it| (1..=newest + 1).contains(it)).unwrap_or(newest))
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
@@ -78,6 +97,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let needed = quorum(states.protocol().nodes);
     let height = shown_height(moment)?;
 
+    let turn =
+        moment.correct().map(|it| (states.state(it).height(), states.state(it).round)).max()?;
+    let proposer = states.protocol().proposer(turn.0, turn.1);
     let name = |block: Option<BlockId>| moment.names.of(vote_item(height, block));
     let locked = |state: &State| Some(moment.names.of(state.promise.locked.as_ref()?.1.item()));
     let blocks = moment.all().map(|node| states.state(node)).flat_map(|state| {
@@ -101,8 +123,14 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let facts = |node: u16| {
         let state = states.state(node);
         let decided = state.chain.last().map(|it| moment.names.of(it.commit.block.item()));
+        let behind = turn.0.saturating_sub(state.height());
+        let is_behind = behind > 0 && state.height() < height && !moment.is_in_lesson;
         vec![
-            Fact::or_none("decided", decided),
+            if is_behind {
+                Fact::behind(behind, "block")
+            } else {
+                Fact::or_none("decided", decided)
+            },
             Fact::or_none("lock", locked(state)),
             moment.stored(state.store.read(CARD_KEY)),
         ]
@@ -116,6 +144,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             .formerly_lettered("", blocks.map(|it| name(Some(it)))),
     ];
     Some(Diagram {
+        proposer: (!moment.is_in_lesson).then_some(Address::Node(proposer)),
+        topic: Some(Topic::Instance("height", height)),
         title: format!("Votes and locks at height {height}"),
         body: moment.table(columns, cells),
         caption: caption(moment, height)?,

@@ -7,6 +7,7 @@ use super::message::PROPOSAL;
 use crate::protocols::common::blocks_and_mempool;
 use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::protocols::common::diagram::Moment;
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
@@ -34,8 +35,22 @@ pub(crate) static FACTS: Facts = Facts {
     deciding_fields: &["round"],
     epoch,
     own_state: super::diagram::own_state,
+    topic,
+    waits: &[
+        ("propose timeout", "a proposal"),
+        ("prevote timeout", "prevotes to agree"),
+        ("precommit timeout", "the end of the round"),
+    ],
     ..Facts::NEUTRAL
 };
+
+fn topic(record: &Record) -> Option<Topic> {
+    let EventKind::Sent { detail, .. } = &record.what else { return None };
+    if message(detail, None).purpose == Purpose::Background {
+        return Some(Topic::Background);
+    }
+    Some(Topic::Instance("height", field(record, "height")?))
+}
 
 pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum::of_all(nodes, blocks_and_mempool::quorum(nodes).into())

@@ -4,6 +4,7 @@ use std::any::Any;
 
 use super::message::Condition;
 use super::message::Message;
+use crate::protocols::common::topic::Topic;
 use crate::protocols::common::transaction_participant;
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
@@ -34,6 +35,13 @@ pub(crate) static FACTS: Facts = Facts {
     ],
     trusted_timers: &["pre-commit timeout", "decision timeout", "state timeout"],
     deciding_fields: &["turn"],
+    topic: Topic::of_transaction,
+    waits: &[
+        ("vote timeout", "votes"),
+        ("pre-commit timeout", "acks"),
+        ("decision timeout", "the decision"),
+        ("state timeout", "the others' states"),
+    ],
     ..Facts::NEUTRAL
 };
 

@@ -3,6 +3,7 @@
 use std::any::Any;
 
 use super::message::Message;
+use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
@@ -24,6 +25,8 @@ pub(crate) static FACTS: Facts = Facts {
     label: super::message::label,
     message,
     timer_names: &["vote timeout", "acknowledgement timeout", "decision timeout"],
+    topic: Topic::of_transaction,
+    waits: &[("vote timeout", "votes"), ("decision timeout", "the decision")],
     ..Facts::NEUTRAL
 };
 

@@ -111,7 +111,7 @@ impl CallId {
 
     /// Offset that `CallId::key` adds to monitor numbers, so that they do not collide with client
     /// numbers.
-    const MONITOR_OFFSET: u16 = Address::LARGEST;
+    pub(crate) const MONITOR_OFFSET: u16 = Address::LARGEST;
 
     /// Decodes a value returned by `CallId::key` into the request's sender and serial number.
     /// Returns `None` for 0, which identifies no request.

@@ -96,7 +96,14 @@ impl Camera {
     pub fn record_run(self, state: &mut State, (from, to): (Instant, Instant), sink: Sink<'_>) {
         let Some(lab) = state.lab.as_deref_mut() else { return };
         let is_story = incident::is_shown(lab);
-        let is_slow = !is_story && lab.pace.fill(to.since(from));
+        let mut timed = lab.pace;
+        let is_slow = !is_story && timed.fill(to.since(from));
+        // A short recording of the overview plays as the lab does, one topic at a time.
+        if is_slow && !self.is_picture_only && lab.follows_topic() {
+            lab.recording_end = Some(to);
+        } else {
+            lab.pace = timed;
+        }
         let frame_us = if is_slow { SMOOTH_FRAME_US } else { FRAME_US };
         (lab.running, lab.attribution_events) = (from < to, EXPORT_EVENTS_MAX);
         let has_ended = |state: &State| {

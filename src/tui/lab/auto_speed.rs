@@ -74,7 +74,7 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
 
 /// Returns whether the cluster is starting up: it has clients, has served no request yet and has no
 /// faults.
-fn is_starting_up(lab: &Lab) -> bool {
+pub(super) fn is_starting_up(lab: &Lab) -> bool {
     let served = || lab.session.panel().truth().history().recent().next().is_some();
     let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
     is_early && lab.faults.is_empty() && lab.guide.is_none() && !served()

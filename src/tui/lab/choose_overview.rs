@@ -14,7 +14,7 @@ use crate::tui::overview;
 use crate::tui::overview::footer::Button;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
-use crate::tui::overview::summary::RunSummary;
+
 use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, ViewOptions};
@@ -135,7 +135,7 @@ pub(crate) fn draw(
             talk_slides::draw(&run, options, controls, area, buf, hits);
         }
         _ => {
-            let mut summary = RunSummary::read(&run).with_blames(lab.attribution.blames());
+            let mut summary = lab.summary(&run).with_blames(lab.attribution.blames());
             summary.playback = Some(&lab.playback);
             summary.selected_faults = lab.selected_faults();
             return overview::draw_summary(&summary, options, controls, area, buf, hits);

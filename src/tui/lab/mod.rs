@@ -8,6 +8,7 @@ pub(crate) mod choose_overview;
 pub mod comparison_run;
 pub(crate) mod explained;
 mod fault_targeting;
+mod follower;
 pub(crate) mod incident_player;
 mod inject_heal_seek;
 pub mod lesson_controller;
@@ -25,6 +26,7 @@ use std::mem::discriminant;
 
 use choose_overview::Viewpoint;
 use comparison_run::ComparisonView;
+use follower::Follower;
 pub use inject_heal_seek::PlaybackBounds;
 pub(super) use inject_heal_seek::new_branch_message;
 use playback_speed::PlaybackSpeed;
@@ -112,6 +114,7 @@ pub struct Lab {
     /// The simulated time of the user's latest injection.
     last_injection: Option<Instant>,
     wait: Wait,
+    follower: Follower,
     playback: Playback,
     /// The cause analysis in progress.
     pub inquiry: Option<CauseAnalysis>,
@@ -161,6 +164,8 @@ pub struct Lab {
     pub(super) jump: Option<Instant>,
     /// The time that playback does not pass.
     pub(super) horizon: Option<Instant>,
+    /// The time at which a recording ends.
+    pub(super) recording_end: Option<Instant>,
     /// Whether the inspector was opened from the overview, to which Esc then returns.
     pub(super) is_inspecting: bool,
     /// The selected item in the menu of fault variants.
@@ -202,6 +207,7 @@ impl Lab {
             attribution_events: u64::MAX,
             last_injection: None,
             wait: Wait::default(),
+            follower: Follower::default(),
             playback: Playback::default(),
             inquiry: None,
             helps: None,
@@ -219,6 +225,7 @@ impl Lab {
             earlier_classes: BTreeSet::new(),
             jump: None,
             horizon: None,
+            recording_end: None,
             is_inspecting: false,
             variant_index: 0,
             manual: manual::Manual::default(),
@@ -245,6 +252,7 @@ impl Lab {
     pub fn refresh(&mut self) {
         self.scene = self.session.scene();
         self.faults = self.session.faults();
+        self.check_plans();
         if self.cue.is_some_and(|cue| cue.until.is_some()) {
             for (_, variant) in &mut self.variants {
                 variant.advance_to(self.session.clock().max(variant.clock()), u64::MAX);
@@ -340,14 +348,15 @@ impl Lab {
         }
         let from = self.session.clock();
         let is_led = self.guide.is_some() || self.cue.is_some() || self.pace.is_timed();
-        let mut awaited = None;
+        let (mut planned, mut awaited) = (None, None);
         match &self.incident {
             Some(player) => self.pace.follow_incident(player.event_proximity(&self.session)),
             None if is_led => self.pace.follow(auto_speed::read(self)),
-            None => awaited = self.pace_freely(real_us),
+            None => (planned, awaited) = self.pace_freely(real_us, out_of_time),
         }
         let end = self.incident.as_ref().map(|player| player.incident.end().max(from));
-        let mut target = (from + self.pace.due(real_us)).min(end.unwrap_or(Instant(u64::MAX)));
+        let due = planned.unwrap_or_else(|| from + self.pace.due(real_us));
+        let mut target = due.min(end.unwrap_or(Instant(u64::MAX)));
         if let Some(lesson) = self.guide.as_mut().filter(|_| !self.pace.is_by_hand()) {
             target = lesson.hurry(from, target, real_us);
         }
@@ -370,7 +379,7 @@ impl Lab {
             self.running = false;
         }
         self.stop_at_end();
-        self.refresh();
+        self.refresh_played(real_us);
     }
 
     /// Returns whether the run has reached its maximum length. The limit exists because the client

@@ -45,7 +45,7 @@ const AUDIENCE_WAIT_US: u64 = 15_000_000;
 const SLOW_MOTION_US: u64 = 7_000_000;
 /// Maximum wall-clock time counted for one tick, in microseconds, so that playback does not jump
 /// ahead after a stall.
-const TICK_MAX_US: u64 = 100_000;
+pub(super) const TICK_MAX_US: u64 = 100_000;
 
 /// How close the replay of an incident is to one of its events. Playback is slowest at `High`, the
 /// closest.
@@ -73,6 +73,8 @@ pub struct PlaybackSpeed {
     /// The speed actually achieved recently, in thousandths of real time. 0 until measured.
     measured: u64,
     behind: bool,
+    /// Whether a shot sets the speed, which then varies from message to message.
+    is_in_shot: bool,
 }
 
 impl Default for PlaybackSpeed {
@@ -98,6 +100,7 @@ impl PlaybackSpeed {
             remainder: 0,
             measured: 0,
             behind: false,
+            is_in_shot: false,
         }
     }
 
@@ -132,7 +135,7 @@ impl PlaybackSpeed {
         let Some(usual) = self.auto_base else { return };
         let tempo =
             if self.slow_motion_left_us == Some(0) { RecommendedSpeed::Seen } else { tempo };
-        self.recommended = tempo;
+        (self.recommended, self.is_in_shot) = (tempo, false);
         self.chosen = match tempo {
             RecommendedSpeed::Steady => usual,
             RecommendedSpeed::Slow(_) => usual.saturating_sub(SLOWER),
@@ -148,8 +151,22 @@ impl PlaybackSpeed {
         // The mean latency is about half of the longest.
         let is_slow = |speed: &usize| latency.0 * SPEEDS[*speed].1 >= FOLLOWED_US * 2;
         let speed = (REST_SPEED..=usual).rfind(is_slow).unwrap_or(REST_SPEED);
-        self.recommended = RecommendedSpeed::Steady;
+        (self.recommended, self.is_in_shot) = (RecommendedSpeed::Steady, false);
         self.chosen = if usual == DEFAULT_SPEED { speed } else { usual };
+    }
+
+    /// Notes that a shot times the ticks, with its messages this many times slower than real time.
+    /// Does nothing if the user set the speed.
+    pub(super) fn slow_down(&mut self, slowdown: u64, tempo: RecommendedSpeed) {
+        if self.auto_base.is_some() {
+            self.chosen = SPEEDS.iter().position(|it| it.1 <= slowdown).unwrap_or(REAL_TIME);
+            (self.recommended, self.is_in_shot) = (tempo, true);
+        }
+    }
+
+    /// Returns whether the user has chosen a speed above real time, at which nothing can be followed.
+    pub(super) const fn is_racing(&self) -> bool {
+        self.is_by_hand() && self.chosen > REAL_TIME
     }
 
     /// Plays in real time, or faster if `span` would otherwise take longer than `real_us`. Does
@@ -159,7 +176,7 @@ impl PlaybackSpeed {
             let fastest = SPEEDS.len() - 2;
             let is_enough = |speed: &usize| span.0 <= real_us.saturating_mul(SPEEDS[*speed].0);
             self.chosen = (REAL_TIME..fastest).find(is_enough).unwrap_or(fastest);
-            self.recommended = RecommendedSpeed::Hurry;
+            (self.recommended, self.is_in_shot) = (RecommendedSpeed::Hurry, false);
         }
     }
 
@@ -258,11 +275,12 @@ impl PlaybackSpeed {
             (1, over) => format!("1/{over} of real time"),
             (times, _) => format!("{times} times real time"),
         };
-        if !self.behind || self.measured == 0 {
+        if !self.behind || self.measured == 0 || self.is_in_shot {
             return match self.recommended {
                 RecommendedSpeed::Slow(reason) => format!("slowed for {reason}"),
                 RecommendedSpeed::Hurry => "fast-forward".to_owned(),
                 RecommendedSpeed::Opening => "starting up".to_owned(),
+                RecommendedSpeed::Steady if self.is_in_shot => "slow motion".to_owned(),
                 RecommendedSpeed::Steady | RecommendedSpeed::Seen => chosen,
             };
         }

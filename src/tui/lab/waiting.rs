@@ -1,10 +1,13 @@
 //! How long the user has been waiting, and for what.
 //!
 //! At rest, the lab plays slowly enough to follow a message. At that speed a verdict would take
-//! minutes, so after a fault the clock hurries in two steps, and is there within ten seconds.
+//! minutes, so the clock hurries once the deciding event has been shown, and is there within 15
+//! seconds. A view that follows no topic hurries in two steps, and is there within ten.
 
 use super::Lab;
 use super::auto_speed::{self, RecommendedSpeed};
+use super::follower::{Limits, READING_US};
+use super::playback_speed::TICK_MAX_US;
 use crate::lab::MilestoneEvent;
 use crate::lab::assessment::{Assessment, State};
 use crate::sim::{EventId, EventKind, Input, Instant, Span};
@@ -15,6 +18,13 @@ use crate::tui::overview::cluster::playback::CROSSING_US;
 const AT_REST_US: u64 = 2_000_000;
 const WATCHED_US: u64 = 6_500_000;
 const DEADLINE_US: u64 = 9_300_000;
+/// While topics are followed: the time for which shots are planned, that at which even an unfinished
+/// one ends, and the deadline, which leaves the headline time to catch up.
+const PLANNED_US: u64 = 10_500_000;
+const SHOTS_MAX_US: u64 = 12_300_000;
+const LATE_DEADLINE_US: u64 = 14_800_000 - READING_US;
+/// The time for which the clock hurries, if the deadline allows.
+const HURRY_US: u64 = DEADLINE_US - WATCHED_US;
 /// The time in which a fault shows its effect: a request's deadline, or three health checks.
 const VERDICT_PERIOD: Span = Span::secs(3);
 /// The same for gossip and failure detectors, whose rounds take a second.
@@ -34,8 +44,8 @@ pub(super) struct Wait {
     /// The first record that could be a new change.
     unseen: EventId,
     played_us: u64,
-    /// Whether the clock hurried to meet the deadline in the last tick.
-    was_due: bool,
+    /// Once the clock hurries, the value of `played_us` by which it has to be there.
+    deadline_us: Option<u64>,
 }
 
 impl Wait {
@@ -73,46 +83,91 @@ fn is_silent(lab: &Lab) -> bool {
 }
 
 impl Lab {
-    /// Sets the speed of a run that the user controls, for a tick of `real_us`. Returns a time
-    /// that the tick must not pass.
-    pub(super) fn pace_freely(&mut self, real_us: u64) -> Option<Instant> {
+    /// Notes a new fault or repair. Returns the time of the verdict, if one is awaited.
+    fn awaited_verdict(&mut self) -> Option<Instant> {
         let (now, next) = (self.scene.now, self.session.next_record());
         let new = self.session.milestones().rev().skip_while(|it| it.record >= next);
-        let mut new = new.take_while(|it| it.record >= self.wait.unseen);
-        let change = new.find(|it| match it.what {
+        let change = new.take_while(|it| it.record >= self.wait.unseen).find(|it| match it.what {
             MilestoneEvent::Injected(_) => true,
             // The end of a timed fault was part of what the user waited for.
-            MilestoneEvent::Healed(_) => !self.wait.was_due || self.is_input_at(it.at),
+            MilestoneEvent::Healed(_) => self.wait.change.is_none() || self.is_input_at(it.at),
             _ => false,
         });
-        if let Some(change) = change {
-            self.wait = Wait { change: Some(change.at), ..Wait::default() };
+        if let Some(at) = change.map(|it| it.at) {
+            // A recording has a limited length, however many faults it has.
+            let goes_on = self.recording_end.is_some() && self.wait.change.is_some();
+            self.wait =
+                Wait { change: Some(at), ..if goes_on { self.wait } else { Wait::default() } };
+            self.interrupt_shot();
         }
         let verdict = self.wait.change.map(|at| verdict(self, at)).filter(|at| *at > now);
         if verdict.is_none() && self.wait.change.is_some() {
             self.wait = Wait::default();
         }
-        let input = self.session.next_input().map(|it| it.at).filter(|at| *at > now);
-        let awaited = verdict.into_iter().chain(input).min();
         self.wait.unseen = next;
+        verdict
+    }
+
+    /// Sets the speed of a run that the user controls, for a tick of `real_us`. Returns the time to
+    /// which a shot plays instead, and a time that the tick must not pass.
+    pub(super) fn pace_freely(
+        &mut self,
+        real_us: u64,
+        out_of_time: &mut dyn FnMut() -> bool,
+    ) -> (Option<Instant>, Option<Instant>) {
+        self.check_plans();
+        let (now, verdict) = (self.scene.now, self.awaited_verdict());
+        let input = self.session.next_input().map(|it| it.at).filter(|at| *at > now);
+        let before = input.into_iter().chain(self.recording_end).min();
+        let is_automatic = !self.pace.is_by_hand();
+        let awaited = verdict.into_iter().chain(before).min().filter(|_| is_automatic);
         self.wait.played_us = if awaited.is_some() { self.wait.played_us + real_us } else { 0 };
-        let (tempo, played_us) = (auto_speed::read(self), self.wait.played_us);
-        self.wait.was_due = played_us > WATCHED_US;
-        match (awaited, tempo) {
-            (Some(at), _) if self.wait.was_due => {
-                self.pace.catch_up(at.since(now), DEADLINE_US.saturating_sub(played_us));
-            }
-            (_, RecommendedSpeed::Steady)
-                if is_silent(self) && !self.pace.is_usually_real_time() =>
+        self.wait.deadline_us = self.wait.deadline_us.filter(|_| awaited.is_some());
+        let (played_us, limit) = (self.wait.played_us, input.filter(|_| is_automatic));
+
+        // The only decision of a write-once register is made while the cluster starts.
+        let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
+        let is_following = self.follows_topic() && !is_starting && real_us > 0;
+        let (planned_us, most_us, deadline_us) =
+            if is_following && (verdict.is_some() || before != input) {
+                (PLANNED_US, SHOTS_MAX_US, LATE_DEADLINE_US)
+            } else {
+                (WATCHED_US, WATCHED_US, DEADLINE_US)
+            };
+        if is_following {
+            let limits =
+                Limits { before, left_us: awaited.map(|_| planned_us.saturating_sub(played_us)) };
+            let has_time =
+                self.wait.deadline_us.is_none() && played_us <= most_us && !self.pace.is_racing();
+            if has_time
+                && let Some(target) =
+                    self.follow_topic(real_us.min(TICK_MAX_US), limits, out_of_time)
             {
+                return (is_automatic.then_some(target), limit);
+            }
+            self.leave_shots();
+        }
+        match awaited.filter(|_| is_following || played_us > most_us) {
+            Some(at) => {
+                let due_us =
+                    *self.wait.deadline_us.get_or_insert(deadline_us.min(played_us + HURRY_US));
+                self.pace.catch_up(at.since(now), due_us.saturating_sub(played_us));
+            }
+            None => self.pace_without_topic(played_us),
+        }
+        (None, limit)
+    }
+
+    fn pace_without_topic(&mut self, played_us: u64) {
+        match auto_speed::read(self) {
+            RecommendedSpeed::Steady if is_silent(self) && !self.pace.is_usually_real_time() => {
                 self.pace.follow(RecommendedSpeed::Hurry);
             }
-            (_, RecommendedSpeed::Steady) if played_us <= AT_REST_US => {
+            RecommendedSpeed::Steady if played_us <= AT_REST_US => {
                 self.pace.rest(self.session.scenario().network.longest_latency());
             }
-            _ => self.pace.follow(tempo),
+            tempo => self.pace.follow(tempo),
         }
-        input.filter(|_| !self.pace.is_by_hand())
     }
 
     fn is_input_at(&self, at: Instant) -> bool {

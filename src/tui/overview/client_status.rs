@@ -43,6 +43,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     let history = session.panel().truth().history();
     let status = |client: Address| {
         let own = |request: &&Operation| request.call.0 == client;
+
         let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
         let waited = oldest.map_or(Span::ZERO, |request| summary.ago(request.called_at));
         if summary.flow.is_some() && oldest.is_some() {
@@ -123,13 +124,22 @@ pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     (1..=summary.moment.scene.monitors).map(Address::Monitor).map(status).collect()
 }
 
-/// Returns the request for which a client has been waiting noticeably, or else its latest.
+/// Returns a client's followed request, or one for which it has been waiting noticeably, or else its
+/// latest.
 pub(super) fn shown_request<'a>(
     summary: &RunSummary<'a>,
     client: Address,
 ) -> Option<&'a Operation> {
     let history = summary.moment.session.panel().truth().history();
     let own = |request: &&Operation| request.call.0 == client;
+    if let Some((from, serial)) = summary.shot().and_then(|it| it.call)
+        && from == client
+        && summary.focus.is_some_and(|it| !it.is_hurrying)
+        && let Some(request) =
+            history.open().chain(history.recent().rev()).find(|it| it.call == (client, serial))
+    {
+        return Some(request);
+    }
     let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
     let waiting = oldest.filter(|request| summary.ago(request.called_at) > SHORT);
     waiting.or_else(|| history.recent().rev().find(own)).or(oldest)

@@ -10,6 +10,7 @@ mod client_status;
 pub mod cluster;
 pub(crate) mod details;
 
+pub(crate) mod focus;
 pub mod footer;
 pub mod headline;
 pub(crate) mod lane_chart;
@@ -139,7 +140,8 @@ pub(crate) fn draw_summary(
 ) -> Vec<Button> {
     let (run, area) = (summary.moment, area.intersection(buf.area));
     buf.set_style(area, options.ink(StyleRole::Text));
-    let (verdict, size) = (Headline::read(summary), headline_size(area));
+    let (verdict, size) = (Headline::shown(summary), headline_size(area));
+    let topic = headline::topic::told(summary).unwrap_or_default();
     let has_letters = area.width >= LETTERS_MIN_SIZE.0 && area.height >= LETTERS_MIN_SIZE.1;
     // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
@@ -149,8 +151,10 @@ pub(crate) fn draw_summary(
     match () {
         // The headline could give away the answer to a lesson's question.
         () if options.asks => {}
-        () if !has_letters && !is_slide => draw_plain_headline(&verdict, options, rows.top(2), buf),
-        () => draw_headline(&verdict, size, options, rows.top(size.rows()), buf),
+        () if !has_letters && !is_slide => {
+            draw_plain_headline(&verdict, &topic, options, rows.top(2), buf);
+        }
+        () => draw_headline(&verdict, &topic, size, options, rows.top(size.rows()), buf),
     }
     if let Some(card) = &controls.card {
         talk_slides::caption::draw(card, options, &mut rows, buf);
@@ -167,7 +171,12 @@ pub(crate) fn draw_summary(
             || controls.picture != Picture::Cluster
             || summary.flow.is_some() && size != Size::Huge;
         let height = if is_tight { lane_chart::HEIGHT_MIN + gap } else { lane_chart::height(area) };
-        let at = rows.bottom((height - borrowed).max(lane_chart::HEIGHT_MIN));
+        let least = if is_tight {
+            lane_chart::HEIGHT_MIN
+        } else {
+            lane_chart::least_height(run.faults.len())
+        };
+        let at = rows.bottom((height - borrowed).max(least));
         lane_chart::draw(summary, run.session, options, at, buf, hits);
     }
     if let Picture::SpaceTime(opened) = controls.picture {
@@ -409,6 +418,7 @@ fn draw_header(
 /// Draws the headline as ordinary text with one sentence, which leaves a small screen to the picture.
 fn draw_plain_headline(
     verdict: &Headline,
+    topic: &str,
     options: &ViewOptions<'_>,
     area: Rect,
     buf: &mut Buffer,
@@ -416,15 +426,21 @@ fn draw_plain_headline(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let x = canvas.put(area.x, area.y, &verdict.word, verdict.ink) + 2;
     let says = [options.theme.tell(&verdict.says[0]).into_owned(), String::new()];
-    let lines = wrap_explanation(&says, area.right().saturating_sub(x).into(), area.height.into());
-    for (y, (_, line)) in (area.y..).zip(lines) {
-        canvas.put(x, y, &line, StyleRole::Text);
+    let lines = wrap_with_topic(
+        &says,
+        &options.theme.tell(topic),
+        area.right().saturating_sub(x).into(),
+        area.height.into(),
+    );
+    for (y, (style, line)) in (area.y..).zip(lines) {
+        canvas.put(x, y, &line, if style == StyleRole::Title { StyleRole::Text } else { style });
     }
 }
 
 /// Draws the headline in block letters, with its explanation beside it.
 fn draw_headline(
     verdict: &Headline,
+    topic: &str,
     size: Size,
     options: &ViewOptions<'_>,
     area: Rect,
@@ -461,7 +477,7 @@ fn draw_headline(
     let x = (x + 2).max(area.x + area.width * if size == Size::Small { 8 } else { 11 } / 20);
     let room = usize::from(area.right().saturating_sub(x));
     let says = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
-    let lines = wrap_explanation(&says, room, usize::from(area.height));
+    let lines = wrap_with_topic(&says, &options.theme.tell(topic), room, usize::from(area.height));
     // Beside a `Size::Huge` headline, centre the explanation vertically. Smaller letters begin half
     // a row down, so start the explanation in the second row if there is room.
     let free = area.height.saturating_sub(lines.len() as u16);
@@ -469,6 +485,22 @@ fn draw_headline(
     for (row, (style, line)) in (top..area.height).zip(lines) {
         canvas.put(x, area.y + row, &line, style);
     }
+}
+
+/// Wraps the explanation and, beneath it, the sentence about the followed topic if there is room.
+fn wrap_with_topic(
+    says: &[String; 2],
+    topic: &str,
+    room: usize,
+    rows: usize,
+) -> Vec<(StyleRole, String)> {
+    let topic: Vec<String> = wrapped(topic, room).into_iter().filter(|it| !it.is_empty()).collect();
+    let mut lines = wrap_explanation(says, room, rows.saturating_sub(topic.len()));
+    if lines.is_empty() && !says[0].is_empty() {
+        return wrap_explanation(says, room, rows);
+    }
+    lines.extend(topic.into_iter().map(|line| (StyleRole::Accent, line)));
+    lines
 }
 
 /// Wraps the two parts of the headline's explanation into at most `rows` rows. If they do not fit,

@@ -238,7 +238,7 @@ pub fn alone(
     if options.asks {
         rows.top(1);
     } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
-        draw_headline(&verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
+        draw_headline(&verdict, "", Size::Small, options, rows.top(Size::Small.rows()), buf);
     } else {
         let line = rows.top(1);
         let mut canvas = Canvas { buf, theme: options.theme, area: line };

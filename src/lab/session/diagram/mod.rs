@@ -8,6 +8,7 @@ use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
     Body, Cell, Column, Curve, Diagram, Fact, Mark, NONE, POINTS, Storage, Table, Tone,
 };
+use crate::protocols::common::topic::Followed;
 use crate::sim::{Address, LogRow, NodeSnapshot, ProcessState, WorldSnapshot};
 
 /// Number of log entries in the default diagram.
@@ -25,6 +26,17 @@ impl Session {
         self.diagram_with_all_columns(scene, subject).map(Diagram::without_card_columns)
     }
 
+    /// Returns the protocol's diagram of a given topic.
+    pub(crate) fn diagram_of(
+        &self,
+        scene: &WorldSnapshot,
+        subject: Option<Address>,
+        followed: &Followed,
+    ) -> Option<Diagram> {
+        let diagram = self.with_moment(scene, (subject, Some(followed)), self.facts().diagram);
+        diagram.map(Diagram::without_card_columns)
+    }
+
     /// Returns the diagram with the columns that cards replace, since a lesson may name those too.
     pub(crate) fn diagram_with_all_columns(
         &self,
@@ -33,7 +45,7 @@ impl Session {
     ) -> Option<Diagram> {
         // A library user may pass a scene of their own, which the nodes' state does not match.
         (scene.nodes.len() == usize::from(self.scenario.nodes)).then_some(())?;
-        let mut diagram = self.with_moment(scene, subject, self.facts().diagram)?;
+        let mut diagram = self.with_moment(scene, (subject, None), self.facts().diagram)?;
         if self.is_in_lesson() {
             diagram.cards.iter_mut().for_each(|facts| facts.retain(|fact| !fact.is_coded));
         }
@@ -46,13 +58,13 @@ impl Session {
         scene: &WorldSnapshot,
         subject: Option<Address>,
     ) -> Option<Diagram> {
-        let own = self.with_moment(scene, subject, self.facts().own_state);
+        let own = self.with_moment(scene, (subject, None), self.facts().own_state);
         own.or_else(|| self.diagram_with_all_columns(scene, subject))
             .or_else(|| self.log_diagram(scene))
     }
 
     pub(crate) fn storage(&self, scene: &WorldSnapshot, node: Address) -> Option<Storage> {
-        self.with_moment(scene, None, |moment| (self.facts().storage)(moment, node.node()?))
+        self.with_moment(scene, (None, None), |moment| (self.facts().storage)(moment, node.node()?))
     }
 
     /// Returns the round that a node's messages carry, if `NodeStatus::epoch` is something else.
@@ -62,13 +74,13 @@ impl Session {
         node: Address,
     ) -> Option<(&'static str, u64)> {
         (scene.nodes.len() == usize::from(self.scenario.nodes)).then_some(())?;
-        self.with_moment(scene, None, |moment| (self.facts().epoch)(moment, node.node()?))
+        self.with_moment(scene, (None, None), |moment| (self.facts().epoch)(moment, node.node()?))
     }
 
     fn with_moment<T>(
         &self,
         scene: &WorldSnapshot,
-        subject: Option<Address>,
+        (subject, followed): (Option<Address>, Option<&Followed>),
         read: impl FnOnce(&Moment<'_>) -> T,
     ) -> T {
         read(&Moment {
@@ -80,6 +92,7 @@ impl Session {
                 scene.nodes.iter().any(|it| it.address == node && it.faults.is_empty())
             },
             subject: subject.and_then(Address::node),
+            followed,
             record: &|id| self.record(id),
             names: self.names(),
             is_in_lesson: self.is_in_lesson(),
@@ -120,6 +133,8 @@ impl Session {
             ),
             rule: String::new(),
             cards: Vec::new(),
+            proposer: None,
+            topic: None,
         })
     }
 }

@@ -6,6 +6,7 @@ use super::MultiPaxosSpec;
 use super::message::Message;
 use super::message::{ACCEPT, PROMISE};
 use crate::protocols::common::kv_store::Command;
+use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, Leadership, Proposal, Quorum, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
@@ -26,6 +27,8 @@ pub(crate) static FACTS: Facts = Facts {
     timer_names: &["election timeout", "heartbeat"],
     deciding_fields: &["ballot", "promised", "slot"],
     own_state: super::diagram::own_state,
+    topic: Topic::of_log_entry,
+    waits: &[("election timeout", "a leader's heartbeat")],
     ..Facts::NEUTRAL
 };
 

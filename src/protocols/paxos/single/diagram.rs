@@ -60,7 +60,8 @@ fn caption(moment: &Moment<'_>) -> Option<String> {
         return Some(format!("{} is chosen{but}.", names.value(chosen.value.value)));
     }
     let rounds = moment.correct().filter_map(|it| Some((it, states.state(it).round.as_ref()?)));
-    let (node, round) = rounds.max_by_key(|(_, round)| round.ballot)?;
+    let (node, round) =
+        rounds.max_by_key(|(_, it)| (Some(it.ballot.0) == moment.instance(), it.ballot))?;
     Some(describe_round(states.protocol(), node, round, names))
 }
 
@@ -122,6 +123,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         Column::new("learned", 3).showing(&["$", "#"]).formerly_lettered("", former.into_iter()),
     ];
     Some(Diagram {
+        proposer: None,
+        topic: None,
         title: "Ballots and values".to_owned(),
         body: moment.table(columns, cells),
         caption: caption(moment).unwrap_or_else(|| "No value is known to be chosen.".to_owned()),

@@ -6,6 +6,7 @@ use super::PaxosSpec;
 use super::message::Message;
 use super::message::{ACCEPT, PROMISE, PROMISE_BOUND};
 use crate::mechanisms::rules;
+use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{
     Facts, Notice, Proposal, Quorum, RefusedWrite, Sign, TimerPurpose, is,
 };
@@ -35,6 +36,8 @@ pub(crate) static FACTS: Facts = Facts {
     ],
     deciding_fields: &["ballot", "promised", "accepted"],
     own_state: super::diagram::own_state,
+    topic: |record| field(record, "ballot").map(|it| Topic::Instance("ballot", it)),
+    waits: &[("round timeout", "a quorum")],
     ..Facts::NEUTRAL
 };
 

@@ -5,6 +5,7 @@
 
 mod claims;
 mod diagrams;
+mod following_tests;
 mod frame;
 mod manual;
 mod moments;

@@ -13,6 +13,7 @@ use crate::sim::{Address, ProcessState};
 use crate::tui::app::draw::draw;
 use crate::tui::app::{input, tick};
 use crate::tui::input::{Event, Mouse};
+use crate::tui::lab::Lab;
 use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::with_run_view;
 use crate::tui::views::VIEWS;
@@ -21,28 +22,28 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const USUAL: (u16, u16) = (120, 36);
 
-struct Screen {
+pub(super) struct Screen {
     buf: Buffer,
-    drawn: Drawn,
+    pub(super) drawn: Drawn,
 }
 
 impl Screen {
-    fn of(run: &Run<'_>, (width, height): (u16, u16)) -> Screen {
+    pub(super) fn of(run: &Run<'_>, (width, height): (u16, u16)) -> Screen {
         let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
         let drawn = draw(&run.state, buf.area, &mut buf);
         Screen { buf, drawn }
     }
 
-    fn text_in(&self, area: Rect) -> String {
+    pub(super) fn text_in(&self, area: Rect) -> String {
         let row = |row: Rect| row.positions().map(|at| self.buf[at].symbol()).collect::<String>();
         area.rows().map(|it| row(it) + "\n").collect()
     }
 
-    fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         self.text_in(self.buf.area)
     }
 
-    fn card(&self, who: Address) -> Rect {
+    pub(super) fn card(&self, who: Address) -> Rect {
         let hit = self.drawn.hits.iter().find(|hit| hit.target == Selection::Member(who));
         hit.unwrap_or_else(|| panic!("{who} has no card\n{}", self.text())).area
     }
@@ -210,11 +211,36 @@ fn a_label_that_a_message_crosses_leaves_no_letters_behind() {
 
 #[test]
 fn a_lie_has_the_faults_colour_and_shows_its_value() {
-    let screen = after("pbft-steady", "6e", 384);
+    let mut tally = Tally::default();
+    let mut run = Run::open("pbft-steady", 1, &mut tally);
+    run.press("6c");
+    let is_proposed = |lab: &Lab| {
+        lab.scene.flights.iter().any(|it| {
+            it.sent_at > lab.faults[0].0.at
+                && (lab.session().facts().proposal)(&it.detail).is_some()
+        })
+    };
+    while !is_proposed(run.lab()) {
+        run.advance(1);
+    }
+    run.advance(9);
+    let screen = Screen::of(&run, (200, 60));
     let lies = screen.find("! PrePrepare ");
-    let value = |at: &Position| screen.text_in(Rect::new(at.x + 13, at.y, 3, 1));
+    let value = |at: &Position| {
+        screen
+            .text_in(Rect::new(at.x + 11, at.y, 8, 1))
+            .split_whitespace()
+            .next()
+            .map(str::to_owned)
+    };
     assert!(lies.iter().all(|at| Some(screen.buf[*at].fg) == fault_colour()), "{}", screen.text());
-    assert!(lies.iter().any(|at| value(at) != value(&lies[0])), "{}", screen.text());
+    let all =
+        screen.find(" PrePrepare ").into_iter().map(|at| value(&Position { x: at.x + 1, ..at }));
+    assert!(
+        !lies.is_empty() && all.collect::<std::collections::BTreeSet<_>>().len() == 2,
+        "{}",
+        screen.text()
+    );
 }
 
 #[test]

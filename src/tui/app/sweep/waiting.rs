@@ -1,4 +1,4 @@
-//! Checks that the clock is slow at rest, and that the user never waits for more than ten seconds.
+//! Checks that the clock is slow at rest, and that the user never waits for more than 15 seconds.
 
 use super::{Run, Tally, default_variants, in_every_protocol};
 use crate::lab::assessment::{Assessment, State};
@@ -18,6 +18,11 @@ impl Run<'_> {
         lab.session().clock().since(from)
     }
 
+    /// Returns whether the clock is slow, except while it skips to the next topic.
+    fn rests(&mut self) -> bool {
+        (0..4).filter(|_| self.play(1) < Span::millis(50)).count() >= 2
+    }
+
     fn is_undecided(&mut self) -> bool {
         let state = Assessment::of(self.lab().session()).state;
         matches!(state, State::Injected | State::Recovering(_) | State::Lagging(_))
@@ -33,17 +38,17 @@ impl Run<'_> {
 }
 
 #[test]
-fn the_clock_rests_until_a_fault_and_a_timed_restart_comes_within_ten_seconds() {
+fn the_clock_rests_until_a_fault_and_a_timed_restart_comes_within_15_seconds() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
-    assert!(run.play(2) < Span::millis(100));
+    assert!(run.rests());
     run.press("2k");
     assert!(run.play(1) < Span::millis(120), "the fault itself can be watched");
     assert_eq!(run.lab().scene.nodes[0].life, ProcessState::Down);
-    run.play(9);
+    run.play(14);
     assert_eq!(run.lab().scene.nodes[0].life, ProcessState::Up);
     assert!(!run.is_undecided());
-    assert!(run.play(2) < Span::millis(100), "the clock rests again");
+    assert!(run.rests(), "the clock rests again");
 }
 
 #[test]
@@ -58,15 +63,15 @@ fn a_scheduled_fault_comes_within_ten_seconds_and_is_not_skipped() {
 
 #[test]
 #[ignore = "slow"]
-fn each_verdict_and_each_recovery_comes_within_ten_seconds() {
+fn each_verdict_and_each_recovery_comes_within_15_seconds() {
     let (mut tally, mut waits, variants) = (Tally::default(), Vec::new(), default_variants());
     for (name, variant) in share(in_every_protocol(&variants)) {
         let mut run = Run::open(name, 1, &mut tally);
         if run.inject(variant, 0) {
-            let played = run.play(10);
+            let played = run.play(15);
             waits.extend((played < Span::secs(3) || run.keeps_waiting()).then(|| run.name.clone()));
             run.heal();
-            run.play(10);
+            run.play(15);
             waits.extend(run.keeps_waiting().then(|| run.name.clone()));
         }
     }

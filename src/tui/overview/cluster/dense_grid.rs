@@ -104,6 +104,7 @@ impl Squares {
             faulty: faulty.copied().collect(),
             marks: match summary.diagram.as_ref().map(|diagram| &diagram.body) {
                 Some(Body::Marks(marks, _)) => marks.clone(),
+                Some(Body::Curve(curve)) => curve.marks.clone(),
                 _ => Vec::new(),
             },
             is_leaderless: are_equals(nodes),
@@ -128,7 +129,13 @@ impl Squares {
         if let Some(Some(Mark { tone, glyph, means })) = self.marks.get(node.address.index())
             && node.life == ProcessState::Up
         {
-            return Square::new(if *tone == Tone::Bad { 3 } else { 1 }, *glyph, means);
+            let rank = match tone {
+                Tone::Plain => 0,
+                Tone::Good => 1,
+                Tone::Muted => 2,
+                Tone::Bad => 3,
+            };
+            return Square::new(rank, *glyph, means);
         }
         match (node.life, self.newest_version) {
             (ProcessState::Down, _) => Square::new(5, '╳', "crashed"),

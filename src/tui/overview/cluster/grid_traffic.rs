@@ -4,7 +4,7 @@ use ratatui::layout::Rect;
 
 use super::Frame;
 use super::key_row::KeyRow;
-use super::packets::{Omitted, Room, Traffic};
+use super::packets::{Room, Traffic};
 use crate::sim::Address;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::stage::{self, Fate, Ink, Packet};
@@ -37,19 +37,17 @@ pub(super) fn draw(
         let is_shown = who.is_node() && places.get(who.index()).is_some_and(|at| !at.is_empty());
         is_shown.then_some(who.index())
     };
-    let Traffic { mut packets, mut omitted, .. } =
+    let Traffic { mut packets, mut legend, .. } =
         Traffic::read(frame, &place_of, None, Room::Grid(pair));
-    let all = packets.len();
+
     if frame.is_still() {
         keep_arrows(&mut packets, &places, pair);
-    } else {
+    } else if frame.summary.focus.is_none() {
         keep_labels(&mut packets, frame);
         packets.truncate(usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE);
     }
-    if packets.len() < all {
-        omitted = Omitted::Sampled;
-    }
-    for packet in &mut packets {
+
+    for packet in packets.iter_mut().chain(legend.iter_mut().flatten()) {
         // The nodes have the other shapes, and the accent colour.
         packet.mark = match packet.mark {
             '●' => '•',
@@ -62,7 +60,7 @@ pub(super) fn draw(
         }
     }
     let unlabelled = stage::draw_traffic(places, &packets, area, &mut frame.canvas);
-    KeyRow::explaining(&packets, &unlabelled, omitted)
+    KeyRow::explaining(&packets, &unlabelled, legend.as_deref())
 }
 
 /// Keeps the arrows between `pair`, or else the clearest one, and the clearest that is lost.

@@ -3,8 +3,8 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::packets::Omitted;
-use super::{Frame, outsiders};
+use super::{Frame, outsiders, steps};
+use crate::lab::following::Topic;
 use crate::oracles::finding::format_count;
 use crate::sim::Address;
 use crate::tui::overview::RowAllocator;
@@ -13,6 +13,8 @@ use crate::tui::widgets::stage::{self, Packet, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
 const GAP: usize = 3;
+/// The columns that a note leaves to the steps.
+const STEPS_MIN: usize = 72;
 
 #[derive(Debug, Default)]
 pub(super) struct KeyRow {
@@ -24,17 +26,22 @@ pub(super) struct KeyRow {
     pub is_sentence_optional: bool,
     /// The mark of each kind of message that has no label, with its colour and its wordings.
     pub marks: Vec<(char, StyleRole, Vec<String>)>,
-    pub omitted: Omitted,
+    /// The number of messages that the user can choose, but that have no room.
+    pub omitted: usize,
     /// Whether to list the clients, because they have no card.
     pub has_clients: bool,
 }
 
 impl KeyRow {
-    pub fn explaining(packets: &[Packet], unlabelled: &[usize], omitted: Omitted) -> KeyRow {
-        let mut key = KeyRow { omitted, ..KeyRow::default() };
-        for packet in
-            unlabelled.iter().map(|index| &packets[*index]).filter(|it| !it.names.is_empty())
-        {
+    /// Explains the marks in `legend`, or else those of the packets that have no label.
+    pub fn explaining(
+        packets: &[Packet],
+        unlabelled: &[usize],
+        legend: Option<&[Packet]>,
+    ) -> KeyRow {
+        let mut key = KeyRow::default();
+        let own = unlabelled.iter().filter(|_| legend.is_none()).map(|index| &packets[*index]);
+        for packet in own.chain(legend.unwrap_or_default()).filter(|it| !it.names.is_empty()) {
             let is_known = |(mark, _, names): &(char, _, Vec<String>)| {
                 *mark == packet.mark && names.last() == packet.names.last()
             };
@@ -61,11 +68,10 @@ impl KeyRow {
             line
         };
         let omitted = match self.omitted {
-            Omitted::None => [String::new(), String::new()],
-            Omitted::ForRoom(more) => {
+            0 => [String::new(), String::new()],
+            more => {
                 [format!("  +{}", format_count(more, "more message")), format!("  +{more} more")]
             }
-            Omitted::Sampled => ["  a sample of the messages", "  sampled"].map(String::from),
         };
         let [long, short] = omitted.map(|text| vec![(StyleRole::Muted, text)]);
         let whole = [legend(self.marks.len(), false), long].concat();
@@ -90,24 +96,31 @@ impl KeyRow {
             fits
         };
         self.notes.retain(|wordings| !wordings.iter().any(|it| draw(it, StyleRole::Lost)));
-        let Some(sentence) = &self.sentence else { return };
-        let counted = match self.omitted {
-            Omitted::ForRoom(more) => {
-                format!("{sentence} Not drawn: {}.", format_count(more, "message"))
-            }
-            _ => sentence.clone(),
-        };
-        if draw(&counted, StyleRole::Text) {
-            (self.sentence, self.omitted) = (None, Omitted::None);
-        } else if draw(sentence, StyleRole::Text) {
-            self.sentence = None;
+        self.sentence.take_if(|it| draw(it, StyleRole::Text));
+    }
+
+    /// Draws the followed topic's steps, and on the right a note that leaves them enough room.
+    fn draw_steps(&self, at: Rect, frame: &mut Frame<'_>) {
+        let notes = self.notes.first().into_iter().flatten().map(|it| (it, StyleRole::Lost));
+        let mut notes = notes.chain(self.sentence.iter().map(|it| (it, StyleRole::Text)));
+        let mut room = usize::from(at.width);
+        if let Some((note, style)) = notes.find(|it| STEPS_MIN + GAP + it.0.width() <= room) {
+            frame.canvas.put(at.right() - note.width() as u16, at.y, note, style);
+            room -= GAP + note.width();
         }
+        frame.canvas.line(at, &steps::line(frame.summary, room));
     }
 
     /// Draws a note, the sentence or the clients on the left, and the legend on the right.
     pub fn draw(&self, at: Rect, frame: &mut Frame<'_>) {
         if at.is_empty() {
             return;
+        }
+        // An update has only one kind of step, and its curve shows how far it is.
+        let has_steps = frame.summary.focus.is_some()
+            && !matches!(frame.summary.topic, Some(Topic::Update { .. }));
+        if has_steps && !frame.is_still() {
+            return self.draw_steps(at, frame);
         }
         let (room, is_ascii) = (usize::from(at.width), frame.canvas.theme.ascii);
         let wanted = stage::width(&self.legend(room / 2, is_ascii));

@@ -16,6 +16,7 @@ mod partition;
 pub(crate) mod playback;
 mod seating;
 mod staging;
+mod steps;
 #[cfg(test)]
 mod tests;
 

@@ -69,7 +69,9 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
         let target = traffic.sends.get(*packet).map(|sent| Selection::Record(*sent));
         frame.hits.extend(target.map(|target| Hit { area: *area, pane: Pane::Grid, target }));
     }
-    let mut key = KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.omitted);
+    let mut key =
+        KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.legend.as_deref());
+    key.omitted = traffic.omitted;
     key.notes.extend(fences::note(run));
     let is_needed =
         !drawing.unlabelled.is_empty() || traffic.shows_fault || traffic.sentence.is_none();

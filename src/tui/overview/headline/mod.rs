@@ -4,6 +4,7 @@
 pub(crate) mod legacy_headline_aliases;
 mod sentences;
 mod service_graph;
+pub(in crate::tui) mod topic;
 pub(crate) mod violation_headlines;
 
 use sentences::{client_impact, latest_fault};
@@ -40,7 +41,18 @@ impl Headline {
     /// Words the state of a run.
     pub fn read(summary: &RunSummary<'_>) -> Headline {
         let run = &summary.assessment;
-        Headline { word: word(run).to_owned(), ink: style(run), says: explanation(summary) }
+        let word = match (run.state, topic::has_spread(summary)) {
+            (State::Spreading | State::Converged, Some(true)) => "CONVERGED",
+            (State::Spreading | State::Converged, Some(false)) => "SPREADING",
+            _ => word(run),
+        };
+        Headline { word: word.to_owned(), ink: style(run), says: explanation(summary) }
+    }
+
+    /// Returns the headline of the overview, which stays until it can have been read.
+    pub(in crate::tui) fn shown(summary: &RunSummary<'_>) -> Headline {
+        let held = summary.focus.filter(|_| summary.is_playing).and_then(|it| it.headline.clone());
+        held.unwrap_or_else(|| Headline::read(summary))
     }
 }
 
@@ -128,6 +140,15 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
         State::Down => only("No node is running.".to_owned()),
         State::NoQuorum => only(or_nothing(text::voters(run).into_iter().next())),
         State::Overloaded => only(sentences::overload(run)),
+        // The sentence about the followed topic takes the place of these running counts.
+        State::Starting | State::NoLeader | State::Spreading | State::Converged
+            if summary.is_playing =>
+        {
+            only(String::new())
+        }
+        State::Spreading | State::Converged if topic::has_spread(summary).is_some() => {
+            only(String::new())
+        }
         State::Starting | State::NoLeader => only(election(summary)),
         State::StaleLeader { old, new } => {
             only(format!("{new} replaced {old}, which has not stepped down."))
@@ -136,16 +157,24 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
             only(format!("{one} and {other} both claim to be {}.", role(leading)))
         }
         State::Unavailable(it) | State::Degraded(it) | State::Recovering(it) => {
-            only(sentences::symptom(run, it))
+            only(sentences::symptom(summary, it))
         }
         State::SloMissed => only(service_graph::missed_slo(run)),
-        State::Backlogged => only(sentences::symptom(run, Symptom::Backlog)),
+        State::Backlogged => only(sentences::symptom(summary, Symptom::Backlog)),
         State::Exposed => only(sentences::noticed(run).unwrap_or_default()),
-        State::Injected => [latest_fault(run).unwrap_or_default(), reaction(summary)],
+        State::Injected => [latest_fault(summary).unwrap_or_default(), reaction(summary)],
         State::Spreading | State::Converged => only(format!(
             "The newest update is on {} of {} running nodes.",
             run.cluster.informed, run.cluster.running
         )),
+        // That no request has finished would be out of date before it could be read.
+        State::Healthy
+            if summary.is_playing
+                && run.cluster.has_clients
+                && run.current.requests.counts.total() == 0 =>
+        {
+            only(String::new())
+        }
         State::Lagging(finding) => only(found(run, finding)),
         State::Recovered | State::Failover | State::Latent | State::Tolerated | State::Healthy => {
             serving(summary)
@@ -177,7 +206,15 @@ fn violation(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
         ),
         None => found(run, finding),
     };
-    [first, meaning(run, finding)]
+    [dated(summary, finding, &first), meaning(run, finding)]
+}
+
+/// Adds when a violation was, because the lab's picture goes on to other topics.
+fn dated(summary: &RunSummary<'_>, finding: &Finding, text: &str) -> String {
+    if summary.focus.is_none() {
+        return text.to_owned();
+    }
+    format!("{} (at {}).", text.trim_end_matches('.'), summary.when(finding.at))
 }
 
 fn ongoing(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
@@ -194,7 +231,11 @@ fn ongoing(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
     } else {
         None
     };
-    [first.unwrap_or_else(|| found(run, finding)), meaning(run, finding)]
+    let first = first.unwrap_or_else(|| found(run, finding));
+    [
+        if finding.is_safety() { dated(summary, finding, &first) } else { first },
+        meaning(run, finding),
+    ]
 }
 
 /// Says how far the election of a leader has come.
@@ -231,7 +272,9 @@ fn reaction(summary: &RunSummary<'_>) -> String {
             && other.targets.iter().any(|it| fault.targets.contains(it))
     });
     sentences::noticed(run)
-        .or_else(|| next_timeout(summary).filter(|_| hits_leader && is_silent))
+        .or_else(|| {
+            next_timeout(summary).filter(|_| hits_leader && is_silent && !summary.is_playing)
+        })
         .unwrap_or_else(|| {
             if run.flow.is_some() || is_known { client_impact(run) } else { unnoticed() }
         })
@@ -247,7 +290,7 @@ fn serving(summary: &RunSummary<'_>) -> [String; 2] {
         .active_fault()
         .filter(|fault| fault.has_hit_leader)
         .and_then(|fault| Some((fault, fault.failover?)));
-    let first = match (leader, failover, latest_fault(run)) {
+    let first = match (leader, failover, latest_fault(summary)) {
         (Some((leader, status)), Some((fault, (at, first))), _) if *leader == first => {
             let noticed =
                 fault.noticed_by_node().filter(|noticed| noticed.at <= at && !noticed.is_ambiguous);

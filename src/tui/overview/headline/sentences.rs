@@ -8,11 +8,13 @@ use crate::lab::assessment::{Assessment, FailureKind, Symptom};
 use crate::lab::text::fault_descriptions;
 use crate::oracles::finding::format_count;
 use crate::sim::{Instant, Span};
+use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
 
-/// Describes what the assessed fault did, and how long ago.
-pub(super) fn latest_fault(run: &Assessment<'_>) -> Option<String> {
+/// Describes what the assessed fault did, and in a still picture how long ago.
+pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {
+    let run = &summary.assessment;
     let fault = run.fault()?;
     let (spec, class) = (&fault.fault.spec, faults::class(&fault.fault.spec).title());
     let did = fault_descriptions::describe_with_status(run.session, &fault.fault, fault.stage);
@@ -21,10 +23,11 @@ pub(super) fn latest_fault(run: &Assessment<'_>) -> Option<String> {
         && fault.targets.iter().all(|node| !run.cluster.crashed.contains(node));
     Some(sentence(&match (fault.stage, fault.healed) {
         (_, Some(_)) if is_restarted => format!("{did}, then restarted"),
+        (_, Some(_)) if summary.is_playing => format!("the {class} fault has ended"),
         (_, Some(at)) => format!("the {class} fault ended {}", ago(run, at)),
         // The description of a kill is in the present tense: "… refuses connections".
         (FaultStatus::Active, _) if matches!(spec, FaultSpec::Kill { .. }) => did,
-        (FaultStatus::Active, _) if fault_descriptions::is_sudden(spec) => {
+        (FaultStatus::Active, _) if fault_descriptions::is_sudden(spec) && !summary.is_playing => {
             format!("{did} {}", ago(run, fault.onset))
         }
         _ => did,
@@ -53,11 +56,23 @@ pub(super) fn overload(run: &Assessment<'_>) -> String {
     }
 }
 
-pub(super) fn symptom(run: &Assessment<'_>, symptom: Symptom) -> String {
+pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
+    let run = &summary.assessment;
     let requests = &run.current.requests;
     let (counts, slo) = (requests.counts, requests.slo.unwrap_or(Span::LONGEST));
 
     match symptom {
+        Symptom::NothingServed(_) if summary.is_playing => {
+            format!("No request has succeeded for over {}.", format_exact(slo))
+        }
+        Symptom::NoWriteServed(_) if summary.is_playing => "Writes keep failing.".to_owned(),
+        Symptom::Backlog if summary.is_playing => {
+            "Messages are waiting in a long queue.".to_owned()
+        }
+        // The request may end while the sentence is being read.
+        Symptom::Overdue if summary.is_playing => {
+            format!("A client has had to wait for over {}.", format_exact(slo))
+        }
         Symptom::NothingServed(silence) => {
             format!("No request has succeeded for {}.", format_over_bound(silence, slo))
         }

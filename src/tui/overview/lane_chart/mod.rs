@@ -34,6 +34,11 @@ pub(super) fn height(screen: Rect) -> u16 {
     (screen.height * 2 / 9).clamp(HEIGHT_MIN, 14)
 }
 
+/// Returns the height at which each of up to three faults has its own lane.
+pub(super) fn least_height(faults: usize) -> u16 {
+    HEIGHT_MIN + faults.clamp(1, 3) as u16 - 1
+}
+
 struct Painter<'a> {
     canvas: Canvas<'a>,
     axis: Axis,

@@ -6,10 +6,12 @@ pub mod quorum_counts;
 use equivocation::Equivocation;
 
 use super::cluster::playback::Playback;
+use super::focus::Focus;
 use crate::causes::attribution::Blames;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
 use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING_MIN, properties};
+use crate::lab::following::Topic;
 use crate::lab::session::diagram::Diagram;
 use crate::lab::session::track_service_calls::Phase;
 use crate::lab::text::fault_descriptions;
@@ -61,6 +63,12 @@ pub struct RunSummary<'a> {
     pub(crate) selected_faults: Vec<FaultId>,
     /// When the latest moments were on the screen, if the run is the one that plays.
     pub(crate) playback: Option<&'a Playback>,
+    /// What the lab follows, if the run is its own.
+    pub(crate) focus: Option<&'a Focus>,
+    /// The topic to which the arrows are limited.
+    pub(crate) topic: Option<Topic>,
+    /// Whether that run is playing, so that the headline leaves out numbers that keep changing.
+    pub(crate) is_playing: bool,
 }
 
 /// The fault that the overview shows, with its status and effect.
@@ -100,17 +108,29 @@ pub struct Calls {
 impl<'a> RunSummary<'a> {
     /// Computes the summary of a run.
     pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
+        let summary = RunSummary::without_diagram(run);
+        RunSummary { diagram: run.session.diagram(run.scene, summary.hit_node()), ..summary }
+    }
+
+    /// Returns the first node that the shown fault has hit.
+    pub(super) fn hit_node(&self) -> Option<Address> {
+        self.moment.session.targets_of(self.assessment.fault()?.fault.id)?.first().copied()
+    }
+
+    pub(super) fn without_diagram(run: &'a RunView<'a>) -> RunSummary<'a> {
         let assessment = Assessment::with_scene(run.session, run.scene);
         let assessed = assessment.fault();
         let fault = assessed.and_then(|fault| ShownFault::of(run, fault));
         let unhealed = assessment.faults.iter().filter(|it| it.stage != FaultStatus::Healed);
         let mut notices = assessed.into_iter().flat_map(|fault| &fault.notices);
         let mut failures = assessment.current.failures.iter();
-        let hit = assessed.and_then(|it| run.session.targets_of(it.fault.id)?.first().copied());
         RunSummary {
             blames: Blames::new(),
             selected_faults: Vec::from_iter(assessment.active_fault().map(|it| it.fault.id)),
-            diagram: run.session.diagram(run.scene, hit),
+            diagram: None,
+            focus: None,
+            topic: None,
+            is_playing: false,
             others: unhealed.count().saturating_sub(1),
             noticed: notices.find_map(|it| Some((it.at, it.by, it.of?))),
             leads: assessed.and_then(|fault| fault.failover),

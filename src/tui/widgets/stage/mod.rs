@@ -23,7 +23,7 @@ pub(crate) use fence::{Cut, Fence, FenceKind};
 pub(crate) use grid::Seat;
 use ground::Ground;
 use ratatui::layout::{Rect, Size};
-pub(crate) use traffic::{Fate, Ink, LIE_MARK, Loss, Packet, mark};
+pub(crate) use traffic::{ARROW_MARK, Fate, Ink, LIE_MARK, Loss, Packet, mark};
 use unicode_width::UnicodeWidthStr;
 
 use super::canvas::Canvas;

@@ -117,6 +117,17 @@ impl Path {
         (after.0 - before.0, after.1 - before.1)
     }
 
+    /// Returns the arrowhead that points along the path at a dot.
+    pub fn pointer(&self, index: usize) -> char {
+        let (dx, dy) = self.heading(index);
+        match (dx.abs() > dy.abs(), dx > 0, dy > 0) {
+            (true, true, _) => '►',
+            (true, false, _) => '◄',
+            (false, _, true) => '▼',
+            (false, _, false) => '▲',
+        }
+    }
+
     /// Returns the arrowhead for the path's end, which points into the card there.
     pub fn arrowhead(&self) -> char {
         let (at, to) = (self.cell(usize::MAX), self.to);

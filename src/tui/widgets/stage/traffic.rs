@@ -13,6 +13,8 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The mark of a message that a fault has altered.
 pub(crate) const LIE_MARK: char = '!';
+/// The mark of a message that is drawn as an arrow from its sender, and points where it is going.
+pub(crate) const ARROW_MARK: char = '►';
 /// The length of a moving message's trail, in dots.
 const TRAIL: usize = 14;
 /// How far a message that dies at its sender gets, in dots. That shows where it was to go.
@@ -104,10 +106,13 @@ impl<'a> Trip<'a> {
     }
 
     /// Returns whether one label can do for two messages: they are alike, have a card in common,
-    /// and do not move.
+    /// and do not move. Growing arrows need only be alike.
     fn is_like(&self, other: &Trip<'_>) -> bool {
         let (one, two) = (self.packet, other.packet);
         let is_still = |it: &Trip<'_>| it.packet.is_whole || it.has_ended();
+        if one.mark == ARROW_MARK {
+            return one.labels == two.labels;
+        }
         (one.from == two.from || one.to == two.to && one.ink == two.ink)
             && one.labels == two.labels
             && is_still(self)
@@ -118,6 +123,10 @@ impl<'a> Trip<'a> {
         let style = self.packet.ink.line;
         if self.packet.is_whole {
             dots::draw_whole(&self.path, self.end, style, ground, canvas);
+        } else if self.packet.mark == ARROW_MARK && self.packet.ink.line != StyleRole::Border {
+            let body = self.head.saturating_sub(2 * TRAIL);
+            dots::draw(&self.path, (0..body, 2), style, ground, canvas);
+            dots::draw(&self.path, (body..self.head, 1), style, ground, canvas);
         } else {
             // The trail thins out towards its end.
             let (tail, body) =
@@ -144,7 +153,10 @@ impl<'a> Trip<'a> {
     }
 
     pub fn draw_mark(&self, index: usize, ground: &mut Ground, canvas: &mut Canvas<'_>) {
-        let glyph = mark(self.packet.mark, canvas.theme.ascii);
+        let glyph = match self.packet.mark {
+            ARROW_MARK => self.path.pointer(index),
+            own => mark(own, canvas.theme.ascii),
+        };
         put(self.path.cell(index), glyph, self.packet.ink.label, Use::Wall, ground, canvas);
     }
 }
@@ -218,7 +230,12 @@ pub(super) fn draw(
     trips.iter().flatten().rev().for_each(|trip| trip.draw_line(ground, canvas));
     trips.iter().flatten().for_each(|trip| trip.draw_end(ground, canvas));
     for trip in trips.iter().flatten().filter(|trip| !trip.packet.is_whole && !trip.has_ended()) {
-        trip.draw_mark(trip.head, ground, canvas);
+        // An arrow that passes behind a node of a grid keeps its head before it.
+        let mut dots = (trip.head.saturating_sub(TRAIL)..=trip.head)
+            .rev()
+            .filter(|_| trip.packet.mark == ARROW_MARK);
+        let free = dots.find(|index| ground.get(trip.path.cell(*index)) <= Use::Wall);
+        trip.draw_mark(free.unwrap_or(trip.head), ground, canvas);
     }
     let unlabelled = draw_labels(&trips, ground, canvas);
     for (index, trip) in trips.iter().enumerate() {
@@ -247,7 +264,8 @@ fn draw_labels(
     let mut order: Vec<(usize, &Trip<'_>)> = all().collect();
     order.order_by_cached_key(|(index, trip)| {
         let first_alike = all().find(|(_, other)| trip.is_like(other)).map_or(*index, |it| it.0);
-        (first_alike, trip.packet.fate != Fate::Arrives, Reverse(trip.end))
+        let length = if trip.packet.mark == ARROW_MARK { 0 } else { trip.end };
+        (first_alike, trip.packet.fate != Fate::Arrives, Reverse(length))
     });
     let (mut labelled, mut repeats) = (Vec::<&Trip<'_>>::new(), Vec::new());
     let mut unlabelled: Vec<usize> = (0..trips.len()).filter(|it| trips[*it].is_none()).collect();

@@ -18,7 +18,7 @@ use crate::lab::session::diagram::{Cell, Diagram, Fact};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
+use crate::sim::{Address, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;
@@ -59,6 +59,16 @@ fn append_right(line: &mut Spans, text: &str, room: usize, style: StyleRole) -> 
     blanks > 0
 }
 
+/// Returns a bar that shows what is left of a period. That of a timeout warns of its last third.
+pub(super) fn draining_bar(elapsed: Span, whole: Span, cells: u64, is_timeout: bool) -> Spans {
+    let full = cells - (elapsed.0 * cells / whole.0.max(1)).min(cells);
+    let is_close = is_timeout && full * 3 <= cells;
+    vec![
+        (if is_close { StyleRole::Error } else { StyleRole::Text }, "━".repeat(full as usize)),
+        (StyleRole::Border, "─".repeat((cells - full) as usize)),
+    ]
+}
+
 /// Fills in the nodes' cards, and holds what they all need for one frame.
 #[derive(Debug)]
 pub(super) struct Nodes<'a> {
@@ -93,17 +103,18 @@ impl<'a> Nodes<'a> {
         }
     }
 
-    /// Returns the newest unhealed fault that affects `node`. An overload fault counts as affecting
-    /// the leader and any node with queued messages.
+    /// Returns a node's newest unhealed fault. If it has none of its own, extra load counts as one
+    /// for the leader and for any node with queued messages.
     fn injected(&self, node: &NodeSnapshot) -> Option<&'a Fault> {
-        let session = self.summary.moment.session;
-        let affects = |(fault, stage): &&(Fault, FaultStatus)| {
-            let is_loaded = FaultEffect::from_fault(&fault.spec) == FaultEffect::ExtraLoad
-                && (node.inbox > 1 || self.is_leader(node));
-            let targets = session.targets_of(fault.id).unwrap_or_default();
-            *stage != FaultStatus::Healed && (is_loaded || targets.contains(&node.address))
-        };
-        self.summary.moment.faults.iter().rfind(affects).map(|(fault, _)| fault)
+        let run = self.summary.moment;
+        let unhealed =
+            || run.faults.iter().filter(|it| it.1 != FaultStatus::Healed).map(|it| &it.0);
+        let is_load = |it: &&Fault| FaultEffect::from_fault(&it.spec) == FaultEffect::ExtraLoad;
+        let hits =
+            |it: &&Fault| run.session.targets_of(it.id).unwrap_or_default().contains(&node.address);
+        let is_loaded = node.inbox > 1 || self.is_leader(node);
+        let own = unhealed().rfind(|it| hits(it) && !is_load(it));
+        own.or_else(|| unhealed().rfind(|it| is_load(it) && (is_loaded || hits(it))))
     }
 
     fn fault(&self, node: &NodeSnapshot) -> Option<&'a FaultSpec> {
@@ -118,7 +129,13 @@ impl<'a> Nodes<'a> {
         let mark = match node.life {
             ProcessState::Down => '╳',
             ProcessState::Paused => '‖',
-            ProcessState::Up if self.fault(node).is_some() => '!',
+            ProcessState::Up
+                if self
+                    .fault(node)
+                    .is_some_and(|it| FaultEffect::from_fault(it) != FaultEffect::ExtraLoad) =>
+            {
+                '!'
+            }
             ProcessState::Up => ' ',
         };
         let mark = format!("{mark:room$}", room = width.saturating_sub(name.len()));
@@ -135,10 +152,20 @@ impl<'a> Nodes<'a> {
         self.leader.is_some_and(|leader| leader.address == node.address)
     }
 
+    /// Returns a node's role. If nodes take turns to propose, it is the role in the latest turn,
+    /// whatever a lagging node believes.
+    fn shown_role(&self, node: &NodeSnapshot) -> Role {
+        match self.summary.diagram.as_ref().and_then(|it| it.proposer) {
+            Some(proposer) if proposer == node.address => Role::Proposer,
+            Some(_) => Role::Validator,
+            None => node.glance.role,
+        }
+    }
+
     /// Returns a node's border style, its colour, and alternative labels for its role from longest
     /// to shortest.
     fn role(&self, node: &NodeSnapshot) -> (BorderStyle, StyleRole, Vec<String>) {
-        let role = node.glance.role;
+        let role = self.shown_role(node);
         let word = self.summary.moment.words().role(role);
         let short = match role {
             Role::PreCandidate => "pre-cand.",
@@ -174,7 +201,9 @@ impl<'a> Nodes<'a> {
 
     /// Returns a progress bar for a node's main timer, which drains as the timer nears expiry.
     fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let timers = self.summary.moment.session.timers(node.address);
+        let awaited = self.summary.waiting_timer(node.address);
+        let timers =
+            awaited.map_or_else(|| self.summary.moment.session.timers(node.address), |it| vec![it]);
         let detecting = timers
             .iter()
             .filter_map(|timer| Some((timer, detecting_timer(TimerPurpose::of(timer.name)?)?)));
@@ -186,13 +215,15 @@ impl<'a> Nodes<'a> {
         let name = name.or_else(|| Some(label).filter(|label| label.width() + 4 <= room))?;
         let cells = (room - name.width() - 1) as u64;
         let (elapsed, whole) = (self.summary.ago(timer.started), timer.due.since(timer.started));
-        let full = cells - (elapsed.0 * cells / whole.0.max(1)).min(cells);
-        let is_close = rank == TIMEOUT_RANK && full * 3 <= cells;
-        Some(vec![
-            (StyleRole::Muted, format!("{name} ")),
-            (if is_close { StyleRole::Error } else { StyleRole::Text }, "━".repeat(full as usize)),
-            (StyleRole::Border, "─".repeat((cells - full) as usize)),
-        ])
+        let bar = draining_bar(elapsed, whole, cells, rank == TIMEOUT_RANK || awaited.is_some());
+        Some([vec![(StyleRole::Muted, format!("{name} "))], bar].concat())
+    }
+
+    /// Returns the bar of the timeout that the lab is waiting for, if this node has it.
+    fn awaited_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        self.summary
+            .waiting_timer(node.address)
+            .and_then(|_| self.timer_bar(node, room).or_else(|| self.timer_bar(node, room + 2)))
     }
 
     fn votes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
@@ -252,7 +283,8 @@ impl<'a> Nodes<'a> {
             line(&label, &value).or_else(|| line(label.split_once(' ')?.0, &value))
         };
         let facts = diagram.facts(node.address).into_iter().filter_map(fitting);
-        self.votes(node, room).into_iter().chain(facts).take(lines).collect()
+        let running = self.votes(node, room).or_else(|| self.awaited_bar(node, room));
+        running.into_iter().chain(facts).take(lines).collect()
     }
 
     /// Returns the wordings of a node's fault. If its full name does not fit in `room`, the class
@@ -278,7 +310,11 @@ impl<'a> Nodes<'a> {
         let mut lines = self.state(node, room, rows.max(1));
         if rows == 0 && !self.has_facts() {
             let parts = self.brief_state(node).join(&(StyleRole::Text, " ".to_owned()));
-            lines = vec![self.votes(node, room + 2).unwrap_or(parts)];
+            lines = vec![
+                self.votes(node, room + 2)
+                    .or_else(|| self.awaited_bar(node, room))
+                    .unwrap_or(parts),
+            ];
         }
         if rows == 0 || self.has_facts() && size.width < EPOCH_FROM {
             heading.epoch.clear();

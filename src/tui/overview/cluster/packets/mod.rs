@@ -1,6 +1,7 @@
-//! The messages that the stage shows: every one in motion, or the recent ones in a still picture.
+//! The messages that the stage shows: those in motion, or the recent ones in a still picture.
 
 mod exchange;
+mod followed;
 mod look;
 pub(super) mod motion;
 mod moving;
@@ -16,6 +17,7 @@ use motion::Motion;
 use super::Frame;
 use super::playback::RealClock;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
+use crate::lab::trace_queries::topics;
 use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::widgets::stage::Packet;
 
@@ -57,22 +59,14 @@ pub(super) struct Traffic {
     /// The record that sent each packet, if the user may choose among them.
     pub sends: Vec<EventId>,
     pub links: Vec<(usize, usize)>,
-    pub omitted: Omitted,
+    /// The number of messages that the user may choose, but that have no room.
+    pub omitted: usize,
+    /// In motion, the kinds of message that the legend names.
+    pub legend: Option<Vec<Packet>>,
     /// What the main arrows of a still picture show.
     pub sentence: Option<String>,
     /// Whether a fault has hit one of them.
     pub shows_fault: bool,
-}
-
-/// The messages that are left out of the picture.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Omitted {
-    #[default]
-    None,
-    /// There is no room for this many.
-    ForRoom(usize),
-    /// There are so many that only a sample is drawn.
-    Sampled,
 }
 
 /// A message that is chosen for the picture.
@@ -135,6 +129,16 @@ impl Traffic {
             shown.remove(0);
         }
         if frame.is_still() {
+            // A grid chooses its few arrows itself.
+            let topic = frame.summary.topic.filter(|_| !matches!(room, Room::Grid(_)));
+            let read = |since: Instant| {
+                let is_shown = |it: &MessagePath| {
+                    topic.is_none_or(|topic| topic.includes(topics::of(run.session, it.sent)))
+                };
+                let mut paths = read(since);
+                paths.retain(|it| !is_between_nodes(it) || is_shown(it));
+                paths
+            };
             let is_sparse = frame.summary.assessment.cluster.only_detects;
             let paths = Some(read(ago(now, RECENT)))
                 .filter(|it| !is_sparse && it.iter().any(is_between_nodes));
@@ -148,11 +152,15 @@ impl Traffic {
             let clock = frame.summary.playback.map(|it| it.clock(now, options.glow));
             let motion =
                 Motion::new(run.session, clock.unwrap_or(RealClock::steady(options.glow)), now);
+            if frame.summary.focus.is_some() {
+                traffic.add_followed(frame, &motion, &read, card_of);
+                traffic.add_health_checks(frame, shown.last(), card_of);
+                return traffic;
+            }
             let paths = read(ago(now, RECENT).min(motion.since()));
-            let is_sampled = options.glow >= SAMPLED_FROM;
-            traffic.omitted = if is_sampled { Omitted::Sampled } else { Omitted::None };
             traffic.links = moving::links(frame, &paths, card_of);
-            shown.extend(moving::choose(frame, &motion, &paths, is_sampled));
+            traffic.legend = Some(moving::kinds(frame, &paths));
+            shown.extend(moving::choose(frame, &motion, &paths, options.glow >= SAMPLED_FROM));
         }
         let mut delayed = BTreeSet::new();
         let packet = |it: &Shown| {

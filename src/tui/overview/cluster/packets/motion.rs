@@ -41,6 +41,16 @@ impl<'a> Motion<'a> {
         self.clock.real_us(at)
     }
 
+    /// Returns a time that was on the screen at least `real_us` ago.
+    pub fn ago(&self, real_us: i64) -> Instant {
+        self.clock.before(self.now, real_us)
+    }
+
+    /// Returns whether the cross of a message that died at `at` is still on the screen.
+    pub fn has_cross(&self, at: Instant) -> bool {
+        self.real_us(self.now) - self.real_us(at) < CROSS_US
+    }
+
     /// Returns the time before which a message that has ended is no longer on the screen.
     pub fn since(&self) -> Instant {
         self.clock.before(self.now, 2 * CROSSING + CROSS_US)

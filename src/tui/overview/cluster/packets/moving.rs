@@ -11,6 +11,7 @@ use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
 use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 use crate::sim::{Address, ProcessState};
+use crate::tui::widgets::stage::Packet;
 
 /// At a high speed, about this many of the latest messages are considered. A quarter is in motion.
 const SAMPLE_SIZE: usize = 96;
@@ -34,6 +35,16 @@ pub(super) fn links(
     let cards = cards.filter_map(|it| card_of(it.from.min(it.to)).zip(card_of(it.from.max(it.to))));
     let links: BTreeSet<(usize, usize)> = cards.collect();
     if links.len() <= LINKS_MAX { links.into_iter().collect() } else { Vec::new() }
+}
+
+/// Returns one of each kind of recent message, in a fixed order, so that the legend holds still.
+pub(super) fn kinds(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Packet> {
+    let examples = paths.iter().map(|it| ((!is_between_nodes(it), it.detail.kind.name), it));
+    let examples: BTreeMap<_, &MessagePath> = examples.collect();
+    let packet = |path: &MessagePath| {
+        Look { path: *path, trouble: Trouble::None }.packet(frame, (0, 0), (0.0, false))
+    };
+    examples.into_values().map(packet).collect()
 }
 
 /// Chooses every message that is on its way, and the lost requests for which clients still wait.

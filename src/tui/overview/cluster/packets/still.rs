@@ -1,12 +1,10 @@
 //! Chooses the arrows of a still picture: some exchanges between nodes, and a client's message.
 
-use std::collections::BTreeSet;
-
 use super::super::Frame;
 use super::look::{Look, Trouble};
 use super::{
-    Omitted, PACKETS_MAX, RECENT, Room, Shown, Traffic, ago, exchange, is_between_nodes,
-    lost_requests, sentence,
+    PACKETS_MAX, RECENT, Room, Shown, Traffic, ago, exchange, is_between_nodes, lost_requests,
+    sentence,
 };
 use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
 use crate::sim::Outcome;
@@ -36,11 +34,8 @@ impl Traffic {
         let exchanges = if is_full { Vec::new() } else { exchange::choose(frame, &recent, room) };
         self.sentence = exchanges.first().and_then(|first| sentence::of(frame, first, &recent));
         self.shows_fault = exchanges.first().is_some_and(exchange::Exchange::is_hit);
-        let before = shown.len();
+
         shown.extend(exchanges.iter().flat_map(|it| &it.messages).map(whole));
-        let links: BTreeSet<_> = recent.iter().map(|it| (it.path.from, it.path.to)).collect();
-        let more = links.len().saturating_sub(shown.len() - before);
-        self.omitted = if more > 0 { Omitted::ForRoom(more) } else { Omitted::None };
 
         let is_lately = |it: &&MessagePath| it.ended_at().is_none_or(|at| at >= ago(now, RECENT));
         let lost = lost_requests(paths).find(is_lately);

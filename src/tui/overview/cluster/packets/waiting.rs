@@ -2,7 +2,7 @@
 
 use super::super::Frame;
 use super::look::{Look, Trouble};
-use super::{CardOf, Omitted, Room, Traffic};
+use super::{CardOf, Room, Traffic};
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
 use crate::sim::kernel::director::Waiting;
@@ -53,8 +53,7 @@ impl Traffic {
                 traffic.sends.push(all[index].sent);
             }
         }
-        let more = all.len() - traffic.packets.len();
-        traffic.omitted = if more > 0 { Omitted::ForRoom(more) } else { Omitted::None };
+        traffic.omitted = all.len() - traffic.packets.len();
         (!all.is_empty()).then_some(traffic)
     }
 }

@@ -1,0 +1,298 @@
+//! Plays the shots of `lab::following` one after another, and gives each sentence time to be read.
+//!
+//! All real times are in microseconds.
+
+use super::Lab;
+use super::auto_speed::RecommendedSpeed;
+use crate::lab::FaultStatus;
+use crate::lab::following::{Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic};
+use crate::sim::{Address, Instant, Span};
+
+use crate::tui::overview::focus::Focus;
+use crate::tui::overview::headline::Headline;
+use crate::tui::overview::summary::RunSummary;
+use crate::tui::views::view_inputs::RunView;
+
+/// The least time for which a sentence of the headline stays.
+pub(super) const READING_US: u64 = 1_600_000;
+/// The least time for which a shot's last picture stays.
+const RESULT_US: u64 = 1_000_000;
+/// The least and the most time that a shot is planned to take.
+const SHOT_US: (u64, u64) = (2_500_000, 9_000_000);
+/// The longest wait for the forecast, after which the shot is chosen from what is known.
+const FORECAST_US: u64 = 700_000;
+/// The most steps by which the forecast is ahead, besides some for each node.
+const STEPS_AHEAD: (u64, u64) = (8_000, 100);
+/// How far it looks in a healthy run, under a fault, and in a protocol that acts over seconds.
+const HEALTHY_HOPS: u64 = 50;
+const FAULTY_HORIZON: Span = Span::millis(2_500);
+const SLOW_HORIZON: Span = Span::secs(6);
+
+#[derive(Debug, Default)]
+pub(super) struct Follower {
+    pub focus: Focus,
+    forecast: Option<Forecast>,
+    /// The shot to which the clock is on its way.
+    next: Option<Shot>,
+    /// Whether a fault or a repair has come since the shot on the screen was planned.
+    is_outdated: bool,
+    /// The time for which the topic's sentence and the rest of the headline have been shown.
+    sentence_us: u64,
+    headline_us: u64,
+    /// The time since the shot ended, and for which the next has been waiting for the forecast.
+    ended_us: u64,
+    forecast_us: u64,
+    /// The clock, and the numbers of steps and commands, at which playback left the run.
+    left_at: (Instant, u64, usize),
+}
+
+/// What the user is waiting for, if anything.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limits {
+    /// The time of the next scheduled fault, or of the end of a recording.
+    pub before: Option<Instant>,
+    /// The real time that is left for shots.
+    pub left_us: Option<u64>,
+}
+
+impl Follower {
+    /// Ends the shot, because a fault, a repair or a request has changed what is coming.
+    fn interrupt(&mut self) {
+        (self.next, self.is_outdated, self.focus.is_hurrying) = (None, true, false);
+        self.forecast_us = 0;
+    }
+
+    /// Returns whether the shot on the screen is over, and its result has been read.
+    fn is_finished(&self, now: Instant) -> bool {
+        let Some(shot) = &self.focus.shot else {
+            return true;
+        };
+        let is_seen = self.ended_us >= RESULT_US || shot.reports.is_empty() || self.is_outdated;
+        now >= shot.ends
+            && is_seen
+            && self.focus.told == shot.reports.len()
+            && self.sentence_us >= READING_US
+    }
+
+    /// Moves on to the next shot or the next report, if its time has come.
+    fn narrate(&mut self, now: Instant, real_us: u64) {
+        self.sentence_us += real_us;
+        let has_ended = self.focus.shot.as_ref().is_some_and(|it| now >= it.ends);
+        self.ended_us = if has_ended { self.ended_us + real_us } else { 0 };
+        if let Some(shot) = self.next.take_if(|it| it.begins <= now) {
+            let headline = self.focus.headline.take();
+            let told =
+                shot.reports.iter().take(1).filter(|it| Some(*it) == self.focus.report()).count();
+            self.focus = Focus { shot: Some(shot), headline, told, ..Focus::default() };
+            (self.sentence_us, self.is_outdated) = (0, false);
+        }
+        let reports = self.focus.shot.iter().flat_map(|it| &it.reports);
+        let due = reports.filter(|it| it.at <= now).count();
+        if due > self.focus.told && self.sentence_us >= READING_US {
+            (self.focus.told, self.sentence_us) = (due, 0);
+        }
+    }
+}
+
+impl Lab {
+    /// Returns whether the screen follows one topic. Lessons, talks and the other views show all.
+    pub(in crate::tui) fn follows_topic(&self) -> bool {
+        let is_led = self.guide.is_some() || self.cue.is_some() || self.pace.is_timed();
+        let is_cluster = self.session.scenario().services().is_none();
+        !is_led && is_cluster && self.shows_only_overview() && !self.is_stopped()
+    }
+
+    /// Summarises the run as the overview shows it.
+    pub(crate) fn summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
+        if self.follows_topic() {
+            let event = self.event.filter(|_| !self.running);
+            RunSummary::focused(run, &self.follower.focus, event, self.running)
+        } else {
+            RunSummary::read(run)
+        }
+    }
+
+    fn read_headline(&self) -> Headline {
+        let (session, standing) = (&self.session, &self.session.active_findings());
+        let run =
+            RunView { session, scene: &self.scene, standing, faults: &self.faults, chains: &[] };
+        Headline::read(&self.summary(&run))
+    }
+
+    fn place(&self) -> (Instant, u64, usize) {
+        (self.session.clock(), self.session.position().moves, self.session.commands().len())
+    }
+
+    /// Drops the plans if anything but playback has changed the run.
+    pub(super) fn check_plans(&mut self) {
+        let (here, left_at) = (self.place(), self.follower.left_at);
+        if here.0 == left_at.0 && here.2 != left_at.2 {
+            // The user's own action is shown at once.
+            (self.follower.forecast, self.follower.focus.headline) = (None, None);
+            self.follower.sentence_us = READING_US;
+            self.interrupt_shot();
+        } else if here != left_at || !self.follows_topic() {
+            self.follower = Follower::default();
+        }
+        self.follower.left_at = here;
+    }
+
+    pub(super) fn interrupt_shot(&mut self) {
+        let focus = &mut self.follower.focus;
+        focus.shot.take_if(|_| focus.is_hurrying);
+        if let Some(shot) = &mut focus.shot {
+            shot.cut(self.session.clock(), self.session.next_record());
+            shot.reports.truncate(focus.told);
+        }
+        self.follower.interrupt();
+    }
+
+    /// Refreshes the run after a tick of playback, and then what the headline says.
+    pub(super) fn refresh_played(&mut self, real_us: u64) {
+        self.follower.left_at = self.place();
+        self.refresh();
+        if !self.follows_topic() {
+            return;
+        }
+        self.follower.narrate(self.scene.now, real_us);
+        self.keep_diagram();
+        self.follower.headline_us += real_us;
+        let has_sentence =
+            self.follower.focus.headline.as_ref().is_some_and(|it| !it.says[0].is_empty());
+        // A sentence that came just before a shot's result would have to stay beside it, out of date.
+        let (now, shot) = (self.scene.now, self.follower.focus.shot.as_ref());
+        let is_result_near = shot
+            .filter(|it| !it.reports.is_empty() && !self.follower.focus.is_hurrying)
+            .is_some_and(|it| now < it.ends && it.timing.advance(now, READING_US) >= it.ends);
+        if !has_sentence || self.follower.headline_us >= READING_US && !is_result_near {
+            let headline = Some(self.read_headline());
+            if headline != self.follower.focus.headline {
+                (self.follower.focus.headline, self.follower.headline_us) = (headline, 0);
+            }
+        }
+    }
+
+    /// Lets the clock hurry on. A request or instance that the nodes leave behind is dropped,
+    /// because its result would contradict their cards.
+    pub(super) fn leave_shots(&mut self) {
+        if let Some(topic) = self.follower.focus.shot.as_ref().map(Shot::topic)
+            && topic.is_passing()
+            && self.follower.sentence_us >= READING_US
+            && self.session.diagram(&self.scene, None).and_then(|it| it.topic) != Some(topic)
+        {
+            self.follower.focus.shot = None;
+        }
+        (self.follower.next, self.follower.focus.is_hurrying) = (None, true);
+    }
+
+    /// Keeps the diagram of a request or instance, which the nodes may forget at any time.
+    fn keep_diagram(&mut self) {
+        let focus = &mut self.follower.focus;
+        let shot = focus.shot.as_ref().filter(|it| it.topic().is_passing());
+        if let Some(shot) = shot
+            && let Some(diagram) = self.session.diagram_of(&self.scene, None, &shot.followed)
+            && diagram.topic == Some(shot.topic())
+        {
+            focus.last_diagram = Some((self.scene.now, diagram));
+        }
+    }
+
+    /// Returns the time to which this tick plays, or `None` if there is nothing more to watch.
+    pub(super) fn follow_topic(
+        &mut self,
+        real_us: u64,
+        limits: Limits,
+        out_of_time: &mut dyn FnMut() -> bool,
+    ) -> Option<Instant> {
+        let (now, is_known) = (self.session.clock(), self.look_ahead(out_of_time));
+        if self.follower.next.is_none() && self.follower.is_finished(now) {
+            self.follower.forecast_us += real_us;
+            if is_known || self.follower.forecast_us >= FORECAST_US {
+                self.follower.next = Some(self.plan_shot(limits)?);
+                self.follower.forecast_us = 0;
+            }
+        }
+        let (follower, hop) = (&self.follower, self.session.hop());
+        let shown = follower.focus.shot.as_ref().filter(|_| !follower.is_outdated);
+
+        let reason = shown
+            .filter(|_| follower.next.is_none() && !follower.focus.is_hurrying)
+            .and_then(|it| self.reason(it));
+        let tempo = reason.map_or(RecommendedSpeed::Steady, RecommendedSpeed::Slow);
+        let is_slow = self.session.facts().acts_over_seconds;
+        let slowdown = if is_slow { 2 * SPREAD_SLOWDOWN } else { (HOP_US / hop.0).max(1) };
+        self.pace.slow_down(slowdown, tempo);
+        Some(match follower.next.as_ref().or(shown).filter(|it| now < it.ends) {
+            Some(shot) => shot.timing.advance(now, real_us),
+            None => now + Span(real_us.div_ceil(slowdown)),
+        })
+    }
+
+    /// Returns the deciding event for which a shot is slowed at this moment.
+    fn reason(&self, shot: &Shot) -> Option<&'static str> {
+        let has_expired = shot.timeouts.first().is_none_or(|it| it.expires <= self.scene.now);
+        match shot.interest {
+            _ if !has_expired || self.session.facts().acts_over_seconds => None,
+            _ if shot.topic() == Topic::Election => Some(self.session.facts().topic_words[0]),
+            Interest::Timeout => Some("a timeout"),
+            Interest::Equivocation => Some("equivocation"),
+            Interest::Violation => Some("a violation"),
+            _ => None,
+        }
+    }
+
+    /// Works on the forecast. Returns whether it reaches far enough.
+    fn look_ahead(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> bool {
+        let (now, healthy) = (self.session.clock(), Span(self.session.hop().0 * HEALTHY_HOPS));
+        let is_slow = self.session.facts().acts_over_seconds;
+        let horizon = match (is_slow, self.faults.is_empty()) {
+            (true, _) => SLOW_HORIZON,
+            (false, true) => healthy,
+            (false, false) => FAULTY_HORIZON.max(healthy),
+        };
+        let steps = self.session.position().moves
+            + STEPS_AHEAD.0
+            + STEPS_AHEAD.1 * self.scene.nodes.len() as u64;
+        self.follower.forecast.take_if(|it| it.end() < now);
+        let forecast = self.follower.forecast.get_or_insert_with(|| Forecast::of(&self.session));
+        loop {
+            if forecast.end() >= now + horizon || forecast.steps() >= steps {
+                return true;
+            }
+            forecast.extend(now + horizon);
+            if out_of_time() {
+                return forecast.end() >= now + horizon;
+            }
+        }
+    }
+
+    fn plan_shot(&mut self, limits: Limits) -> Option<Shot> {
+        let (now, is_outdated) = (self.session.clock(), self.follower.is_outdated);
+        let real_us =
+            limits.left_us.map_or(SHOT_US.1, |it| it.saturating_sub(READING_US).min(SHOT_US.1));
+        self.follower.forecast.as_mut()?.forget_before(now);
+        let is_involved = |stage: FaultStatus| stage != FaultStatus::Healed || is_outdated;
+        let faults = self.faults.iter().rev().filter(|it| is_involved(it.1));
+        let involved: Vec<Address> =
+            faults.filter_map(|it| self.session.targets_of(it.0.id)).flatten().copied().collect();
+        let hit = involved.first().copied();
+        let current = match (self.session.diagram(&self.scene, hit).and_then(|it| it.topic), hit) {
+            (Some(Topic::Member(_)), Some(Address::Node(node))) if is_outdated => {
+                Some(Topic::Member(node))
+            }
+            (own, _) => own,
+        };
+        let previous = self.follower.focus.shot.as_ref().filter(|_| !is_outdated);
+        let before = limits.before.unwrap_or(Instant(u64::MAX));
+        let brief = Brief { now, before, involved: &involved, previous, current, real_us };
+        let shot = self.follower.forecast.as_ref()?.plan(&brief)?;
+        // After the deciding event, only a still more telling one holds up the verdict.
+        let seen = previous.map(|it| it.interest).filter(|it| *it >= Interest::Timeout);
+        let is_telling =
+            seen.is_none_or(|seen| shot.interest >= Interest::Election && shot.interest != seen);
+        // A routine shot is not worth squeezing into the time that is left.
+        let is_wanted = previous.is_none() || shot.interest >= Interest::Election;
+        let has_time = real_us >= SHOT_US.0 && (is_wanted || !shot.timing.is_squeezed);
+        (limits.left_us.is_none() || is_telling && has_time).then_some(shot)
+    }
+}

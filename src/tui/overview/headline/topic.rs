@@ -1,0 +1,89 @@
+//! The headline's sentence about the topic that the lab follows.
+
+use super::sentence;
+use crate::lab::Session;
+use crate::lab::following::{Report, Topic, Turn};
+use crate::lab::session::diagram::{Body, Tone};
+use crate::lab::text::fault_descriptions::names;
+use crate::sim::event_and_timer_text::timer_title;
+use crate::sim::{Op, Outcome, ProcessState};
+use crate::tui::overview::summary::RunSummary;
+
+const NAMES_MAX: usize = 4;
+
+fn name(session: &Session, topic: Topic, op: Option<Op>) -> String {
+    let [election, upkeep] = session.facts().topic_words;
+    match (topic, op) {
+        (Topic::Request(client, _), Some(Op::Read { key })) => format!("{client}'s read of k{key}"),
+        (Topic::Request(client, serial), _) if session.facts().runs_transactions => {
+            format!("transaction {serial} of {client}")
+        }
+        (Topic::Request(client, _), Some(op)) => format!("{client}'s write to k{}", op.key()),
+        (Topic::Request(client, _), None) => format!("a request of {client}"),
+        (Topic::Instance(word, number), _) => format!("{word} {number}"),
+        (Topic::Election, _) => election.to_owned(),
+        (Topic::Leadership, _) => upkeep.to_owned(),
+        (Topic::Update { key, .. }, _) => format!("the update of k{key}"),
+        (Topic::Member(node), _) => format!("{upkeep} of n{node}"),
+        (Topic::Background, _) => "the nodes' periodic messages".to_owned(),
+    }
+}
+
+/// Returns whether every running node has the followed update, if an update is followed.
+pub(super) fn has_spread(summary: &RunSummary<'_>) -> Option<bool> {
+    matches!(summary.shot()?.topic(), Topic::Update { .. }).then_some(())?;
+    let Body::Curve(curve) = &summary.diagram.as_ref()?.body else { return None };
+    let mut nodes = summary.moment.scene.nodes.iter().zip(&curve.marks);
+    // A partitioned node may have a newer value of its own, which is no convergence.
+    let is_split = summary.moment.scene.links.iter().any(|it| it.cut);
+    let arrivals = &summary.shot()?.followed.arrivals;
+    Some(nodes.all(|(node, mark)| {
+        let is_reached =
+            !is_split || arrivals.binary_search_by_key(&node.address, |it| it.0).is_ok();
+        node.life != ProcessState::Up || mark.is_some_and(|it| it.tone != Tone::Muted) && is_reached
+    }))
+}
+
+/// Names the topic, and then tells each of its turns.
+pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
+    let (shot, run) = (summary.shot()?, summary.moment);
+    let (topic, name) = (shot.topic(), name(run.session, shot.topic(), shot.op));
+    let Some(Report { turn, who, .. }) = summary.focus?.report() else {
+        return Some(match shot.timeouts.first().filter(|_| topic == Topic::Election) {
+            Some(it) => format!("The {} is running out at {}.", timer_title(it.timer), it.node),
+            None => format!("Following {name}."),
+        });
+    };
+    let nodes = names(who, NAMES_MAX);
+    let member = if let Topic::Member(node) = topic { node } else { 0 };
+    Some(sentence(&match turn {
+        Turn::TimesOut(timer) if topic == Topic::Election => {
+            format!("the {} expired at {nodes}, which started {name}", timer_title(timer))
+        }
+        Turn::TimesOut(timer) => {
+            let awaited = run.session.facts().awaited(timer)?;
+            format!("{name}: {nodes} timed out waiting for {awaited}")
+        }
+        Turn::Leads(role, epoch) => match (run.words().role(*role), run.words().epoch(*epoch)) {
+            (role, epoch) if epoch.is_empty() => format!("{nodes} became {role}"),
+            (role, epoch) => format!("{nodes} became {role} for {epoch}"),
+        },
+        Turn::Decides => format!("{name}: {nodes} decided"),
+        Turn::Concludes { commits: true } => format!("{nodes} committed {name}"),
+        Turn::Concludes { commits: false } => format!("{nodes} aborted {name}"),
+        Turn::Returns(Outcome::Read(Some(value))) => {
+            format!("{name} returned {}", run.session.names().value(*value))
+        }
+        Turn::Returns(Outcome::Read(None)) => format!("{name} found no value"),
+        Turn::Returns(Outcome::Written) => format!("{name} succeeded"),
+        Turn::Returns(_) if run.session.facts().decides_once => format!("{name} was declined"),
+        Turn::Returns(_) => format!("{name} was rejected"),
+        Turn::GivesUp => format!("{nodes} gave up waiting for a response"),
+        Turn::Stores => format!("{name} spread to {nodes}"),
+        Turn::Suspects => format!("{nodes} began to suspect n{member}"),
+        Turn::DeclaresDead => format!("{nodes} declared n{member} dead"),
+        Turn::Trusts => format!("{nodes} learned that n{member} is alive"),
+        Turn::Equivocates => format!("{name}: {nodes} sent its peers conflicting messages"),
+        Turn::Violates => format!("{name} violated a guarantee"),
+    }))
+}
