@@ -6,7 +6,12 @@ use super::Topic;
 use super::forecast::{Forecast, Message, Thread, Turn};
 use super::shot::Shot;
 
-use crate::sim::{Address, Instant, Op, Outcome};
+use crate::sim::{Address, Instant, Op, Outcome, Span};
+
+/// By how much another member must be doubted earlier to be followed instead.
+const MEMBER_LEAD: Span = Span::millis(1_500);
+/// For how many hops the clock skips ahead to a write that is going to be read.
+const READ_WRITE_HOPS: u64 = 20;
 
 /// Why a topic is worth watching, from the least reason to the best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +39,9 @@ pub(crate) struct Brief<'a> {
     pub involved: &'a [Address],
     /// The shot before it, unless a fault or a repair has come between them.
     pub previous: Option<&'a Shot>,
-    /// What the protocol's diagram would show by itself. A member is followed without a choice.
+    /// Whether it is the first since a fault, a repair or a jump in time.
+    pub is_first: bool,
+    /// What the protocol's diagram would show by itself.
     pub current: Option<Topic>,
     /// The real time that it should take at most, in microseconds.
     pub real_us: u64,
@@ -52,18 +59,29 @@ impl Forecast {
     /// Plans the next shot, unless nothing is coming.
     pub fn plan(&self, brief: &Brief<'_>) -> Option<Shot> {
         let (topic, interest) = match brief.current {
-            Some(Topic::Member(member)) => {
-                let last =
-                    self.threads.get(&Topic::Member(member)).and_then(|it| it.effects.last());
-                let is_judged = last.is_some_and(|it| it.at > brief.now);
-                (
-                    Topic::Member(member),
-                    if is_judged { Interest::Timeout } else { Interest::Routine },
-                )
-            }
+            Some(member @ Topic::Member(_)) => self.choose_member(member, brief),
             _ => self.choose(brief)?,
         };
         Some(Shot::of(self, (topic, interest), brief))
+    }
+
+    /// Stays with a member, unless the others come to doubt another one well before it.
+    fn choose_member(&self, member: Topic, brief: &Brief<'_>) -> (Topic, Interest) {
+        let next = |thread: &Thread| {
+            thread
+                .effects
+                .iter()
+                .map(|it| it.at)
+                .find(|at| (brief.now + Span(1)..brief.before).contains(at))
+        };
+        let members = self.threads.range(Topic::Member(0)..=Topic::Member(u16::MAX));
+        let first = members.filter_map(|(topic, it)| Some((next(it)?, *topic))).min();
+        match (self.threads.get(&member).and_then(next), first) {
+            (Some(own), Some((at, other))) if at + MEMBER_LEAD < own => (other, Interest::Timeout),
+            (Some(_), _) => (member, Interest::Timeout),
+            (None, Some((_, other))) if brief.is_first => (other, Interest::Timeout),
+            (None, _) => (member, Interest::Routine),
+        }
     }
 
     fn choose(&self, brief: &Brief<'_>) -> Option<(Topic, Interest)> {
@@ -155,10 +173,10 @@ impl Forecast {
             }
             // What a fault or a repair meets first is shown even if it is under way.
             _ if interest >= Interest::Timeout => {
-                let is_whole = is_new || brief.previous.is_none() || topic == Topic::Election;
+                let is_whole = is_new || brief.is_first || topic == Topic::Election;
                 return (is_whole, u8::from(is_repeated));
             }
-            _ if interest == Interest::Involved && brief.previous.is_none() => {
+            _ if interest == Interest::Involved && brief.is_first => {
                 u8::from(is_new || topic == Topic::Leadership)
             }
             (Topic::Background, ..) => return (false, 0),
@@ -182,7 +200,8 @@ impl Forecast {
                 5
             }
             (Topic::Request(..), Some(Op::Write { value, .. }), _)
-                if self.is_read_later(thread, value) =>
+                if begins <= now + self.hops(READ_WRITE_HOPS)
+                    && self.is_read_later(thread, value) =>
             {
                 5
             }

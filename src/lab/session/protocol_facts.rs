@@ -4,6 +4,7 @@ use super::Session;
 use crate::faults::FaultSpec;
 use crate::lab::{CustomProtocol, Scenario};
 use crate::protocols::facts::{Facts, Quorum};
+use crate::sim::Span;
 use crate::sim::WorldSnapshot;
 
 pub(super) fn of(scenario: &Scenario, custom: Option<&CustomProtocol>) -> &'static Facts {
@@ -12,8 +13,8 @@ pub(super) fn of(scenario: &Scenario, custom: Option<&CustomProtocol>) -> &'stat
 
 impl Session {
     /// Returns the longest that a message usually takes, which is the unit of slow motion.
-    pub(crate) fn hop(&self) -> crate::sim::Span {
-        self.scenario.network.longest_latency().max(crate::sim::Span(100))
+    pub(crate) fn hop(&self) -> Span {
+        self.scenario.network.longest_latency().clamp(Span(100), Span::secs(60))
     }
 
     /// Returns the facts of the running protocol. A custom protocol gets neutral facts, and not

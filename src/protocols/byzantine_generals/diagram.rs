@@ -171,7 +171,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         moment.all().flat_map(values).flatten().filter(Option::is_some).map(word).collect();
     let columns = columns.into_iter().map(|it| with_former_names(it.showing(orders), &attacks));
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: Some(Topic::Instance("order", slot)),
         title: format!("Order {slot}: who was told what"),
         body: moment.table(columns.collect(), cells),

@@ -39,8 +39,17 @@ pub(crate) struct Diagram {
     /// What it is about, unless that is the whole cluster. It is the followed topic for as long as
     /// the nodes remember that.
     pub topic: Option<Topic>,
+    pub frontier: Option<Frontier>,
+}
+
+/// How far the foremost nodes are, so that a card is not read as if its node were there too.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Frontier {
     /// The node with the latest turn to propose, if the nodes take turns.
     pub proposer: Option<Address>,
+    /// By how much each node lags, and the name of one such thing.
+    pub lags: Vec<u64>,
+    pub unit: &'static str,
 }
 
 /// One line of a node's card, such as `executed 37`. The label may be empty.
@@ -60,14 +69,6 @@ impl Fact {
     /// Creates a fact that says `none` if there is no value.
     pub fn or_none(label: impl Into<String>, value: Option<impl ToString>) -> Fact {
         Fact::new(label, value.map_or_else(|| Cell::of(Tone::Muted, "none"), Cell::plain))
-    }
-
-    /// Says that a node lacks some of the blocks or requests that others have decided.
-    pub fn behind(count: u64, noun: &str) -> Fact {
-        let whole = format!("{count} {noun}{} behind", if count == 1 { "" } else { "s" });
-        let text =
-            if whole.len() <= FACT_WIDTHS[0] + 2 { whole } else { format!("{count} behind") };
-        Fact::new("", Cell::of(Tone::Bad, text))
     }
 
     /// Drops the label if a corrupted value or a large number leaves no room for it.
@@ -354,6 +355,21 @@ impl<'a> Moment<'a> {
     pub fn recent(&self) -> impl Iterator<Item = &'a Record> {
         let ids = (0..self.world.next_record().0).rev().take(RECORDS_MAX);
         ids.map_while(|id| (self.record)(EventId(id)))
+    }
+
+    /// A lesson has none, because its text describes the cards as they are.
+    pub fn frontier(
+        &self,
+        proposer: Option<u16>,
+        unit: &'static str,
+        lag: impl Fn(u16) -> u64,
+    ) -> Option<Frontier> {
+        let lags = self.all().take(ROWS_MAX).map(lag).collect();
+        (!self.is_in_lesson).then_some(Frontier {
+            proposer: proposer.map(Address::Node),
+            lags,
+            unit,
+        })
     }
 
     pub fn cards(&self, facts: impl Fn(u16) -> Vec<Fact>) -> Vec<Vec<Fact>> {

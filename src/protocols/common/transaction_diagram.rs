@@ -207,7 +207,7 @@ impl Transactions<'_> {
         ];
         let name = transaction.map(|it| format!("Transaction {} of {}", it.serial, it.client));
         Diagram {
-            proposer: None,
+            frontier: None,
             topic: transaction.map(Topic::from),
             title: name.unwrap_or_else(|| "No recent transaction".to_owned()),
             body: moment.table(columns, cells),

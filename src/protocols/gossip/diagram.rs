@@ -103,7 +103,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         facts
     };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: key.map(|key| Topic::Update { key, stamp }),
         title: match key.filter(|_| moment.followed.is_some()) {
             Some(key) => format!("Nodes that have the update of k{key}"),

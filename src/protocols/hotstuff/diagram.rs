@@ -10,7 +10,6 @@ use crate::protocols::common::diagram::{
     Body, Cell, Column, Diagram, Fact, Moment, Tone, nodes_that,
 };
 use crate::protocols::common::topic::Topic;
-use crate::sim::Address;
 
 const PHASES: [Phase; 3] = [Phase::Prepare, Phase::PreCommit, Phase::Commit];
 /// The most blocks of a chain that are shown.
@@ -95,14 +94,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         let decided = state.chain.last().map(|it| &it.block);
         let newest = state.tree.values().max_by_key(|it| it.height()).or(decided);
         let [decided, newest] = [decided, newest].map(|it| Some(moment.names.of(it?.item())));
-        let behind = height.saturating_sub(state.height());
-        let is_behind = behind > 0 && state.view < view && !moment.is_in_lesson;
+
         vec![
-            if is_behind {
-                Fact::behind(behind, "block")
-            } else {
-                Fact::or_none("decided", decided)
-            },
+            Fact::or_none("decided", decided),
             Fact::or_none("locked", locked(node)),
             Fact::or_none("newest", newest),
         ]
@@ -114,7 +108,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         .map(|phase| Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]))
         .into_iter();
     Some(Diagram {
-        proposer: (!moment.is_in_lesson).then_some(Address::Node(states.protocol().leader(newest))),
+        frontier: moment.frontier(Some(states.protocol().leader(newest)), "block", |node| {
+            let state = states.state(node);
+            if state.view < view { height.saturating_sub(state.height()) } else { 0 }
+        }),
         topic: Some(Topic::Instance("view", view)),
         title: format!("View {view}, led by n{leader}"),
         body: moment.table(columns.chain([lock]).collect(), cells),

@@ -50,14 +50,9 @@ fn activity(pbft: &Pbft, state: &State, seq: u64) -> &'static str {
 /// Fills in a card, about the followed request or else the next that the replica must execute.
 fn facts(moment: &Moment<'_>, pbft: &Pbft, state: &State, followed: Option<u64>) -> Vec<Fact> {
     let seq = followed.unwrap_or(state.executed + 1);
-    let newest = moment.correct().map(|it| moment.nodes[usize::from(it - 1)].glance.decided).max();
-    let behind = newest.unwrap_or(0).saturating_sub(state.executed);
+
     vec![
-        if behind >= LAG_MIN && !moment.is_in_lesson {
-            Fact::behind(behind, "request")
-        } else {
-            Fact::new("executed", Cell::plain(state.executed))
-        },
+        Fact::new("executed", Cell::plain(state.executed)),
         Fact::new("", Cell::plain(activity(pbft, state, seq))),
         moment.stored(state.store.read(CARD_KEY)),
     ]
@@ -99,7 +94,7 @@ fn view_change(moment: &Moment<'_>) -> Option<Diagram> {
         )
     };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: Some(Topic::Election),
         title: "The view change".to_owned(),
         body: moment.table(columns.into(), cells),
@@ -140,9 +135,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let (pbft, replicas) = (states.protocol(), moment.correct().map(|node| states.state(node)));
     let (quorum, executed) = (pbft.quorum(), replicas.clone().map(|it| it.executed).max()?);
     let is_changing = replicas.clone().filter(|it| !it.active).count() >= pbft.weak();
-    if moment.topic().map_or(is_changing && !moment.is_in_lesson, |it| {
-        it == Topic::Election || is_changing && moment.instance().is_none()
-    }) {
+    if moment
+        .topic()
+        .is_some_and(|it| it == Topic::Election || is_changing && moment.instance().is_none())
+    {
         return view_change(moment);
     }
     let has_next = replicas.clone().any(|state| accepted(state, executed + 1).is_some());
@@ -189,7 +185,11 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         Column { is_on_card: true, ..Column::optional("executed", 4) },
     ];
     Some(Diagram {
-        proposer: None,
+        frontier: moment.frontier(None, "request", |node| {
+            Some(executed.saturating_sub(states.state(node).executed))
+                .filter(|it| *it >= LAG_MIN)
+                .unwrap_or(0)
+        }),
         topic: Some(Topic::Instance("request", seq)),
         title: format!("The three phases of request {seq}"),
         body: moment.table(columns, cells),

@@ -85,7 +85,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         vec![Fact::or_none("suspects", suspects), phi]
     };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: Some(Topic::Member(subject)),
         title: format!("Phi of n{subject}, as n{observer} computes it"),
         body: Body::Curve(curve),

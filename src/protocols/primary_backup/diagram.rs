@@ -96,7 +96,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let fencing =
         if spec.fencing { " Replicas reject tokens older than they have seen." } else { "" };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: None,
         title: "The lease and its fencing token".to_owned(),
         body: moment.table(columns, cells),

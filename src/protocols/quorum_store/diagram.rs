@@ -203,7 +203,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         moment.all().filter(|node| readers.contains(node) && writers.contains(node)).collect();
     let shared = if shared.is_empty() { "no replica".to_owned() } else { names(&shared) };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: followed.as_ref().and(moment.topic()),
         title: format!("N = {count} replicas, R = {r}, W = {w}"),
         body: moment.table(columns, cells),

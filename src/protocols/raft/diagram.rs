@@ -77,7 +77,7 @@ pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
         (_, false) => "An entry shows its term. ■ is known to be committed.".to_owned(),
     };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: None,
         title: "Terms, votes and logs".to_owned(),
         body: moment.table(columns, cells),

@@ -182,7 +182,7 @@ fn beliefs(moment: &Moment<'_>, subject: u16) -> Option<Diagram> {
         "is declared dead".to_owned()
     };
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: Some(Topic::Member(subject)),
         title: format!("What each member believes about n{subject}"),
         body,

@@ -12,8 +12,8 @@ use crate::protocols::common::diagram::{
     Body, CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, names, nodes_that,
 };
 use crate::protocols::common::topic::Topic;
+use crate::sim::Signed;
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, Signed};
 
 /// Returns the round that a validator reached at a height, and the votes that it got in that round.
 fn round_at(state: &State, height: u64) -> Option<(u64, Vec<&Signed<Vote>>)> {
@@ -123,14 +123,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let facts = |node: u16| {
         let state = states.state(node);
         let decided = state.chain.last().map(|it| moment.names.of(it.commit.block.item()));
-        let behind = turn.0.saturating_sub(state.height());
-        let is_behind = behind > 0 && state.height() < height && !moment.is_in_lesson;
+
         vec![
-            if is_behind {
-                Fact::behind(behind, "block")
-            } else {
-                Fact::or_none("decided", decided)
-            },
+            Fact::or_none("decided", decided),
             Fact::or_none("lock", locked(state)),
             moment.stored(state.store.read(CARD_KEY)),
         ]
@@ -144,7 +139,12 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             .formerly_lettered("", blocks.map(|it| name(Some(it)))),
     ];
     Some(Diagram {
-        proposer: (!moment.is_in_lesson).then_some(Address::Node(proposer)),
+        frontier: moment.frontier(Some(proposer), "block", |node| {
+            match states.state(node).height() {
+                own if own < height => turn.0.saturating_sub(own),
+                _ => 0,
+            }
+        }),
         topic: Some(Topic::Instance("height", height)),
         title: format!("Votes and locks at height {height}"),
         body: moment.table(columns, cells),

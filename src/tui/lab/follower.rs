@@ -56,12 +56,6 @@ pub(super) struct Limits {
 }
 
 impl Follower {
-    /// Ends the shot, because a fault, a repair or a request has changed what is coming.
-    fn interrupt(&mut self) {
-        (self.next, self.is_outdated, self.focus.is_hurrying) = (None, true, false);
-        self.forecast_us = 0;
-    }
-
     /// Returns whether the shot on the screen is over, and its result has been read.
     fn is_finished(&self, now: Instant) -> bool {
         let Some(shot) = &self.focus.shot else {
@@ -137,6 +131,7 @@ impl Lab {
         self.follower.left_at = here;
     }
 
+    /// Ends the shot, because a fault, a repair or a request has changed what is coming.
     pub(super) fn interrupt_shot(&mut self) {
         let focus = &mut self.follower.focus;
         focus.shot.take_if(|_| focus.is_hurrying);
@@ -144,7 +139,9 @@ impl Lab {
             shot.cut(self.session.clock(), self.session.next_record());
             shot.reports.truncate(focus.told);
         }
-        self.follower.interrupt();
+        focus.is_hurrying = false;
+        (self.follower.next, self.follower.is_outdated, self.follower.forecast_us) =
+            (None, true, 0);
     }
 
     /// Refreshes the run after a tick of playback, and then what the headline says.
@@ -284,7 +281,9 @@ impl Lab {
         };
         let previous = self.follower.focus.shot.as_ref().filter(|_| !is_outdated);
         let before = limits.before.unwrap_or(Instant(u64::MAX));
-        let brief = Brief { now, before, involved: &involved, previous, current, real_us };
+        let is_first = previous.is_none() && !self.follower.focus.is_hurrying;
+        let brief =
+            Brief { is_first, now, before, involved: &involved, previous, current, real_us };
         let shot = self.follower.forecast.as_ref()?.plan(&brief)?;
         // After the deciding event, only a still more telling one holds up the verdict.
         let seen = previous.map(|it| it.interest).filter(|it| *it >= Interest::Timeout);

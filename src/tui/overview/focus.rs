@@ -80,7 +80,7 @@ impl<'a> RunSummary<'a> {
         Some(match &focus.last_diagram {
             Some((at, last)) if last.topic == Some(shot.topic()) && live.topic != last.topic => {
                 let caption = format!("As of {}. {}", instant(*at), last.caption);
-                Diagram { caption, proposer: live.proposer, ..last.clone() }
+                Diagram { caption, frontier: live.frontier, ..last.clone() }
             }
             _ => live,
         })
@@ -96,9 +96,12 @@ impl<'a> RunSummary<'a> {
         };
         let selected = event.map(|id| topics::of(run.session, id));
         let selected = selected.filter(|it| it.is_passing());
-        selected.and_then(of).or_else(|| match run.session.diagram(run.scene, hit)? {
-            own if own.topic.is_some() || self.is_playing => Some(own),
-            own => latest_request(run.session).and_then(of).or(Some(own)),
+        let election = (self.assessment.state == State::NoLeader).then_some(Topic::Election);
+        selected.into_iter().chain(election).find_map(of).or_else(|| {
+            match run.session.diagram(run.scene, hit)? {
+                own if own.topic.is_some() || self.is_playing => Some(own),
+                own => latest_request(run.session).and_then(of).or(Some(own)),
+            }
         })
     }
 

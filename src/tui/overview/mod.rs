@@ -171,12 +171,7 @@ pub(crate) fn draw_summary(
             || controls.picture != Picture::Cluster
             || summary.flow.is_some() && size != Size::Huge;
         let height = if is_tight { lane_chart::HEIGHT_MIN + gap } else { lane_chart::height(area) };
-        let least = if is_tight {
-            lane_chart::HEIGHT_MIN
-        } else {
-            lane_chart::least_height(run.faults.len())
-        };
-        let at = rows.bottom((height - borrowed).max(least));
+        let at = rows.bottom((height - borrowed).max(lane_chart::HEIGHT_MIN));
         lane_chart::draw(summary, run.session, options, at, buf, hits);
     }
     if let Picture::SpaceTime(opened) = controls.picture {

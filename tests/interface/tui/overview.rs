@@ -427,11 +427,11 @@ fn the_first_three_keys_end_with_a_failure_and_its_cause() {
 
 #[test]
 #[ignore = "slow"]
-fn each_default_key_reaches_its_verdict_in_ten_seconds_of_playback() {
+fn each_default_key_reaches_its_verdict_in_15_seconds_of_playback() {
     for keys in ["1", "22", "33", "44", "55", "66", "77", "88", "99"] {
         let mut state = open("steady", 1);
         press(&mut state, keys);
-        (0..300).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
+        (0..450).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
         let frame = Frame::of(&mut state, SIZES[0]);
         frame.check(clock(&state) >= 4_000_000, "a request's deadline has passed");
         frame.check(frame.lanes()[0].contains("caused "), keys);

@@ -133,7 +133,7 @@ impl Session {
             ),
             rule: String::new(),
             cards: Vec::new(),
-            proposer: None,
+            frontier: None,
             topic: None,
         })
     }

@@ -87,7 +87,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         Column::new("votes", 3),
     ];
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: None,
         title: "Promises and last slots".to_owned(),
         body: moment.table(columns, cells),

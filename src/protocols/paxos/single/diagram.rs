@@ -123,7 +123,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         Column::new("learned", 3).showing(&["$", "#"]).formerly_lettered("", former.into_iter()),
     ];
     Some(Diagram {
-        proposer: None,
+        frontier: None,
         topic: None,
         title: "Ballots and values".to_owned(),
         body: moment.table(columns, cells),

@@ -34,9 +34,7 @@ fn every_diagram_is_shown_whole_at_every_size() {
         } else {
             613
         });
-        let lab = run.state.lab.as_ref().expect("an open run");
-        let hit = lab.faults.last().and_then(|(it, _)| lab.session().targets_of(it.id));
-        let diagram = lab.session().diagram(&lab.scene, hit.and_then(|all| all.first().copied()));
+        let diagram = run.summary(|it| it.diagram.clone());
         assert_eq!(diagram.is_some(), *name != "steady", "Raft's cards are its diagram");
         for size in [(80, 24), (120, 36), (200, 60)] {
             let screen = run.screen(size);

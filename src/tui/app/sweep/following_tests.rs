@@ -28,7 +28,7 @@ impl Run<'_> {
         self.state.toast = None;
     }
 
-    fn summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
+    pub(super) fn summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
         let lab = self.state.lab.as_deref().expect("an open run");
         with_run_view(&self.state.context(), lab, |run, _| read(&lab.summary(&run)))
     }

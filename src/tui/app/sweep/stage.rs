@@ -6,6 +6,7 @@ use ratatui::style::Color;
 
 use super::{Run, SCENARIOS, Tally, all_variants, default_variants, in_every_protocol};
 use crate::faults::{self, Variant};
+use crate::lab::scenario::facts::Leadership;
 use crate::lab::session::diagram::Body;
 use crate::lab::text::fault_descriptions::mark;
 use crate::share::share;
@@ -92,7 +93,12 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
             ProcessState::Paused => "PAUSED",
             ProcessState::Down => "CRASHED",
         };
-        let has_role = card.contains(&role[..role.len().min(4)]);
+        // A lagging validator's own idea of whose turn it is does not count.
+        let is_lagging = session.facts().leadership == Leadership::Rotating
+            && node.life == ProcessState::Up
+            && lab.scene.nodes.iter().any(|it| it.glance.leader != node.glance.leader);
+        let has_role = card.contains(&role[..role.len().min(4)])
+            || is_lagging && ["vali", "prop", "lead"].iter().any(|it| card.contains(it));
         assert!(card.contains(&format!("{} ", node.address)) && has_role, "{context}");
         let (fault, stage) = &lab.faults[0];
         let is_hit = session.targets_of(fault.id).is_some_and(|all| all.contains(&node.address));
@@ -102,8 +108,7 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
     }
     let is_counted = (1..lab.scene.clients).any(|more| text.contains(&format!("+{more} client")));
     assert!(lab.scene.clients == 0 || text.contains("c1 ") || is_counted, "{context}");
-    let hit = session.targets_of(lab.faults[0].0.id).and_then(|all| all.first().copied());
-    if let Some(Body::Table(table)) = session.diagram(&lab.scene, hit).map(|it| it.body) {
+    if let Some(Body::Table(table)) = run.summary(|it| it.diagram.clone()).map(|it| it.body) {
         let is_whole = table.columns.iter().all(|column| text.contains(&column.heading));
         assert!(is_whole || text.contains(" more column"), "{context}");
     }

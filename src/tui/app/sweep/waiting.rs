@@ -68,8 +68,16 @@ fn each_verdict_and_each_recovery_comes_within_15_seconds() {
     for (name, variant) in share(in_every_protocol(&variants)) {
         let mut run = Run::open(name, 1, &mut tally);
         if run.inject(variant, 0) {
-            let played = run.play(15);
-            waits.extend((played < Span::secs(3) || run.keeps_waiting()).then(|| run.name.clone()));
+            let (mut played, mut was_told) = (Span::ZERO, false);
+            for _ in 0..15 {
+                played = played + run.play(1);
+                // Suspicions come and go, and without clients nothing else is ever a verdict.
+                was_told |= run.lab().scene.clients == 0 && !run.is_undecided();
+            }
+            waits.extend(
+                (played < Span::secs(3) || !was_told && run.keeps_waiting())
+                    .then(|| run.name.clone()),
+            );
             run.heal();
             run.play(15);
             waits.extend(run.keeps_waiting().then(|| run.name.clone()));

@@ -226,7 +226,9 @@ fn ongoing(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
     }
     let first = if is(&[&WHOLE, &SLOWDOWN_KIND]) {
         degraded.map(service_graph::worst_impact)
-    } else if is(&[&consensus_progress::KIND, &metastable::KIND, &gray_failure::KIND]) {
+    } else if is(&[&consensus_progress::KIND, &metastable::KIND, &gray_failure::KIND])
+        || topic::is_of_other_member(summary, finding)
+    {
         return [meaning(run, finding), String::new()];
     } else {
         None

@@ -5,6 +5,8 @@ use crate::lab::Session;
 use crate::lab::following::{Report, Topic, Turn};
 use crate::lab::session::diagram::{Body, Tone};
 use crate::lab::text::fault_descriptions::names;
+use crate::lab::trace_queries::topics;
+use crate::oracles::Finding;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Op, Outcome, ProcessState};
 use crate::tui::overview::summary::RunSummary;
@@ -42,6 +44,15 @@ pub(super) fn has_spread(summary: &RunSummary<'_>) -> Option<bool> {
             !is_split || arrivals.binary_search_by_key(&node.address, |it| it.0).is_ok();
         node.life != ProcessState::Up || mark.is_some_and(|it| it.tone != Tone::Muted) && is_reached
     }))
+}
+
+/// Returns whether a finding is a passing doubt about another member than the followed one.
+pub(super) fn is_of_other_member(summary: &RunSummary<'_>, finding: &Finding) -> bool {
+    let Some(Topic::Member(followed)) = summary.topic.filter(|_| summary.is_playing) else {
+        return false;
+    };
+    let topic = topics::of(summary.moment.session, finding.event);
+    !finding.is_safety() && matches!(topic, Topic::Member(other) if other != followed)
 }
 
 /// Names the topic, and then tells each of its turns.

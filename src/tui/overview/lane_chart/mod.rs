@@ -34,11 +34,6 @@ pub(super) fn height(screen: Rect) -> u16 {
     (screen.height * 2 / 9).clamp(HEIGHT_MIN, 14)
 }
 
-/// Returns the height at which each of up to three faults has its own lane.
-pub(super) fn least_height(faults: usize) -> u16 {
-    HEIGHT_MIN + faults.clamp(1, 3) as u16 - 1
-}
-
 struct Painter<'a> {
     canvas: Canvas<'a>,
     axis: Axis,
@@ -74,7 +69,9 @@ pub(crate) fn draw(
     let mut has_latency = area.height >= LATENCY_FROM
         && summary.assessment.cluster.has_clients
         && (slo.is_some() || summary.assessment.levels.is_some());
-    let room = usize::from(area.height - 1);
+    // On a small screen, a lane for each of three faults is worth more than the axis.
+    let has_axis = area.height != HEIGHT_MIN + 1 || summary.assessment.faults.len() < 3;
+    let room = usize::from(area.height - u16::from(has_axis));
     let mut groups = rows::read(summary, room - usize::from(has_latency));
     // The failures repeat what the latency shows, so it gives way if a group would name nothing.
     if has_latency && groups.iter().any(|rows| matches!(&rows[..], [only] if only.is_shared)) {
@@ -95,7 +92,9 @@ pub(crate) fn draw(
     };
     hits.push(Hit { area: plot, pane: Pane::Timeline, target: Selection::Nothing });
     let mut free = RowAllocator { remaining: area };
-    painter.axis(timed, free.top(1).y);
+    if has_axis {
+        painter.axis(timed, free.top(1).y);
+    }
 
     for (rows, (title, style)) in groups.iter().zip(STAGES) {
         let at = free.top(rows.len() as u16);

@@ -155,7 +155,7 @@ impl<'a> Nodes<'a> {
     /// Returns a node's role. If nodes take turns to propose, it is the role in the latest turn,
     /// whatever a lagging node believes.
     fn shown_role(&self, node: &NodeSnapshot) -> Role {
-        match self.summary.diagram.as_ref().and_then(|it| it.proposer) {
+        match self.summary.diagram.as_ref().and_then(|it| it.frontier.as_ref()?.proposer) {
             Some(proposer) if proposer == node.address => Role::Proposer,
             Some(_) => Role::Validator,
             None => node.glance.role,

@@ -31,9 +31,20 @@ impl Nodes<'_> {
         Some(if append_right(&mut line, &length, room, style) { line } else { plain })
     }
 
+    fn lag(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let frontier = self.diagram?.frontier.as_ref().filter(|_| node.life == ProcessState::Up)?;
+        let lag = *frontier.lags.get(node.address.index()).filter(|it| **it > 0)?;
+        let wordings =
+            [format_count(lag, frontier.unit), lag.to_string()].map(|it| format!("{it} behind"));
+        // In a healthy cluster too, one node is the last to decide.
+        let style = if lag > 1 { StyleRole::Error } else { StyleRole::Text };
+        first_fitting(&[&wordings[0], &wordings[1]], room, style)
+    }
+
     /// Lists what is unusual about a node, most important first.
     pub(super) fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Spans> {
         let mut notes = Vec::from_iter(self.queue(node, room));
+        notes.extend(self.lag(node, room));
         let mut note = |wordings: &[&str], style: StyleRole| {
             notes.extend(first_fitting(wordings, room, style));
         };

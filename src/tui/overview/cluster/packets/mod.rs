@@ -162,13 +162,15 @@ impl Traffic {
             traffic.legend = Some(moving::kinds(frame, &paths));
             shown.extend(moving::choose(frame, &motion, &paths, options.glow >= SAMPLED_FROM));
         }
-        let mut delayed = BTreeSet::new();
+        let (mut delayed, mut broadcasts) = (BTreeSet::new(), BTreeSet::new());
         let packet = |it: &Shown| {
             let cards = card_of(it.look.path.from).zip(card_of(it.look.path.to))?;
             let mut packet = it.look.packet(frame, cards, (it.progress, it.is_whole));
             // Late messages follow each other closely, and one label does for a link's whole line.
             let is_delayed = matches!(it.look.trouble, Trouble::Late | Trouble::Queued);
-            if is_delayed && !delayed.insert(cards) {
+            let broadcast = (it.look.path.from, it.look.path.sent_at, packet.labels.clone());
+            if is_delayed && !delayed.insert(cards) || !it.is_whole && !broadcasts.insert(broadcast)
+            {
                 packet.labels.clear();
             }
             Some(packet)
