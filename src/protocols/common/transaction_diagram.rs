@@ -130,10 +130,7 @@ impl Transactions<'_> {
             let is_stalled =
                 moment.followed.is_some() && moment.life(self.coordinator) == ProcessState::Down;
             let stall = is_stalled.then(|| {
-                format!(
-                    "No participant awaits this decision. New transactions wait for n{}.",
-                    self.coordinator
-                )
+                format!("New transactions wait for the coordinator n{}.", self.coordinator)
             });
             return stall.unwrap_or_default();
         }

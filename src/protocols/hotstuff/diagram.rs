@@ -29,7 +29,7 @@ fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
     if let Some(proof) = moment.correct().find_map(|it| certificate(states.state(it), view)) {
         let block = moment.names.of(proof.block.item());
         return Some(format!(
-            "Three certificates have decided block {block}. The next view has another leader."
+            "Three certificates have decided block {block}. The next view begins."
         ));
     }
     if moment.correct().any(|node| states.state(node).view > view) {
