@@ -287,7 +287,7 @@ fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
         press(&mut state, &class.digit.to_string());
         let first =
             FAULTS.iter().find(|it| it.digit == class.digit).expect("itself").variants[0].letter;
-        let cursor = |it: &faults::Variant| if it.letter == first { "│ ▸" } else { "  " };
+        let cursor = |it: &faults::Variant| if it.letter == first { "┃ ▸" } else { "  " };
         let rows: Vec<String> =
             class.variants.iter().map(|v| format!("{}{} ", cursor(v), v.letter)).collect();
         shows(&mut state, rows.iter().map(String::as_str));
@@ -297,6 +297,26 @@ fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
     click(&mut state, "receive omission");
     let lab = state.lab.as_ref().expect("a run is open");
     assert_eq!(faults::describe::variant(&lab.faults[0].0.spec).name, "receive omission");
+}
+
+#[test]
+fn the_variant_menu_asks_a_question_and_hides_the_keys_of_the_lab() {
+    for size in [(80, 24), (120, 36), (200, 60)] {
+        let mut state = at_home(size);
+        press(&mut state, "enter");
+        shows(&mut state, ["1 crash-stop"]);
+        press(&mut state, "2");
+        let shown = shows(&mut state, ["Which crash-recovery fault", "Nothing is injected until"]);
+        assert!(!shown.contains("w why") && !shown.contains("1 crash-stop"), "{shown}");
+        let mut buffer = Buffer::empty(Rect::new(0, 0, size.0, size.1));
+        draw::draw(&state, buffer.area, &mut buffer);
+        assert_eq!(buffer[(1, 0)].modifier, ratatui::style::Modifier::DIM);
+        press(&mut state, "w 9");
+        click(&mut state, "fsync disabled");
+        let lab = state.lab.as_ref().expect("a run is open");
+        assert_eq!(faults::describe::variant(&lab.faults[0].0.spec).name, "disk wiped");
+        assert_eq!(faults::describe::variant(&lab.faults[1].0.spec).letter, 'n');
+    }
 }
 
 #[test]
