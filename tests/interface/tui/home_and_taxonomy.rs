@@ -320,6 +320,27 @@ fn the_variant_menu_asks_a_question_and_hides_the_keys_of_the_lab() {
 }
 
 #[test]
+fn classes_that_share_a_key_keep_their_variants_apart() {
+    let mut state = at_home((80, 24));
+    press(&mut state, "enter");
+    for (digit, order) in [
+        ("6", ["┃ Byzantine", "message replay", "┃ silent corruption", "mercurial core"]),
+        ("9", ["┃ overload", "thundering herd", "┃ configuration", "wrong peer list"]),
+    ] {
+        press(&mut state, digit);
+        let shown = shows(&mut state, order);
+        assert!(order.map(|it| shown.find(it)).is_sorted(), "{shown}");
+        press(&mut state, "esc");
+    }
+    state.size = (200, 60);
+    press(&mut state, "9 n T");
+    assert!(!screen(&mut state).contains("thundering herd"));
+    press(&mut state, "9");
+    let shown = shows(&mut state, ["thundering herd", "also offers configuration faults"]);
+    assert!(!shown.contains("fsync disabled"), "{shown}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn no_menu_panics_on_a_small_screen() {
     let mut state = at_home((80, 24));

@@ -45,7 +45,8 @@ impl Taxonomy {
     pub(in crate::tui) fn new(lab: Option<&Lab>) -> Taxonomy {
         let faults = lab.into_iter().flat_map(|lab| &lab.faults);
         let last = faults.rev().find(|(fault, _)| fault.origin == Origin::Hand);
-        let selected = last.and_then(|(fault, _)| class_index(describe::class(&fault.spec).digit));
+        let class = last.map(|(fault, _)| describe::class(&fault.spec).name);
+        let selected = PROFILES.iter().position(|it| Some(it.class().name) == class);
         Taxonomy { selected: selected.unwrap_or(NESTED_CLASS_COUNT - 1), selected_row: None }
     }
 

@@ -275,7 +275,7 @@ fn describe<'a>(
     }
     let key = context.keymap.key(action::Action::Class(profile.digit));
     let keyed = |variant: &Variant| format!("{key} {}  {}", variant.letter, variant.title());
-    let variants: Vec<&Variant> = action::variants(profile.digit).collect();
+    let variants = profile.class().variants;
     if variants.len() == 1 {
         return;
     }
@@ -283,7 +283,7 @@ fn describe<'a>(
     let mut list = Prose::new(context.theme, area.width);
     list.add_blank_row(8);
     list.add_paragraph(8, StyleRole::Title, "Variants, with their keys in the lab");
-    for variant in &variants {
+    for variant in variants {
         list.add_hanging(
             8,
             (StyleRole::Text, &keyed(variant)),
@@ -291,10 +291,14 @@ fn describe<'a>(
             (StyleRole::Muted, variant.summary),
         );
     }
+    for other in action::classes(profile.digit).skip(1) {
+        let note = format!("The menu of {key} also offers {} faults.", other.title());
+        list.add_paragraph(8, StyleRole::Muted, &note);
+    }
     if area.width >= VARIANT_LIST_WIDTH_MIN && prose.height() + list.height() <= area.height {
         return prose.append(list);
     }
-    let titles: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
+    let titles: Vec<&str> = variants.iter().map(Variant::title).collect();
     prose.add_blank_row(8);
     prose.add_hanging(
         8,
