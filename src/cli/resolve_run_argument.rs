@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use super::suggest_command::incident_help;
 use super::{CliError, Result, print_error};
 use crate::cli::files;
 pub use crate::lab::RunSource;
@@ -261,6 +262,9 @@ fn unknown_name_error(name: &str) -> String {
     let protocols = protocols::PROTOCOLS.iter().map(|entry| entry.name);
     let expected = "a file, a replay token (FL3-…), or a name from `faultlab scenarios` or \
                     `faultlab protocols`";
+    if let Some(help) = incident_help(name) {
+        return name_lookup::unknown("scenario", name, expected, &[]) + &help;
+    }
     name_lookup::unknown(
         "scenario",
         name,

@@ -1,6 +1,6 @@
 //! `faultlab replay`: opens a saved run or a historical incident.
 
-use crate::cli::{CliError, Result, launch_tui};
+use crate::cli::{CliError, Result, launch_tui, suggest_command};
 use crate::tui::screen_context::startup_options::Start;
 
 /// The arguments of `replay`.
@@ -20,8 +20,9 @@ pub fn start(args: &Args) -> Result<Start> {
         start @ (Start::Replay { .. } | Start::Reopened { .. } | Start::Incident { .. }) => {
             Ok(start)
         }
-        _ => Err(CliError::from(
-            "expected a replay, found a scenario; use `faultlab lab`".to_owned(),
-        )),
+        _ => Err(CliError::from(format!(
+            "expected a replay, found a scenario; use `faultlab lab`{}",
+            suggest_command::incident_help(&args.replay).unwrap_or_default()
+        ))),
     }
 }

@@ -489,6 +489,37 @@ fn tui_does_not_start_without_a_terminal() {
     assert!(refused(&["replay", "steady"]).contains("expected a replay"));
 }
 
+#[test]
+fn a_name_in_place_of_a_command_suggests_a_command_that_opens_it() {
+    for (typed, command, name) in [
+        ("pbft", "lab", "pbft"),
+        ("3PC", "lab", "three-phase-commit"),
+        ("majority_crash", "lab", "majority-crash"),
+        ("paxos-adopts", "lab", "paxos-adopts"),
+        ("fault-error-failure", "learn", "fault-error-failure"),
+        ("github", "replay", "github-2018"),
+        ("assumptions", "present", "assumptions"),
+    ] {
+        let message = refused(&[typed]);
+        assert!(message.contains(&format!("'faultlab {command} {name}'")), "{message}");
+        let opened = String::from_utf8(faultlab(&[command, name]).stderr).expect("it writes text");
+        assert!(opened.contains("needs a terminal"), "{opened}");
+    }
+    assert!(refused(&["lern"]).contains("'learn'"));
+}
+
+#[test]
+fn part_of_an_incidents_name_suggests_the_whole() {
+    for (typed, meant) in [
+        ("facebook", "`facebook-2021`"),
+        ("Dynamo", "`dynamodb-2015`"),
+        ("202", "`facebook-2021` or `crowdstrike-2024`"),
+    ] {
+        let message = refused(&["replay", typed]);
+        assert!(message.ends_with(&format!("did you mean {meant}?")), "{message}");
+    }
+}
+
 /// A consumer such as `head` may close the pipe early, which is not an error.
 #[test]
 fn closed_pipe_is_not_an_error() {
