@@ -267,15 +267,22 @@ impl Theme {
     }
 }
 
-/// Returns the nearest colour in xterm's colour cube and greyscale ramp.
+/// The distance between two levels of a channel in xterm's colour cube.
+const CUBE_STEP: u8 = 40;
+
+/// Returns the nearest colour in xterm's colour cube and greyscale ramp. A grey whose tint is too
+/// faint for the cube stays grey, because the cube would turn a bluish grey into violet.
 fn nearest_xterm_colour(colour: Color) -> Color {
     let Color::Rgb(red, green, blue) = colour else { return colour };
-    let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * i32::from(step) };
+    let level = |step: u8| if step == 0 { 0 } else { 55 + i32::from(CUBE_STEP * step) };
     let far = |r: i32, g: i32, b: i32| {
         let difference = [r - i32::from(red), g - i32::from(green), b - i32::from(blue)];
         difference.into_iter().map(|difference| difference * difference).sum::<i32>()
     };
-    let cube = (16..232_u8).map(|index| {
+    let is_grey = red.max(green).max(blue) - red.min(green).min(blue) < CUBE_STEP;
+    // The cube's greys lie on its diagonal.
+    let stride = if is_grey { 36 + 6 + 1 } else { 1 };
+    let cube = (16..232_u8).step_by(stride).map(|index| {
         let step = index - 16;
         (far(level(step / 36), level(step / 6 % 6), level(step % 6)), index)
     });
@@ -363,6 +370,19 @@ mod tests {
             );
             let colours = [fault, error, failure, good];
             assert!((1..4).all(|index| !colours[..index].contains(&colours[index])), "{name}");
+        }
+    }
+
+    #[test]
+    fn with_256_colours_grey_stays_grey_and_the_stages_keep_a_hue() {
+        use StyleRole::{Active, Border, Error, Failure, Future, Healed, Muted, Text};
+        for (name, _) in THEMES {
+            let theme = Theme::named(name).expect("it is in the list").with_few_colours();
+            for role in [Text, Muted, Border, Healed, Future, Active, Error, Failure] {
+                let Some(Color::Indexed(index)) = theme.ink(role).fg else { continue };
+                let is_grey = matches!(index, 16 | 59 | 102 | 145 | 188 | 231..);
+                assert_ne!(is_grey, matches!(role, Active | Error | Failure), "{name} {role:?}");
+            }
         }
     }
 
