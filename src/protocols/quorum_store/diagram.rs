@@ -80,30 +80,53 @@ fn values((read, write): (Served<'_>, Served<'_>)) -> [Option<u64>; 2] {
     }
 }
 
-/// Returns the timestamp and coordinator with which a value was recently sent to the replicas.
-fn version_of(moment: &Moment<'_>, value: u64) -> Option<[u64; 2]> {
-    moment.recent().find_map(|record| match &record.what {
-        EventKind::Sent { detail, .. } if is(detail, &PUT) && detail.values[1] == value => {
-            Some([detail.values[2], detail.values[3]])
+/// Lists the values recently sent to the replicas, each with its timestamp and coordinator.
+fn sent_versions(moment: &Moment<'_>) -> impl Iterator<Item = (u64, [u64; 2])> {
+    moment.recent().filter_map(|record| match &record.what {
+        EventKind::Sent { detail, .. } if is(detail, &PUT) => {
+            Some((detail.values[1], [detail.values[2], detail.values[3]]))
         }
         _ => None,
     })
 }
 
+/// Returns the version with which a value was recently sent or, failing that, is stored.
+fn version_of(moment: &Moment<'_>, key: u64, value: u64) -> Option<[u64; 2]> {
+    sent_versions(moment).find(|it| it.0 == value).map(|it| it.1).or_else(|| {
+        let states = moment.states::<QuorumStore>()?;
+        let mut stored = moment.all().filter_map(|node| states.state(node).store.get(key));
+        let version = stored.find(|it| it.value == value)?.version;
+        let version = [version.stamp, version.by.into()];
+        // A corrupted value has the version with which its original was sent.
+        sent_versions(moment).all(|it| it.1 != version).then_some(version)
+    })
+}
+
+/// Returns the record in which a request first reached a coordinator, if that was recently.
+fn arrival_of(moment: &Moment<'_>, op: Op) -> Option<EventId> {
+    let is_arrival = |it: &&Record| match &it.what {
+        EventKind::Delivered { detail, .. } => detail.asks() == Some(op),
+        _ => false,
+    };
+    moment.recent().filter(is_arrival).map(|it| it.id).min()
+}
+
 /// Says what was written and then read, and accounts for any other value that is shown.
-fn history(moment: &Moment<'_>, pair: [Option<u64>; 2], latest: Option<u64>) -> String {
+fn history(moment: &Moment<'_>, key: u64, pair: [Option<u64>; 2], latest: Option<u64>) -> String {
     let name = |value: Option<u64>| value.map_or("nothing".to_owned(), |it| moment.names.value(it));
-    let ([written, found], version) = (pair, |value: Option<u64>| version_of(moment, value?));
-    let is_newer = found != written && version(written).is_some_and(|it| version(found) > Some(it));
-    let newer = if is_newer { "the newer " } else { "" };
+    let ([written, found], version) = (pair, |value: Option<u64>| version_of(moment, key, value?));
+    let arrival = |value: Option<u64>| arrival_of(moment, Op::Write { key, value: value? });
+    let has_won = found != written && version(written).is_some_and(|it| version(found) > Some(it));
+    let read = match has_won {
+        true if arrival(found) < arrival(written) => {
+            format!("the older {}, which has the higher timestamp", name(found))
+        }
+        true => format!("the newer {}", name(found)),
+        false => name(found),
+    };
     let is_overwritten = latest.is_some() && !pair.contains(&latest);
     let since = is_overwritten.then(|| format!("; the newest is now {}", name(latest)));
-    format!(
-        "Wrote {}, then read {newer}{}{}.",
-        name(written),
-        name(found),
-        since.unwrap_or_default()
-    )
+    format!("Wrote {}, then read {read}{}.", name(written), since.unwrap_or_default())
 }
 
 /// The quorums of the followed request so far and, if it is a read, of the write before it.
@@ -211,7 +234,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             || followed.map(|it| it.progress).unwrap_or_default(),
             |_| {
                 let latest = moment.correct().filter_map(held).max_by_key(|it| it.version);
-                let history = history(moment, pair_values, latest.map(|it| it.value));
+                let history = history(moment, key, pair_values, latest.map(|it| it.value));
                 format!("{history} The quorums share {shared}.")
             },
         ),
@@ -240,7 +263,9 @@ fn progress<'a>(
     if let Op::Write { value, .. } = op {
         // The coordinator counts itself only once it has stored the value.
         members.retain(|_| {
-            served.is_some() || moment.nodes.len() == 1 || version_of(moment, value).is_some()
+            served.is_some()
+                || moment.nodes.len() == 1
+                || sent_versions(moment).any(|it| it.0 == value)
         });
     }
     let result = match served.map(|it| it.outcome) {

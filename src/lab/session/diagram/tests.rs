@@ -312,3 +312,26 @@ fn a_paxos_value_is_chosen_with_its_quorum_and_learned_later() {
     }
     panic!("no value was chosen");
 }
+
+/// Starts a run of five nodes with one fault at 1 s.
+fn with_fault(protocol: &str, fault: &str) -> Session {
+    let text = format!(
+        r#"Scenario(title: "t", protocol: {protocol}(), nodes: 5, until: "20s",
+            faults: [(id: "f", at: "1s", fault: {fault})])"#
+    );
+    Session::new(read_scenario("t", &text).expect("valid"), 1)
+}
+
+fn caption_at(session: &mut Session, millis: u64) -> String {
+    session.advance_to(Instant::ZERO + Span::millis(millis), u64::MAX);
+    session.diagram(&session.scene(), None).expect("a diagram").caption
+}
+
+#[test]
+fn an_old_value_that_wins_by_its_timestamp_is_not_called_newer() {
+    let mut session = with_fault("QuorumStore", r#"ClockStep(node: All, by: "-10s")"#);
+    for millis in [2_000, 9_000] {
+        let caption = caption_at(&mut session, millis);
+        assert!(caption.contains("the older") && caption.contains("higher timestamp"), "{caption}");
+    }
+}
