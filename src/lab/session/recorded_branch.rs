@@ -108,7 +108,6 @@ impl Snapshot {
     /// Feeds a trace record to the oracles and the other observers. Returns a milestone if the
     /// event is notable, such as an election.
     fn observe(&mut self, record: &Record, signals: &mut Vec<Signal>) -> Option<Milestone> {
-        self.track_activation(record);
         self.backlogs.observe(record, self.driver.world());
         if let Some(meter) = &mut self.meter {
             meter.observe(record);
@@ -127,8 +126,9 @@ impl Snapshot {
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.keep == TraceLevel::Everything);
         let stepped = self.driver.step(until, sink);
-        Register::take_notes(self.driver.world_mut());
+        let notes = Register::take_notes(self.driver.world_mut());
         for record in sink.records.drain(..) {
+            self.track_activation(&record, &notes.influenced_writes);
             self.observe(&record, &mut Vec::new());
         }
         stepped
@@ -142,7 +142,7 @@ impl Snapshot {
 
     /// Marks a latent fault as activated if `record` is the first trace record caused by one of the
     /// fault's primitives (its low-level effects, such as a link cut).
-    fn track_activation(&mut self, record: &Record) {
+    fn track_activation(&mut self, record: &Record, influenced_writes: &[(EventId, EventId)]) {
         match &record.what {
             EventKind::Pulled { fault, .. } => {
                 self.primitive_faults.insert(record.id, *fault);
@@ -155,8 +155,10 @@ impl Snapshot {
             EventKind::Injected(_) | EventKind::Healed(_) => {}
             _ if self.primitive_faults.is_empty() => {}
             _ => {
-                for cause in &record.because {
-                    if let Some(fault) = self.primitive_faults.get(&cause.id())
+                let uncited =
+                    influenced_writes.iter().filter(|it| it.0 == record.id).map(|it| it.1);
+                for cause in record.because.iter().map(|it| it.id()).chain(uncited) {
+                    if let Some(fault) = self.primitive_faults.get(&cause)
                         && !self.activations.contains_key(fault)
                     {
                         self.activations.insert(*fault, record.id);
@@ -266,6 +268,7 @@ impl Timeline {
         let moves = here.position().moves;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
+            here.track_activation(&record, &notes.influenced_writes);
             let milestone = here.observe(&record, &mut signals);
             self.faults.observe(&record, &here.activations);
             if let Some(MilestoneEvent::Leads { who, .. }) = milestone.as_ref().map(|it| &it.what) {

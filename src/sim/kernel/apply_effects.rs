@@ -131,6 +131,9 @@ impl Kernel {
         let (at, incarnation) = (node.sync_due, node.incarnation);
         let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
         let saved = self.emit(sink, Some(me), because, EventKind::Saved { ticket: write_id.0 });
+        if let (Some(applied), Some(names)) = (self.influencing_fault, &mut self.names) {
+            names.notes.influenced_writes.push((saved, applied));
+        }
         self.queue.push(
             at,
             PendingEvent::Synced { node: me, ticket: write_id, incarnation, identity, saved },

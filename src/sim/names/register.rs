@@ -54,6 +54,9 @@ pub(crate) struct Notes {
     pub sent: Vec<(EventId, Name)>,
     /// What each node did with a message, by the record of its arrival.
     pub reactions: Vec<(EventId, Reaction)>,
+    /// Each disk write that a wrong clock or a software bug influenced, and the record that applied
+    /// the fault. Neither the write nor the messages that wait for it cite the fault in the trace.
+    pub influenced_writes: Vec<(EventId, EventId)>,
 }
 
 impl Default for Register {

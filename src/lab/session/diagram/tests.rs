@@ -335,3 +335,20 @@ fn an_old_value_that_wins_by_its_timestamp_is_not_called_newer() {
         assert!(caption.contains("the older") && caption.contains("higher timestamp"), "{caption}");
     }
 }
+
+#[test]
+fn a_wrong_clock_is_active_once_it_has_stamped_a_write() {
+    use crate::lab::assessment::{Assessment, ErrorKind, FaultEffect};
+    for fault in [
+        r#"ClockStep(node: All, by: "-10s")"#,
+        r#"ClockStep(node: All, by: "+10s")"#,
+        "ClockDrift(node: All, ppm: -400000)",
+    ] {
+        let mut session = with_fault("QuorumStore", fault);
+        session.advance_to(Instant(1_400_000), u64::MAX);
+        assert_eq!(session.faults()[0].1, crate::lab::FaultStatus::Active, "{fault}");
+        let run = Assessment::of(&session);
+        let error = &run.current.errors[0].kind;
+        assert!(matches!(error, ErrorKind::Direct(FaultEffect::WrongClock, _)), "{error:?}");
+    }
+}
