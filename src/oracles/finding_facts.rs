@@ -17,6 +17,9 @@ pub(crate) type Request = (Address, u32);
 pub(crate) struct Evidence<'a> {
     pub(crate) finding: &'a Finding,
     pub(crate) records: Vec<&'a Record>,
+    /// If the protocol decides a single value, the names of the values that these records show to
+    /// be chosen. `None` if it decides a log.
+    pub(crate) chosen: Option<Vec<String>>,
 }
 
 impl<'a> Evidence<'a> {
@@ -25,6 +28,7 @@ impl<'a> Evidence<'a> {
         Evidence {
             finding,
             records: finding.evidence.iter().filter_map(|id| record(*id)).collect(),
+            chosen: None,
         }
     }
 

@@ -11,8 +11,12 @@ use crate::lab::service_levels::{ObjectiveResult, Recorder, ServiceLevels};
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::{Finding, OracleSet, Signal, Verdict};
 use crate::sim::collections::SmallMap;
+use crate::sim::names::Name;
 use crate::sim::state_views::RunningTimer;
-use crate::sim::{Address, EventId, FaultId, Inspection, Record, Utilisation, WorldSnapshot};
+use crate::sim::{
+    Address, EventId, EventKind, FaultId, Inspection, ProtocolEvent, Reaction, Record, Utilisation,
+    WorldSnapshot,
+};
 use crate::sim::{Instant, ProcessState};
 
 impl Session {
@@ -122,7 +126,25 @@ impl Session {
     /// Pairs a finding with the trace records that it cites as evidence, so that callers can look
     /// up details such as the nodes involved.
     pub(crate) fn evidence<'a>(&'a self, finding: &'a Finding) -> Evidence<'a> {
-        Evidence::of(finding, |id| self.record(id).or_else(|| self.current.trace.evidence(id)))
+        let record = |id| self.record(id).or_else(|| self.current.trace.evidence(id));
+        let values = finding.evidence.iter().filter_map(|id| self.chosen_value(*id));
+        let names = values.map(|it| self.names().value(it));
+        let chosen = self.facts().decides_once.then(|| names.collect());
+        Evidence { chosen, ..Evidence::of(finding, record) }
+    }
+
+    /// Returns the value decided in a record, if the node counted a quorum for it. A node that is
+    /// only told of a decision may have been told a false one.
+    pub(super) fn chosen_value(&self, decision: EventId) -> Option<u64> {
+        let decision = self.record(decision)?;
+        let EventKind::Noted(ProtocolEvent::Decided { .. }) = decision.what else { return None };
+        let arrival = self.record(decision.because.first()?.id())?;
+        match (self.reaction(arrival.id)?, self.carried(arrival.because.first()?.id())?) {
+            (Reaction::Counts { have, needed, .. }, Name::Value(value)) => {
+                (have >= needed).then_some(value)
+            }
+            _ => None,
+        }
     }
 
     /// Iterates over the oracles' signals (findings raised or cleared) up to the current position,

@@ -298,6 +298,8 @@ pub(crate) struct Moment<'a> {
     pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
     pub names: RunNames<'a>,
     pub is_in_lesson: bool,
+    /// The first value that was chosen, which the nodes may since have lost.
+    pub first_chosen: Option<u64>,
 }
 
 impl<'a> Moment<'a> {

@@ -83,6 +83,7 @@ impl Session {
         (subject, followed): (Option<Address>, Option<&Followed>),
         read: impl FnOnce(&Moment<'_>) -> T,
     ) -> T {
+        let first_decision = self.panel().truth().logs().get(1);
         read(&Moment {
             world: self.current_snapshot().driver.world(),
             now: scene.now,
@@ -96,6 +97,7 @@ impl Session {
             record: &|id| self.record(id),
             names: self.names(),
             is_in_lesson: self.is_in_lesson(),
+            first_chosen: first_decision.and_then(|it| self.chosen_value(it.event)),
         })
     }
 

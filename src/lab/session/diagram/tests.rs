@@ -352,3 +352,19 @@ fn a_wrong_clock_is_active_once_it_has_stamped_a_write() {
         assert!(matches!(error, ErrorKind::Direct(FaultEffect::WrongClock, _)), "{error:?}");
     }
 }
+
+#[test]
+fn a_second_paxos_value_is_shown_with_the_first() {
+    use crate::oracles::{Signal, errors::agreement};
+    let mut session =
+        with_fault("Paxos", r#"CrashRecovery(node: All, disk: Wiped, down: "300ms")"#);
+    let before = caption_at(&mut session, 900);
+    let first = before.strip_suffix(" is chosen.").expect(&before);
+    let after = caption_at(&mut session, 3_000);
+    let although = format!("although {first} had been chosen before");
+    let second = after.strip_suffix(&format!(" is chosen, {although}.")).expect(&after);
+    let mut findings = session.signals().filter_map(Signal::raised);
+    let finding = findings.find(|it| it.property == agreement::KIND.property).expect("a violation");
+    let headline = crate::lab::text::findings::headline(&session.evidence(finding));
+    assert_eq!(headline, format!("{second} was chosen, {although}"));
+}

@@ -95,6 +95,16 @@ pub(super) fn lost_entry(context: &Context<'_>, usual: Said) -> Said {
     }
 }
 
+/// Describes a disagreement in a protocol that decides a single value, and so has no log entries.
+pub(super) fn second_value(evidence: &Evidence<'_>) -> Option<String> {
+    Some(match &evidence.chosen.as_ref()?[..] {
+        [first, second] if first != second => {
+            format!("{second} was chosen, although {first} had been chosen before")
+        }
+        _ => "two different values were learned".to_owned(),
+    })
+}
+
 pub(super) fn conflicting_successes(context: &Context<'_>, usual: Said) -> Said {
     let successes = statements::conflicting_successes(context.session);
     let sequel = successes.map(|it| (true, statements::describe_successes(it, context.values)));

@@ -156,6 +156,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why do the nodes disagree?",
         "{both} decide different values",
     )
+    .with_special_brief(special::second_value)
     .with_special_statement(special::conflicting_successes),
     row(
         &state_machine_safety::KIND,

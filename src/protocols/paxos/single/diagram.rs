@@ -36,6 +36,15 @@ fn describe_round(paxos: &Paxos, node: u16, round: &Round, names: RunNames<'_>) 
     }
 }
 
+/// Says that `value` is chosen. A different value that was chosen earlier replaces the `remark`.
+fn describe_choice(moment: &Moment<'_>, value: u64, remark: &str) -> String {
+    let name = moment.names.value(value);
+    match moment.first_chosen.filter(|it| *it != value).map(|it| moment.names.value(it)) {
+        Some(first) => format!("{name} is chosen, although {first} had been chosen before."),
+        None => format!("{name} is chosen{remark}."),
+    }
+}
+
 fn caption(moment: &Moment<'_>) -> Option<String> {
     let (states, names) = (moment.states::<Paxos>()?, moment.names);
     let learned = moment.correct().filter_map(|it| Some((it, states.state(it).decided?.value)));
@@ -47,7 +56,7 @@ fn caption(moment: &Moment<'_>) -> Option<String> {
                 "n{first} has learned {text}, but n{second} has learned {other}."
             ));
         }
-        return Some(format!("{text} is chosen."));
+        return Some(describe_choice(moment, value.value, ""));
     }
     // A crashed acceptor's vote still counts, and no node needs to know of the quorum.
     let accepted = moment.all().filter_map(|node| states.state(node).accepted);
@@ -57,7 +66,7 @@ fn caption(moment: &Moment<'_>) -> Option<String> {
     {
         let was_learned = moment.all().any(|node| states.state(node).decided.is_some());
         let but = if was_learned { "" } else { ", but not learned yet" };
-        return Some(format!("{} is chosen{but}.", names.value(chosen.value.value)));
+        return Some(describe_choice(moment, chosen.value.value, but));
     }
     let rounds = moment.correct().filter_map(|it| Some((it, states.state(it).round.as_ref()?)));
     let (node, round) =
