@@ -143,7 +143,13 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
         let is_time = at > 0 && (*name == "takes" || same_name(name, SERVICE_TIME));
         let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
         let name = if is_time { SERVICE_TIME } else { name };
-        match written.enter(at, name) {
+        // A plain setting of the protocol does not hide the fields of the scenario's namesake.
+        let namesake = |value: usize| {
+            let is_hiding = at == 0 && names.len() > 1 && written.fields(value).is_empty();
+            let mut own = written.fields(0).into_iter();
+            own.find(|it| is_hiding && it.0 == name).map_or(value, |it| it.1)
+        };
+        match written.enter(at, name).map(namesake) {
             Ok(value) if !is_time || written.token_text(value - 2) == SERVICE_TIME => at = value,
             found => {
                 omitted = written.omitted_field(at, name);

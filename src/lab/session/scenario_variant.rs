@@ -6,6 +6,7 @@ use std::fmt;
 
 use super::command::Origin;
 use crate::faults::{FaultSpec, Target};
+use crate::lab::RUN_MAX;
 use crate::lab::scenario::script::{BY_HAND, Line};
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
@@ -402,6 +403,11 @@ pub fn as_written(session: &Session) -> Scenario {
         _ => None,
     });
     scenario.switches.extend(toggled);
+    // The lab plays on after the scenario's end, but nothing may be scheduled after that.
+    if !has_script && session.commands().last().is_some_and(|it| it.0.0 >= scenario.until.0) {
+        scenario.until =
+            (Span(session.frontier().at.max(session.clock()).0) + Span::secs(1)).min(RUN_MAX);
+    }
     scenario.switches.order_by_key(|it| Line::of(it).map(|line| line.at));
     scenario
 }
