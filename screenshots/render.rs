@@ -101,6 +101,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     play(&mut moment, &format!("{}j", ".".repeat(18)), 0);
     write("manual", svg(&screen(&mut moment, (120, 30)), &paper))?;
 
+    write("experiment", svg(&blocked_transaction(), &paper))?;
     write("lesson", svg(&two_liars()?, &paper))?;
     let mut case = open(Start::Home);
     on_call::open_link(&mut case, ON_CALL.0).ok_or("not a link to a case")??;
@@ -110,6 +111,17 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     write("design", svg(&screen(&mut defeated_design()?, (120, 36)), &paper))?;
 
     Ok(())
+}
+
+/// Plays both experiments of two-phase commit, up to the second verdict.
+fn blocked_transaction() -> Buffer {
+    const FRAMES: usize = 160;
+    let mut state = lab("two-phase-commit-steady");
+    for _ in 0..2 {
+        app::input(&mut state, Code::Char('n'));
+        (0..FRAMES).for_each(|_| app::tick(&mut state, 100_000, &mut || false));
+    }
+    screen(&mut state, (120, 32))
 }
 
 /// Plays the lesson on Byzantine failures up to the end of the beat in which two quorums overlap.

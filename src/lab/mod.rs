@@ -13,7 +13,9 @@ pub(crate) mod service_levels;
 pub mod session;
 mod simulation_driver;
 pub mod text;
+pub(crate) mod tour;
 pub mod trace_queries;
+pub(crate) mod walkthrough;
 
 pub use incidents::builtin_summaries::Incident;
 pub use parse::encoding::decode;

@@ -15,6 +15,7 @@ use crate::experiments::matrix::cells;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::Expectation;
 use crate::lab::text::message_label;
+use crate::lab::tour::Tour;
 use crate::oracles;
 use crate::oracles::display_names::Category;
 use crate::oracles::{Kind, OF_LOAD, OF_MONITORS, Severity, display_names};
@@ -52,7 +53,11 @@ fn list(as_json: bool) -> Result<ExitCode> {
         print_json_line(&json!({ "protocols": all }))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let rows: Vec<_> = PROTOCOLS.iter().map(|entry| (entry.name, entry.title)).collect();
+    let rows = PROTOCOLS.iter().flat_map(|entry| {
+        let model = Tour::find(entry.name).map(|it| ("", it.failure_model()));
+        std::iter::once((entry.name, entry.title.to_owned())).chain(model)
+    });
+    let rows: Vec<_> = rows.collect();
     print(definitions(0, &rows))?;
     Ok(ExitCode::SUCCESS)
 }

@@ -1,6 +1,7 @@
 //! Each injected fault: its stage, its targets and who noticed it.
 
 use super::{FaultEffect, Noticed, Sign};
+use crate::faults::FaultSpec;
 use crate::faults::classes::gray::GRAY;
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::sim::collections::Sort;
@@ -18,6 +19,8 @@ pub(crate) struct AssessedFault {
     pub injected: EventId,
     /// When the fault was applied, which is after its injection if it waited for a trigger.
     pub onset: Instant,
+    /// Whether it is still waiting for that trigger.
+    pub is_armed: bool,
     /// The first event that the fault affected, and its time.
     pub activated: Option<(EventId, Instant)>,
     pub healed: Option<Instant>,
@@ -43,6 +46,9 @@ impl AssessedFault {
                 targets: history.targets.iter().map(|(_, node)| *node).collect(),
                 injected: history.injected,
                 onset: history.applied.map_or(fault.at, |(_, at)| at),
+                is_armed: history.applied.is_none()
+                    && stage != FaultStatus::Healed
+                    && matches!(fault.spec, FaultSpec::After { .. }),
                 activated: history.activated,
                 healed: history.healed.map(|(_, at)| at),
                 notices: history.notices,

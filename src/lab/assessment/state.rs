@@ -49,6 +49,12 @@ pub(crate) enum State<'a> {
     Backlogged,
     /// A correct node holds signed evidence against a Byzantine node that is still active.
     Exposed,
+    /// The newest fault is waiting for its trigger.
+    Armed,
+    /// A node has crashed, and no failure detector suspects it yet.
+    Unnoticed,
+    /// A failure detector suspects the crashed node.
+    Detected,
     /// A fault is active, and it is too early to say whether it is tolerated.
     Injected,
     /// The newest gossip update is missing on some running nodes.
@@ -98,6 +104,7 @@ impl<'a> State<'a> {
             })
             .or_else(|| backlog(run))
             .or_else(|| ongoing(run, HeadlineGroup::Detector).filter(|_| !has_leader))
+            .or_else(|| detection(run))
             .or_else(|| new_fault(run))
             .unwrap_or_else(|| serving(run))
     }
@@ -238,9 +245,26 @@ fn backlog<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     }
 }
 
+/// A failure detector's job is to notice a crash, whether or not clients are served.
+fn detection<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
+    let fault = run
+        .active_fault()
+        .filter(|it| run.cluster.only_detects && it.effect == FaultEffect::NodesDown)?;
+    fault.targets.iter().any(|it| run.cluster.crashed.contains(it)).then_some(())?;
+    // A node that was already silent is not suspected anew.
+    let is_same = |it: &&super::AssessedFault| {
+        it.healed.is_none() && it.targets.iter().any(|node| fault.targets.contains(node))
+    };
+    let is_noticed = run.faults.iter().filter(is_same).any(|it| it.noticed_by_node().is_some());
+    Some(if is_noticed { State::Detected } else { State::Unnoticed })
+}
+
 /// Returns a state for an active fault that has not been shown to be harmless or harmful.
 fn new_fault<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     let fault = run.active_fault()?;
+    if fault.is_armed {
+        return Some(State::Armed);
+    }
     if fault.notices.iter().any(|notice| notice.sign == Some(Sign::HoldsEvidence)) {
         return Some(State::Exposed);
     }

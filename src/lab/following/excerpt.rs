@@ -126,7 +126,7 @@ impl Forecast {
 
     /// Lists the nodes' messages with the request that began them, its result, and an earlier attempt
     /// that a fault has hit. Redirects and retries are shown only if there is nothing else.
-    fn with_client_messages(&self, thread: &Thread) -> Vec<Message> {
+    pub(super) fn with_client_messages(&self, thread: &Thread) -> Vec<Message> {
         let mut messages: Vec<Message> =
             thread.messages.iter().copied().filter(Message::is_between_nodes).collect();
         let Some(&first) = messages.first() else { return thread.messages.clone() };
@@ -210,7 +210,7 @@ fn probe(thread: &Thread, now: Instant) -> Thread {
 }
 
 /// Keeps, of the messages that say the same to the same node, the first to arrive and to be lost.
-fn without_repeats(messages: &[Message]) -> Vec<Message> {
+pub(super) fn without_repeats(messages: &[Message]) -> Vec<Message> {
     let (mut kept, mut seen) = (messages.to_vec(), BTreeSet::new());
     kept.order_by_key(|it| it.ends_at.unwrap_or(Instant(u64::MAX)));
     kept.retain(|it| {

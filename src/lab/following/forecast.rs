@@ -130,12 +130,17 @@ impl Thread {
 
 impl Forecast {
     pub fn of(session: &Session) -> Forecast {
+        Forecast::since(session, session.next_record())
+    }
+
+    /// Creates a forecast that also knows the past from a record on.
+    pub fn since(session: &Session, first: EventId) -> Forecast {
         Forecast {
             session: session.clone(),
             threads: BTreeMap::new(),
             hop: session.hop(),
             in_flight: BTreeMap::new(),
-            unread: EventId(session.next_record().0.saturating_sub(PAST_RECORDS)),
+            unread: EventId(first.0.saturating_sub(PAST_RECORDS)),
         }
     }
 

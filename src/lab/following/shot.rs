@@ -94,11 +94,12 @@ impl Shot {
         };
         let ends = ends.filter(|at| *at > now).unwrap_or(now + forecast.hops(IDLE_HOPS));
 
-        let is_update = matches!(topic, Topic::Update { .. });
+        let timing = Timing::of(forecast, (topic, &excerpt), [now, begins, ends], brief.real_us);
+        let mut shot = Shot::showing(forecast, (topic, interest), &excerpt, [begins, ends], timing);
 
         let earlier = brief.previous.filter(|it| it.topic() == topic);
-        let mut arrivals = earlier.map(|it| it.followed.arrivals.clone()).unwrap_or_default();
-        arrivals.extend(effects.iter().filter(|_| is_update).map(|it| (it.who, it.at)));
+        let arrivals = &mut shot.followed.arrivals;
+        arrivals.extend(earlier.iter().flat_map(|it| &it.followed.arrivals));
         arrivals.order_by_key(|it| *it);
         arrivals.dedup_by_key(|it| it.0);
         let mut reports = reports(topic, &excerpt);
@@ -107,6 +108,22 @@ impl Shot {
             .and_then(|it| it.reports.last())
             .filter(|it| matches!(it.turn, Turn::Suspects | Turn::DeclaresDead));
         reports.splice(..0, standing.cloned());
+        Shot { reports, ..shot }
+    }
+
+    /// Creates a shot that reports nothing.
+    pub(super) fn showing(
+        forecast: &Forecast,
+        (topic, interest): (Topic, Interest),
+        excerpt: &Thread,
+        [begins, ends]: [Instant; 2],
+        timing: Timing,
+    ) -> Shot {
+        let Thread { messages, timeouts, effects } = excerpt;
+        let is_update = matches!(topic, Topic::Update { .. });
+        let stores = effects.iter().filter(|it| is_update && it.turn == Turn::Stores);
+        let mut arrivals: Vec<_> = stores.map(|it| (it.who, it.at)).collect();
+        arrivals.order_by_key(|it| *it);
         Shot {
             followed: Followed { topic, initiator: messages.first().map(|it| it.from), arrivals },
             interest,
@@ -118,15 +135,15 @@ impl Shot {
             begins,
             ends,
             is_unfinished: is_update && ends + forecast.hops(IDLE_HOPS) > forecast.end(),
-            steps: steps(forecast, &excerpt),
+            steps: steps(forecast, excerpt),
             carriers: effects
                 .iter()
                 .filter(|_| topic.is_news())
                 .filter_map(|it| it.cause)
                 .collect(),
             timeouts: timeouts.clone(),
-            reports,
-            timing: Timing::of(forecast, (topic, &excerpt), [now, begins, ends], brief.real_us),
+            reports: Vec::new(),
+            timing,
         }
     }
 

@@ -65,6 +65,35 @@ impl Timing {
         [now, begins, ends]: [Instant; 3],
         most_us: u64,
     ) -> Timing {
+        let legs = Timing::legs(forecast, (topic, excerpt), [now, begins, ends], &[]);
+        Timing::stretched(legs, (topic, excerpt), begins, most_us)
+    }
+
+    /// Reaches each of the `stops` in the real time that is given with it.
+    pub(super) fn with_stops(
+        forecast: &Forecast,
+        shown: (Topic, &Thread),
+        now: Instant,
+        stops: &[(Instant, u64)],
+    ) -> Timing {
+        let times: Vec<Instant> = stops.iter().map(|it| it.0).collect();
+        let ends = times.last().copied().unwrap_or(now);
+        let (mut legs, mut first) = (Timing::legs(forecast, shown, [now, now, ends], &times), 0);
+        for &(at, real_us) in stops {
+            let end = legs.partition_point(|it| it.to <= at);
+            fit(&mut legs[first..end], (real_us, real_us));
+            first = end;
+        }
+        Timing { legs, is_squeezed: false }
+    }
+
+    /// Splits a shot wherever its speed may change, and gives each leg its usual time.
+    fn legs(
+        forecast: &Forecast,
+        (topic, excerpt): (Topic, &Thread),
+        [now, begins, ends]: [Instant; 3],
+        stops: &[Instant],
+    ) -> Vec<Leg> {
         let is_news = topic.is_news();
         let flights = excerpt.messages.iter().map(|it| {
             // News spreads while a probe is still queued at a paused node.
@@ -78,7 +107,7 @@ impl Timing {
         cuts.extend(excerpt.effects.iter().filter(|_| is_news).map(|it| it.at));
         let rise = excerpt.effects.first().map(|it| Instant(it.at.0.saturating_sub(RISE.0)));
         cuts.extend(rise.filter(|at| is_news && *at > last_message));
-        cuts.extend([now, begins, ends]);
+        cuts.extend([now, begins, ends].iter().chain(stops));
         cuts.retain(|at| (now..=ends).contains(at));
         cuts.sort_unstable();
         cuts.dedup();
@@ -118,7 +147,7 @@ impl Timing {
                 .map(|at| legs.partition_point(|it| it.from < at));
             fit(&mut legs[first..end.max(first)], (HOP_US, u64::MAX));
         }
-        Timing::stretched(legs, (topic, excerpt), begins, most_us)
+        legs
     }
 
     /// Stretches the part that decides, and then squeezes the whole into `most_us`.

@@ -84,6 +84,11 @@ impl Session {
         self.journal().get(self.current_snapshot().driver.applied())
     }
 
+    /// Returns the latest input that has been applied.
+    pub(crate) fn last_input(&self) -> Option<&crate::sim::TimedInput> {
+        self.journal().get(self.current_snapshot().driver.applied().checked_sub(1)?)
+    }
+
     /// Returns whether nothing happens before the next input. Without one, whether nothing happens.
     pub(crate) fn is_next_step_an_input(&self) -> bool {
         let Some(input) = self.next_input() else {

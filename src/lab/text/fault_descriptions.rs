@@ -10,6 +10,7 @@ pub use crate::lab::session::command::asked_for;
 use crate::lab::session::command::{Fault, FaultStatus};
 use crate::oracles::finding::{format_count, format_exact, format_rounded};
 use crate::sim::event_and_timer_text::join_with_and;
+use crate::sim::injection::trigger::TriggerEvent;
 use crate::sim::{Address, Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
 use crate::sim::{FaultId, Instant, collections::Sort};
 use crate::{faults, mechanisms};
@@ -21,8 +22,16 @@ pub fn broke(session: &Session, fault: &Fault) -> String {
         return effect;
     }
     let targets = session.targets_of(fault.id).filter(|targets| !targets.is_empty());
-    if let (FaultSpec::After { event, .. }, None) = (&fault.spec, targets) {
-        return format!("a fault waits until {}", event.words());
+    if let (FaultSpec::After { event, times, .. }, None) = (&fault.spec, targets) {
+        let trigger = match (event, times, session.facts().runs_transactions) {
+            (TriggerEvent::Votes, _, true) => {
+                format!("for {}", format_count(*times as usize, "yes vote"))
+            }
+            (TriggerEvent::Commits, 1, true) => "until the coordinator commits".to_owned(),
+            (_, 1, _) => format!("until {}", event.words()),
+            _ => format!("until {}, {times} times", event.words()),
+        };
+        return format!("the {} fault waits {trigger}", faults::class(&fault.spec).title());
     }
     if targets.is_none() && matches!(fault.spec.target(), Some(Target::Leader | Target::NextLeader))
     {

@@ -295,6 +295,8 @@ pub(crate) struct Moment<'a> {
     /// The node that the latest fault hit.
     pub subject: Option<u16>,
     pub followed: Option<&'a Followed>,
+    /// The records that prove a violation of atomicity, while a fault is active.
+    pub split: &'a [EventId],
     pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
     pub names: RunNames<'a>,
     pub is_in_lesson: bool,

@@ -31,16 +31,33 @@ fn outcome(is_commit: bool) -> Cell {
     if is_commit { Cell::of(Tone::Good, "committed") } else { Cell::of(Tone::Bad, "aborted") }
 }
 
+/// Lists the proven outcomes of a transaction that is not atomic, each with its node.
+fn split(moment: &Moment<'_>) -> impl Iterator<Item = (CallId, u16, bool)> {
+    moment.split.iter().filter_map(|id| (moment.record)(*id)).filter_map(|record| {
+        match record.what {
+            EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }) => {
+                Some((transaction, record.who?.node()?, commit))
+            }
+            _ => None,
+        }
+    })
+}
+
 impl Transactions<'_> {
     fn is_saving_vote(&self, node: u16, transaction: CallId) -> bool {
         (self.unsaid)(node).holds(&ProtocolEvent::TransactionVoted { transaction, yes: true })
     }
 
-    /// Returns a participant that committed the transaction and one that aborted it, if both exist.
+    /// Returns a node that committed the transaction and one that aborted it, if both exist.
     fn disagreement(&self, moment: &Moment<'_>, transaction: CallId) -> Option<(u16, u16)> {
         let with = |outcome: KnownOutcome| {
             let mut participants = moment.correct().filter(|node| *node != self.coordinator);
-            participants.find(|node| (self.records)(*node).outcomes.of(transaction) == outcome)
+            participants
+                .find(|node| (self.records)(*node).outcomes.of(transaction) == outcome)
+                .or_else(|| {
+                    let commits = outcome == KnownOutcome::Committed;
+                    split(moment).find(|it| (it.0, it.2) == (transaction, commits)).map(|it| it.1)
+                })
         };
         Some((with(KnownOutcome::Committed)?, with(KnownOutcome::Aborted)?))
     }
@@ -68,6 +85,9 @@ impl Transactions<'_> {
     /// Chooses the transaction to show: a recent one with two outcomes, one that is in doubt, or
     /// else the latest.
     fn choose(&self, moment: &Moment<'_>) -> Option<CallId> {
+        if let Some((transaction, ..)) = split(moment).next() {
+            return Some(transaction);
+        }
         let mut ended = moment.recent().filter_map(|record| match record.what {
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
                 Some(transaction)
@@ -91,6 +111,9 @@ impl Transactions<'_> {
     }
 
     fn state(&self, moment: &Moment<'_>, node: u16, transaction: CallId) -> Option<Cell> {
+        if let Some((.., commits)) = split(moment).find(|it| (it.0, it.1) == (transaction, node)) {
+            return Some(outcome(commits));
+        }
         if node == self.coordinator {
             let mut own = moment.recent().filter(|it| it.who == Some(Address::Node(node)));
             return (self.progress)(transaction).or_else(|| {

@@ -40,7 +40,7 @@ fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
     let impatient: Vec<u16> = members.clone().filter(|node| states.state(*node).wished).collect();
     if !impatient.is_empty() {
         let nodes = nodes_that(&impatient, ["has", "have"]);
-        return Some(format!("{nodes} timed out on n{leader}. {needed} timeouts end the view."));
+        return Some(format!("{nodes} timed out in n{leader}'s view. {needed} timeouts end it."));
     }
     let state = states.state(leader);
     let block = state.proposal.as_ref().filter(|_| members.clone().any(|node| node == leader));

@@ -56,12 +56,17 @@ fn caption(moment: &Moment<'_>, height: u64) -> Option<String> {
     };
     if let Some((_, first)) = decided.clone().next() {
         let block = first.commit.block.id();
+        let rival = decided
+            .clone()
+            .find(|(_, it)| it.commit.block.id() != block)
+            .map(|(node, it)| format!(", but n{node} {}", moment.names.of(it.commit.block.item())));
         let same = decided.filter(|(_, it)| it.commit.block.id() == block);
         let nodes = nodes_that(&same.map(|it| it.0).collect::<Vec<_>>(), ["has", "have"]);
         let block = moment.names.of(first.commit.block.item());
         let next = if moment.followed.is_some() { " The turn to propose passes on." } else { "" };
         return Some(format!(
-            "{nodes} decided block {block}.{}",
+            "{nodes} decided block {block}{}.{}",
+            rival.unwrap_or_default(),
             if evidence.is_empty() { next } else { &evidence }
         ));
     }

@@ -36,7 +36,7 @@ use super::screen_context::screen::{PAGE_ROWS, Request};
 use super::screen_context::startup_options::Shared;
 use super::views::view_inputs::{Pane, Selection};
 use super::widgets::theme::THEMES;
-use crate::causes::RunVariant;
+
 #[doc(hidden)]
 pub use crate::compat::modules::tui_app::*;
 use crate::lab::{Replay, Seek};
@@ -341,7 +341,7 @@ fn back(state: &mut State) {
         }
         return;
     };
-    if lab.other.take().is_some() || lab.watcher.take().is_some() {
+    if lab.close_comparison() || lab.watcher.take().is_some() {
         return;
     }
     if std::mem::take(&mut lab.is_inspecting) && lab.zoomed {
@@ -354,7 +354,7 @@ fn back(state: &mut State) {
         lab.picture = Picture::Cluster;
     } else if lab.event.is_some() {
         lab.event = None;
-    } else if lab.aim != Selection::Nothing || lab.mark.is_some() {
+    } else if lab.aim != Selection::Nothing {
         (lab.aim, lab.mark) = (Selection::Nothing, None);
         let key = state.keymap.key(Action::Back);
         state.say(format!("The target is reset. Press {key} again to leave."));
@@ -396,7 +396,7 @@ fn update_run_screen(state: &mut State, action: Action) {
             return;
         }
         Action::Compare => {
-            let items = state.lab.as_ref().map(|lab| RunVariant::all(lab.session(), &lab.asked));
+            let items = state.lab.as_ref().map(|lab| lab.comparisons());
             let items = items.unwrap_or_default();
             state.over = Some(Overlay::Prompt(Prompt::Other { items, selected: 0 }));
             return;
@@ -420,6 +420,7 @@ fn change_run(state: &mut State, command: Command) {
     lab.jump = None;
     let message = match command {
         Command::Action(action) => apply_to_lab(lab, action),
+        Command::Experiment => lab.begin_experiment(),
         _ => step(lab, command).map(str::to_owned),
     };
     lab.refresh();

@@ -39,7 +39,8 @@ impl Button {
 const LIST_BUTTONS: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
 
 /// The lab's commands that have a button even while the footer leaves them out.
-const LAB_BUTTONS: [(Command, &str); 11] = [
+const LAB_BUTTONS: [(Command, &str); 12] = [
+    (Command::Experiment, "experiment"),
     (Command::Action(Action::Next), "step"),
     (Command::Action(Action::Details), "details"),
     (Command::Manual, "manual"),

@@ -6,6 +6,7 @@ use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lab::text::typography::capitalised;
+use crate::lab::tour::Tour;
 use crate::lessons::{COURSE, LESSONS, glossary};
 use crate::sim::collections::Sort;
 use crate::talks::TALKS;
@@ -256,7 +257,9 @@ fn reference<'a>() -> impl Iterator<Item = Entry<'a>> {
         (list(Page::Files), "Your files", "Your saved runs, scenarios and lessons."),
     ];
     let protocols = builtin::clusters().map(|it| {
-        entry(Page::Protocols, Target::Protocol(it.name), it.display_name(), &capitalised(it.title))
+        let model = Tour::find(it.name).map(Tour::failure_model).unwrap_or_default();
+        let about = format!("{}. {model}", capitalised(it.title));
+        entry(Page::Protocols, Target::Protocol(it.name), it.display_name(), &about)
     });
     let items = items.map(|(target, name, about)| entry(Page::Reference, target, name, about));
     items.into_iter().chain(protocols)

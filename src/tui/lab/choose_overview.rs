@@ -10,6 +10,7 @@ use crate::lab::{Fault, FaultStatus, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::oracles::Finding;
 use crate::sim::{Address, Span, WorldSnapshot};
+use crate::tui::input::action::Action;
 use crate::tui::overview;
 use crate::tui::overview::footer::Button;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
@@ -112,10 +113,12 @@ pub(crate) fn draw(
 ) -> Vec<Button> {
     match (&lab.other, lab.current_observer()) {
         (Some(other), _) => {
-            let shared_history = side_by_side::shared(&run, &other.twin);
+            let caption = lab
+                .compared_verdicts(&controls.keymap.key(Action::Back))
+                .unwrap_or_else(|| side_by_side::shared(&run, &other.twin));
             let there = RunSnapshot::new(&other.name, &other.twin.session);
             let lanes = [Lane { name: "this run", moment: run }, there.lane()];
-            let text = &shared_history;
+            let text = &caption;
             return side_by_side::draw_with_buttons(
                 &lanes, text, options, controls, area, buf, hits,
             );
@@ -135,7 +138,8 @@ pub(crate) fn draw(
             talk_slides::draw(&run, options, controls, area, buf, hits);
         }
         _ => {
-            let mut summary = lab.summary(&run).with_blames(lab.attribution.blames());
+            let mut summary = lab.summary(&run).with_blames(lab.settled_blames());
+            summary.tour_step = lab.tour_step(&summary.assessment);
             summary.playback = Some(&lab.playback);
             summary.selected_faults = lab.selected_faults();
             return overview::draw_summary(&summary, options, controls, area, buf, hits);

@@ -8,13 +8,15 @@ use crate::lab::FaultStatus;
 use crate::lab::following::{Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic};
 use crate::sim::{Address, Instant, Span};
 
-use crate::tui::overview::focus::Focus;
+use crate::tui::overview::focus::{Focus, Stage};
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::RunView;
 
 /// The least time for which a sentence of the headline stays.
 pub(super) const READING_US: u64 = 1_600_000;
+/// The least time for which the word beside such a sentence stays.
+const WORD_US: u64 = 600_000;
 /// The least time for which a shot's last picture stays.
 const RESULT_US: u64 = 1_000_000;
 /// The least and the most time that a shot is planned to take.
@@ -100,7 +102,10 @@ impl Lab {
     pub(crate) fn summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
         if self.follows_topic() {
             let event = self.event.filter(|_| !self.running);
-            RunSummary::focused(run, &self.follower.focus, event, self.running)
+            RunSummary {
+                narration: self.narrator.narration.as_ref(),
+                ..RunSummary::focused(run, &self.follower.focus, event, self.running)
+            }
         } else {
             RunSummary::read(run)
         }
@@ -127,6 +132,7 @@ impl Lab {
             self.interrupt_shot();
         } else if here != left_at || !self.follows_topic() {
             self.follower = Follower::default();
+            self.narrator.jump_to(here.0);
         }
         self.follower.left_at = here;
     }
@@ -153,6 +159,14 @@ impl Lab {
         }
         self.follower.narrate(self.scene.now, real_us);
         self.keep_diagram();
+        if self.narrator.advance(self.scene.now, real_us) {
+            self.follower.focus.headline = None;
+        }
+        let stage = self.narrator.narration.as_ref().map(|it| it.stage);
+        if stage == Some(Stage::Verdict) {
+            // The topic's sentence is hidden, so its time has not begun.
+            self.follower.sentence_us = 0;
+        }
         self.follower.headline_us += real_us;
         let has_sentence =
             self.follower.focus.headline.as_ref().is_some_and(|it| !it.says[0].is_empty());
@@ -161,7 +175,15 @@ impl Lab {
         let is_result_near = shot
             .filter(|it| !it.reports.is_empty() && !self.follower.focus.is_hurrying)
             .is_some_and(|it| now < it.ends && it.timing.advance(now, READING_US) >= it.ends);
-        if !has_sentence || self.follower.headline_us >= READING_US && !is_result_near {
+        let shown_us = self.follower.headline_us;
+        let is_due = match stage {
+            // The first event would cut a second sentence about the fault short.
+            Some(Stage::Events(0)) if !self.pace.is_by_hand() => false,
+            // The narrator itself gives an event's sentence time to be read.
+            Some(Stage::Events(1..)) => shown_us >= WORD_US,
+            _ => shown_us >= READING_US && !is_result_near,
+        };
+        if !has_sentence || is_due {
             let headline = Some(self.read_headline());
             if headline != self.follower.focus.headline {
                 (self.follower.focus.headline, self.follower.headline_us) = (headline, 0);
@@ -209,7 +231,19 @@ impl Lab {
                 self.follower.forecast_us = 0;
             }
         }
-        let (follower, hop) = (&self.follower, self.session.hop());
+        Some(self.pace_shots(real_us))
+    }
+
+    /// Plays a shot that was planned elsewhere, or stays with the last one. Returns the time reached.
+    pub(super) fn play_shot(&mut self, shot: Option<Shot>, real_us: u64) -> Instant {
+        let shown = self.follower.focus.shot.as_ref().filter(|_| !self.follower.is_outdated);
+        self.follower.next = shot.filter(|it| shown.is_none_or(|shown| shown.ends != it.ends));
+        self.follower.focus.is_hurrying = false;
+        self.pace_shots(real_us)
+    }
+
+    fn pace_shots(&mut self, real_us: u64) -> Instant {
+        let (follower, hop, now) = (&self.follower, self.session.hop(), self.session.clock());
         let shown = follower.focus.shot.as_ref().filter(|_| !follower.is_outdated);
 
         let reason = shown
@@ -219,10 +253,10 @@ impl Lab {
         let is_slow = self.session.facts().acts_over_seconds;
         let slowdown = if is_slow { 2 * SPREAD_SLOWDOWN } else { (HOP_US / hop.0).max(1) };
         self.pace.slow_down(slowdown, tempo);
-        Some(match follower.next.as_ref().or(shown).filter(|it| now < it.ends) {
+        match follower.next.as_ref().or(shown).filter(|it| now < it.ends) {
             Some(shot) => shot.timing.advance(now, real_us),
             None => now + Span(real_us.div_ceil(slowdown)),
-        })
+        }
     }
 
     /// Returns the deciding event for which a shot is slowed at this moment.

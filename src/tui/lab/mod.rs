@@ -6,6 +6,7 @@ pub mod auto_speed;
 pub mod build_control_hints;
 pub(crate) mod choose_overview;
 pub mod comparison_run;
+mod experiments;
 pub(crate) mod explained;
 mod fault_targeting;
 mod follower;
@@ -14,6 +15,7 @@ mod inject_heal_seek;
 pub mod lesson_controller;
 pub(crate) mod lesson_ending;
 mod manual;
+mod narrator;
 pub mod playback_speed;
 pub mod remedy_search;
 mod saved;
@@ -115,6 +117,8 @@ pub struct Lab {
     last_injection: Option<Instant>,
     wait: Wait,
     follower: Follower,
+    narrator: narrator::Narrator,
+    tour_progress: experiments::Progress,
     playback: Playback,
     /// The cause analysis in progress.
     pub inquiry: Option<CauseAnalysis>,
@@ -208,6 +212,8 @@ impl Lab {
             last_injection: None,
             wait: Wait::default(),
             follower: Follower::default(),
+            narrator: narrator::Narrator::default(),
+            tour_progress: experiments::Progress::default(),
             playback: Playback::default(),
             inquiry: None,
             helps: None,
@@ -252,6 +258,7 @@ impl Lab {
     pub fn refresh(&mut self) {
         self.scene = self.session.scene();
         self.faults = self.session.faults();
+        self.check_narration();
         self.check_plans();
         if self.cue.is_some_and(|cue| cue.until.is_some()) {
             for (_, variant) in &mut self.variants {
@@ -284,6 +291,7 @@ impl Lab {
     pub fn is_busy(&self) -> bool {
         self.running
             || self.jump.is_some()
+            || self.narrator.is_searching()
             || self.inquiry.is_some()
             || self.attribution.is_busy()
             || self.seeks_help()
@@ -318,6 +326,7 @@ impl Lab {
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
     /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
     pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+        self.search_walkthrough(out_of_time);
         self.play(real_us, out_of_time);
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
         while self.attribution.is_busy() && self.attribution_events >= ATTRIBUTION_SLICE {

@@ -10,8 +10,10 @@ use super::follower::{Limits, READING_US};
 use super::playback_speed::TICK_MAX_US;
 use crate::lab::MilestoneEvent;
 use crate::lab::assessment::{Assessment, State};
+use crate::lab::walkthrough::{CATCH_UP, VERDICT_PERIOD};
 use crate::sim::{EventId, EventKind, Input, Instant, Span};
 use crate::tui::overview::cluster::playback::CROSSING_US;
+use crate::tui::overview::focus::Narration;
 
 /// The real microseconds after a change for which the run plays as at rest, for which it plays at
 /// the usual speeds, and by which what the user waits for has come.
@@ -25,12 +27,10 @@ const SHOTS_MAX_US: u64 = 12_300_000;
 const LATE_DEADLINE_US: u64 = 14_800_000 - READING_US;
 /// The time for which the clock hurries, if the deadline allows.
 const HURRY_US: u64 = DEADLINE_US - WATCHED_US;
-/// The time in which a fault shows its effect: a request's deadline, or three health checks.
-const VERDICT_PERIOD: Span = Span::secs(3);
-/// The same for gossip and failure detectors, whose rounds take a second.
+
+/// The time in which a fault shows its effect in gossip and failure detectors, whose rounds take a second.
 const SLOW_VERDICT_PERIOD: Span = Span::secs(15);
-/// The time that a restarted node has to catch up.
-const CATCH_UP: Span = Span::secs(1);
+
 /// The longest that a recovery is awaited.
 const RECOVERY_MAX: Span = Span::secs(30);
 /// The most records that are searched for the latest message.
@@ -49,6 +49,11 @@ pub(super) struct Wait {
 }
 
 impl Wait {
+    /// Returns whether a change is being watched, and has been for less than `real_us`.
+    pub fn is_shorter_than(self, real_us: u64) -> bool {
+        self.change.is_some() && self.played_us < real_us
+    }
+
     /// Begins anew, and awaits no verdict on what came before `next`.
     pub fn from(next: EventId) -> Wait {
         Wait { unseen: next, ..Wait::default() }
@@ -67,7 +72,14 @@ fn verdict(lab: &Lab, at: Instant) -> Instant {
     let verdict = ends.fold(at + period, Instant::max);
     let is_recovering = || {
         let state = Assessment::with_scene(&lab.session, &lab.scene).state;
-        matches!(state, State::Recovering(_) | State::Lagging(_) | State::Injected)
+        matches!(
+            state,
+            State::Recovering(_)
+                | State::Lagging(_)
+                | State::Injected
+                | State::Unnoticed
+                | State::Armed
+        )
     };
     let is_open = lab.scene.now < at + RECOVERY_MAX && is_recovering();
     if is_open { verdict.max(at + RECOVERY_MAX) } else { verdict }
@@ -128,6 +140,16 @@ impl Lab {
         // The only decision of a write-once register is made while the cluster starts.
         let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
         let is_following = self.follows_topic() && !is_starting && real_us > 0;
+        if is_following
+            && !self.pace.is_racing()
+            && let Some(target) = self.play_walkthrough(real_us.min(TICK_MAX_US))
+        {
+            if self.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
+                // A walkthrough brings its own verdict.
+                self.wait = Wait::from(self.session.next_record());
+            }
+            return (is_automatic.then_some(target), limit);
+        }
         let (planned_us, most_us, deadline_us) =
             if is_following && (verdict.is_some() || before != input) {
                 (PLANNED_US, SHOTS_MAX_US, LATE_DEADLINE_US)

@@ -57,8 +57,10 @@ pub(crate) fn draw(
         fits
     };
     let has_headings = groups.len() > 1 && reserve(groups.len());
-    let (has_notice, gap) = (reserve(1), u16::from(reserve(2)));
-    let place = draw_backdrop(context.theme, height as u16, area, buf);
+    let has_notice = reserve(1);
+    // Blank rows are not worth hiding a node.
+    let gap = u16::from(height + 2 <= usize::from(area.height / 2));
+    let place = draw_backdrop(context.theme, height as u16 + 2 * gap, area, buf);
     border(context, digit, width).render(place, buf);
     let inner = place.inner(Margin::new(2, 1));
     let (mut canvas, mut y) = (Canvas { buf, theme: context.theme, area: inner }, inner.y);

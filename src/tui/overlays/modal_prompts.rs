@@ -112,7 +112,7 @@ impl Prompt {
                     format!("{:12}{item}", if is_first(index) { group(item) } else { "" })
                 };
                 let items = items.iter().enumerate().map(line).collect();
-                Some((" Compare with the same run … ", items, *selected))
+                Some((" Compare with the same run … (Enter chooses) ", items, *selected))
             }
             _ => None,
         }

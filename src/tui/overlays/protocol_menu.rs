@@ -5,6 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::faults::{self, Variant};
 use crate::lab::scenario::builtin;
+use crate::lab::tour::Tour;
 use crate::lab::{FaultStatus, Session, read_scenario};
 use crate::sim::Instant;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
@@ -30,7 +31,12 @@ impl ProtocolMenu {
     pub fn new(lab: Option<&Lab>) -> ProtocolMenu {
         let current = lab.map(|lab| lab.session().scenario().protocol.entry().name);
         let selected = builtin::clusters().position(|entry| Some(entry.name) == current);
-        let items = builtin::clusters().map(|entry| capitalised(entry.display_name()));
+        let items = builtin::clusters().map(|entry| {
+            let tour = Tour::find(entry.name);
+            let [within, beyond] =
+                tour.map_or(["", ""], |it| [&*it.within.summary, &*it.beyond.summary]);
+            format!("{:<30}{within:<26}{beyond}", capitalised(entry.display_name()))
+        });
         ProtocolMenu { protocol: None, items: items.collect(), selected: selected.unwrap_or(0) }
     }
 
@@ -143,7 +149,7 @@ impl Screen for ProtocolMenu {
         let title = if self.protocol.is_some() {
             " Keep the faults? "
         } else {
-            " Replace this run with … "
+            " Replace this run with … ──── it survives ───────────── it is defeated by "
         };
         let rows = menu::draw(context.theme, (title, &self.items, self.selected), area, buf);
         *drawn = Drawn { rows, ..Drawn::default() };

@@ -7,6 +7,7 @@ use crate::lab::assessment::State;
 use crate::lab::following::{Report, Shot, Timeout, Topic};
 use crate::lab::session::diagram::Diagram;
 use crate::lab::trace_queries::topics;
+use crate::lab::walkthrough::Walkthrough;
 use crate::oracles::Finding;
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, RunningTimer, Span};
 use crate::tui::views::view_inputs::RunView;
@@ -27,6 +28,28 @@ pub(crate) struct Focus {
     pub headline: Option<Headline>,
     /// Whether the clock is on its way to a verdict or a scheduled fault.
     pub is_hurrying: bool,
+}
+
+/// A walkthrough, and how much of it has been told.
+#[derive(Debug)]
+pub(crate) struct Narration {
+    pub walkthrough: Walkthrough,
+    pub stage: Stage,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    /// This many events have been told.
+    Events(usize),
+    Verdict,
+    /// The verdict stays, but the picture has gone on to other topics.
+    Past,
+}
+
+impl Narration {
+    pub const fn has_verdict(&self) -> bool {
+        !matches!(self.stage, Stage::Events(_))
+    }
 }
 
 impl Focus {

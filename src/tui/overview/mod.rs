@@ -29,6 +29,7 @@ mod tests;
 use footer::Button;
 use footer::next_step_hint::Next;
 use headline::Headline;
+use headline::layout::Aside;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use summary::RunSummary;
@@ -141,7 +142,10 @@ pub(crate) fn draw_summary(
     let (run, area) = (summary.moment, area.intersection(buf.area));
     buf.set_style(area, options.ink(StyleRole::Text));
     let (verdict, size) = (Headline::shown(summary), headline_size(area));
-    let topic = headline::topic::told(summary).unwrap_or_default();
+    let aside = Aside {
+        topic: headline::topic::told(summary).unwrap_or_default(),
+        earlier: headline::walkthrough::earlier(summary),
+    };
     let has_letters = area.width >= LETTERS_MIN_SIZE.0 && area.height >= LETTERS_MIN_SIZE.1;
     // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
@@ -152,9 +156,9 @@ pub(crate) fn draw_summary(
         // The headline could give away the answer to a lesson's question.
         () if options.asks => {}
         () if !has_letters && !is_slide => {
-            draw_plain_headline(&verdict, &topic, options, rows.top(2), buf);
+            draw_plain_headline(&verdict, &aside, options, rows.top(2), buf);
         }
-        () => draw_headline(&verdict, &topic, size, options, rows.top(size.rows()), buf),
+        () => draw_headline(&verdict, &aside, size, options, rows.top(size.rows()), buf),
     }
     if let Some(card) = &controls.card {
         talk_slides::caption::draw(card, options, &mut rows, buf);
@@ -210,7 +214,7 @@ fn draw_footer(
         timeline::draw_sentence(summary.moment, options, at, buf);
         return buttons;
     }
-    let next = footer::next_step_hint::read(summary, &controls.aim, &|it| controls.keymap.key(it));
+    let next = footer::next_step_hint::with_tour(summary, &controls.aim, controls.keymap);
     draw_prompt(controls.said.as_deref(), &next, options, at, buf);
     if controls.said.is_none() {
         let width = (next.key.width() + 3 + options.theme.tell(&next.asks).width()) as u16;
@@ -413,29 +417,37 @@ fn draw_header(
 /// Draws the headline as ordinary text with one sentence, which leaves a small screen to the picture.
 fn draw_plain_headline(
     verdict: &Headline,
-    topic: &str,
+    aside: &Aside,
     options: &ViewOptions<'_>,
     area: Rect,
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let x = canvas.put(area.x, area.y, &verdict.word, verdict.ink) + 2;
-    let says = [options.theme.tell(&verdict.says[0]).into_owned(), String::new()];
-    let lines = wrap_with_topic(
-        &says,
-        &options.theme.tell(topic),
-        area.right().saturating_sub(x).into(),
-        area.height.into(),
-    );
+    let mut says = verdict.says.clone();
+    if aside.earlier.is_none() {
+        says[1].clear();
+    }
+    let lines =
+        aside.wrap(&says, options.theme, area.right().saturating_sub(x).into(), area.height.into());
     for (y, (style, line)) in (area.y..).zip(lines) {
-        canvas.put(x, y, &line, if style == StyleRole::Title { StyleRole::Text } else { style });
+        canvas.put(
+            x,
+            y,
+            &line,
+            if style == StyleRole::Title && aside.earlier.is_none() {
+                StyleRole::Text
+            } else {
+                style
+            },
+        );
     }
 }
 
 /// Draws the headline in block letters, with its explanation beside it.
 fn draw_headline(
     verdict: &Headline,
-    topic: &str,
+    aside: &Aside,
     size: Size,
     options: &ViewOptions<'_>,
     area: Rect,
@@ -451,6 +463,12 @@ fn draw_headline(
         }
         size => (size, area),
     };
+    // The explanation starts at a fixed fraction of the width, unless the headline is wider.
+    let indent = area.width * if size == Size::Small { 8 } else { 11 } / 20;
+    let used = indent.max(super::widgets::big_text::width(&verdict.word, size) + 2);
+    if aside.is_cramped(&verdict.says, area.width.saturating_sub(used).into(), area.height.into()) {
+        return draw_plain_headline(verdict, aside, options, area, buf);
+    }
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let mut x = area.x;
     if options.theme.ascii {
@@ -467,12 +485,9 @@ fn draw_headline(
             x = x.max(canvas.put(area.x, area.y + row, &text, verdict.ink));
         }
     }
-    // Start the explanation at a fixed fraction of the width, or just after the headline if the
-    // headline is wider than that.
-    let x = (x + 2).max(area.x + area.width * if size == Size::Small { 8 } else { 11 } / 20);
+    let x = (x + 2).max(area.x + indent);
     let room = usize::from(area.right().saturating_sub(x));
-    let says = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
-    let lines = wrap_with_topic(&says, &options.theme.tell(topic), room, usize::from(area.height));
+    let lines = aside.wrap(&verdict.says, options.theme, room, usize::from(area.height));
     // Beside a `Size::Huge` headline, centre the explanation vertically. Smaller letters begin half
     // a row down, so start the explanation in the second row if there is room.
     let free = area.height.saturating_sub(lines.len() as u16);
@@ -480,40 +495,6 @@ fn draw_headline(
     for (row, (style, line)) in (top..area.height).zip(lines) {
         canvas.put(x, area.y + row, &line, style);
     }
-}
-
-/// Wraps the explanation and, beneath it, the sentence about the followed topic if there is room.
-fn wrap_with_topic(
-    says: &[String; 2],
-    topic: &str,
-    room: usize,
-    rows: usize,
-) -> Vec<(StyleRole, String)> {
-    let topic: Vec<String> = wrapped(topic, room).into_iter().filter(|it| !it.is_empty()).collect();
-    let mut lines = wrap_explanation(says, room, rows.saturating_sub(topic.len()));
-    if lines.is_empty() && !says[0].is_empty() {
-        return wrap_explanation(says, room, rows);
-    }
-    lines.extend(topic.into_iter().map(|line| (StyleRole::Accent, line)));
-    lines
-}
-
-/// Wraps the two parts of the headline's explanation into at most `rows` rows. If they do not fit,
-/// cuts `second` to its first sentence, or else omits it. Never truncates a sentence.
-fn wrap_explanation(
-    [first, second]: &[String; 2],
-    room: usize,
-    rows: usize,
-) -> Vec<(StyleRole, String)> {
-    let shorter = second.split_once(". ").map(|(begin, _)| format!("{begin}."));
-    let candidates = [Some(second.clone()), shorter, Some(String::new())];
-    let broken = |second: String| {
-        let first = wrapped(first, room).into_iter().map(|line| (StyleRole::Title, line));
-        let second = wrapped(&second, room).into_iter().map(|line| (StyleRole::Text, line));
-        first.chain(second).filter(|(_, line)| !line.is_empty()).collect::<Vec<_>>()
-    };
-    let mut candidates = candidates.into_iter().flatten().map(broken);
-    candidates.find(|lines| lines.len() <= rows).unwrap_or_default()
 }
 
 /// Draws the status message `text` if there is one, otherwise the suggested next action.
@@ -526,9 +507,8 @@ fn draw_prompt(
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     if let Some(text) = text {
-        for (row, line) in
-            (0..area.height).zip(wrapped(&options.theme.tell(text), usize::from(area.width)))
-        {
+        let lines = text.lines().flat_map(|it| wrapped(&options.theme.tell(it), area.width.into()));
+        for (row, line) in (0..area.height).zip(lines) {
             canvas.put(area.x, area.y + row, &line, StyleRole::Accent);
         }
         return;

@@ -9,11 +9,12 @@ use ratatui::layout::Rect;
 use super::client_status;
 use super::footer::{Button, next_step_hint};
 use super::headline::Headline;
+use super::headline::layout::{Aside, wrap_explanation};
 use super::summary::RunSummary;
 use super::talk_slides::{Page, caption};
 use super::{
     Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_prompt,
-    draw_topology, wrap_explanation,
+    draw_topology,
 };
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::lab::{ComparisonRun, Incident, Session};
@@ -238,7 +239,14 @@ pub fn alone(
     if options.asks {
         rows.top(1);
     } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
-        draw_headline(&verdict, "", Size::Small, options, rows.top(Size::Small.rows()), buf);
+        draw_headline(
+            &verdict,
+            &Aside::default(),
+            Size::Small,
+            options,
+            rows.top(Size::Small.rows()),
+            buf,
+        );
     } else {
         let line = rows.top(1);
         let mut canvas = Canvas { buf, theme: options.theme, area: line };
@@ -368,6 +376,7 @@ fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
     let counts = summary.assessment.counts_since(Instant::ZERO);
     let gave_up = fate(counts);
     match (counts.served(), counts.failed()) {
+        (0, 0) if !summary.assessment.cluster.has_clients => (StyleRole::Muted, Vec::new()),
         (0, 0) => (StyleRole::Muted, vec!["no requests completed yet".to_owned()]),
         (0, failed) => {
             (StyleRole::Failure, vec![format!("{} {gave_up}, 0 completed", requests(failed))])

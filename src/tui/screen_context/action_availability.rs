@@ -15,6 +15,9 @@ impl Command {
         match self {
             Command::Action(action) => action.unavailable_reason(context),
             _ if self.is_contextual() => None,
+            Command::Experiment => Action::Again
+                .unavailable_reason(context)
+                .or_else(|| context.lab?.next_experiment().err()),
             Command::SingleStep => Action::Next.unavailable_reason(context),
             Command::SingleBack => Action::Previous.unavailable_reason(context),
             Command::Manual | Command::Moment

@@ -18,6 +18,7 @@ pub(crate) fn of_lab(lab: &Lab) -> Vec<(&'static str, Vec<Offer>)> {
     let faults = vec![
         Offer::new(&CLASSES, "inject a fault", "Injects a fault of that failure class."),
         Offer::new(&ARROWS, "choose a target", "Selects a node or a link."),
+        Offer::of(Command::Experiment, "next experiment"),
         Offer::of(Action::Heal, "heal"),
         Offer::of(Action::Why, "why"),
         Offer::of(Action::Remedy, "try the fix"),

@@ -75,7 +75,7 @@ fn first_steps_match_the_home_screen_instructions() {
     pty.wait_text("F1 crash-stop");
     // Wait until the screen reports that the crash was detected. No key is needed, because the
     // simulation keeps running.
-    pty.wait_text("new leader");
+    pty.wait_text("wins term");
     pty.send(",");
     pty.wait_text("PAST");
     pty.settle();
@@ -180,9 +180,9 @@ fn mouse_selects_and_capture_is_released_on_exit() {
     // Open the fault menu. Its target must be n3, which was just clicked, and not the default
     // target, the leader.
     pty.send("8");
-    pty.wait_text("target: n3");
+    pty.wait_text("Target: n3");
     pty.send("\x1b");
-    pty.wait_gone("target: n3");
+    pty.wait_gone("Target: n3");
     let (column, row) = pty.find("n3");
     pty.send(&format!("\x1b[<64;{column};{row}M\x1b[<65;{column};{row}M"));
     pty.send("q");

@@ -433,7 +433,11 @@ fn each_default_key_reaches_its_verdict_in_15_seconds_of_playback() {
         press(&mut state, keys);
         (0..450).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
         let frame = Frame::of(&mut state, SIZES[0]);
-        frame.check(clock(&state) >= 4_000_000, "a request's deadline has passed");
+        if keys == "66" {
+            frame.check(frame.text.contains("Unsafe: "), "a violation needs no deadline");
+        } else {
+            frame.check(clock(&state) >= 4_000_000, "a request's deadline has passed");
+        }
         frame.check(frame.lanes()[0].contains("caused "), keys);
         frame.check(
             frame.text.contains(" monitor ") == (keys == "55"),

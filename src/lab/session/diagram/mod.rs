@@ -4,6 +4,7 @@
 mod tests;
 
 use super::Session;
+use crate::oracles::errors::atomic_commit::outcomes::AC1_PROPERTY;
 use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
     Body, Cell, Column, Curve, Diagram, Fact, Mark, NONE, POINTS, Storage, Table, Tone,
@@ -84,7 +85,13 @@ impl Session {
         read: impl FnOnce(&Moment<'_>) -> T,
     ) -> T {
         let first_decision = self.panel().truth().logs().get(1);
+        let is_faulty = self.panel().truth().faults().next().is_some() && !self.is_in_lesson();
+        let splits = self
+            .panel()
+            .active_findings()
+            .filter(|it| is_faulty && it.property == AC1_PROPERTY.kind.property);
         read(&Moment {
+            split: splits.min_by_key(|it| it.event).map_or(&[], |it| &it.evidence),
             world: self.current_snapshot().driver.world(),
             now: scene.now,
             nodes: &scene.nodes,

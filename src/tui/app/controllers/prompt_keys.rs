@@ -48,7 +48,10 @@ pub(crate) fn choose(state: &mut State, place: usize) {
             let other =
                 items.get(place).and_then(|item| ComparisonView::begin(item, lab.session()));
             match other {
-                Some(other) => lab.other = Some(Box::new(other)),
+                Some(other) => {
+                    lab.other = Some(Box::new(other));
+                    lab.note_comparison();
+                }
                 None => state.say("That comparison is no longer available."),
             }
         }

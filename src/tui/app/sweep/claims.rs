@@ -93,6 +93,8 @@ fn state(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
         State::Lagging(_) => is_unharmed && active.is_none(),
         State::Latent => is_unharmed && active.is_some_and(|fault| !fault.has_acted),
         State::Tolerated | State::Failover => is_unharmed && active.is_some_and(|it| it.has_acted),
+        State::Armed => active.is_some_and(|fault| !fault.has_acted),
+        State::Unnoticed | State::Detected => active.is_some() && !seen.stopped.is_empty(),
         State::Injected => is_unharmed && active.is_some(),
         State::Recovered
         | State::Spreading

@@ -225,7 +225,7 @@ fn a_timeout_is_seen_to_run_out_and_the_election_takes_four_seconds() {
     ) {
         let mut run = Run::open(name, seed, &mut tally);
         run.press("1");
-        let film = run.film(13, (80, 24));
+        let film = run.film(14, (80, 24));
         let first = |text: &str| film.iter().position(|it| it.contains(text)).expect(text);
         let (expired, hurried) = (first("slowed for"), first("fast-forward"));
         let elected = film.iter().position(|it| !it.contains("NO LEADER")).expect("a leader");
@@ -238,7 +238,13 @@ fn a_timeout_is_seen_to_run_out_and_the_election_takes_four_seconds() {
         assert!(bars.len() > SECOND && bars.is_sorted_by(|one, next| one >= next), "{context}");
         assert!(bars[0] >= bars[bars.len() - 1] + 4, "{context}");
         assert!((elected - expired).abs_diff(4 * SECOND) <= 3, "{context}");
-        assert!((SECOND..=2 * SECOND).contains(&(hurried - elected)), "{context}");
+        // A walkthrough goes on to the first commit, whose sentence stays for longer.
+        let commit = film.iter().position(|it| it.contains("commits a request"));
+        let (last, seconds) = commit.map_or((elected, 1), |frame| (frame, 2));
+        assert!(
+            (seconds * SECOND..=(seconds + 1) * SECOND).contains(&(hurried - last)),
+            "{context}"
+        );
     }
 }
 
@@ -297,7 +303,8 @@ fn a_paused_transaction_has_no_commit_before_its_votes() {
 #[ignore = "slow"]
 fn a_violation_is_followed_and_later_dated() {
     let mut tally = Tally::default();
-    let mut run = Run::open("steady", 1, &mut tally);
+    // In Raft, this fault has a walkthrough.
+    let mut run = Run::open("multi-paxos-steady", 1, &mut tally);
     run.press("6e");
     let film = run.film(15, (80, 24));
     assert!(

@@ -11,6 +11,7 @@ mod manual;
 mod moments;
 mod routes;
 mod stage;
+mod tour_tests;
 mod waiting;
 mod witness;
 

@@ -305,16 +305,22 @@ fn the_cards_the_fault_keys_and_the_hint_can_be_clicked() {
             faults::class(&run.lab().faults.last().expect("a fault").0.spec).digit
         };
         click(&mut run, size, "n4 follower");
-        click(&mut run, size, "Crash n4");
+        click(&mut run, size, "1 crash-stop");
         assert_eq!((class(&mut run), run.lab().scene.nodes[3].life), ('1', ProcessState::Down));
         click(&mut run, size, "0 heal");
         run.advance(500);
         (run.state.toast, run.lab().event) = (None, None);
+        for (hint, digit) in [("Crash the leader", '1'), ("Make the leader lie", '6')] {
+            click(&mut run, size, hint);
+            assert_eq!(class(&mut run), digit);
+            run.press("0");
+            run.advance(1_000);
+        }
         click(&mut run, size, "Partition the leader");
         assert_eq!(class(&mut run), '8', "the hint has two keys");
         // A class with variants opens its menu, whose items are not taken for keys.
         click(&mut run, size, "3 omission");
         click(&mut run, size, "receive omission");
-        assert_eq!(run.lab().faults[2].0.spec.title(), "receive omission");
+        assert_eq!(run.lab().faults[4].0.spec.title(), "receive omission");
     }
 }

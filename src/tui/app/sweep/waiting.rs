@@ -25,7 +25,10 @@ impl Run<'_> {
 
     fn is_undecided(&mut self) -> bool {
         let state = Assessment::of(self.lab().session()).state;
-        matches!(state, State::Injected | State::Recovering(_) | State::Lagging(_))
+        matches!(
+            state,
+            State::Injected | State::Unnoticed | State::Recovering(_) | State::Lagging(_)
+        )
     }
 
     /// Returns whether the run is undecided now, but would be decided without the user's help.
@@ -74,8 +77,10 @@ fn each_verdict_and_each_recovery_comes_within_15_seconds() {
                 // Suspicions come and go, and without clients nothing else is ever a verdict.
                 was_told |= run.lab().scene.clients == 0 && !run.is_undecided();
             }
+            // A violation is final, so it needs no time to show.
+            let is_final = run.screen((80, 24)).contains("Unsafe: ");
             waits.extend(
-                (played < Span::secs(3) || !was_told && run.keeps_waiting())
+                (played < Span::secs(3) && !is_final || !was_told && run.keeps_waiting())
                     .then(|| run.name.clone()),
             );
             run.heal();

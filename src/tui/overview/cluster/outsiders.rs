@@ -64,7 +64,12 @@ pub(super) fn line(summary: &RunSummary<'_>, client: Address, room: usize) -> Sp
 
 /// Says why a client's write is declined, if one is.
 pub(super) fn declined(summary: &RunSummary<'_>) -> Option<String> {
-    let has_declined = summary.assessment.current.requests.counts.declined > 0;
+    // A response from before a crash says nothing about what the nodes know after it.
+    let run = &summary.assessment;
+    let crash = run.fault().filter(|it| it.effect == FaultEffect::NodesDown);
+    let since = crash
+        .map_or(run.current.requests.since, |it| it.healed.unwrap_or(it.onset) + run.session.hop());
+    let has_declined = since <= run.now && run.counts_since(since).declined > 0;
     has_declined.then(|| "Further writes are declined, because a value is chosen.".to_owned())
 }
 

@@ -17,7 +17,6 @@ const GAP: u16 = 2;
 
 /// A failure class's label and key, with its position in the bar.
 struct Item {
-    digit: char,
     key: String,
     title: &'static str,
     column: u16,
@@ -33,7 +32,7 @@ fn lay_out(keymap: &Keymap, width: u16) -> Vec<Item> {
         if column > 0 && column + wide > width {
             (column, row) = (0, row + 1);
         }
-        let item = Item { digit, key, title, column, row };
+        let item = Item { key, title, column, row };
         column += wide + GAP;
         Some(item)
     };
@@ -56,9 +55,9 @@ pub(crate) fn draw(
     let mut buttons = Vec::new();
     let mut canvas = Canvas { buf, theme, area };
     let active = faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-    let active: Vec<char> = active.map(|(fault, _)| faults::class(&fault.spec).digit).collect();
-    for Item { digit, key, title, column, row } in lay_out(keymap, area.width) {
-        let styles = if active.contains(&digit) {
+    let active: Vec<&str> = active.map(|(fault, _)| faults::class(&fault.spec).title()).collect();
+    for Item { key, title, column, row } in lay_out(keymap, area.width) {
+        let styles = if active.contains(&title) {
             [StyleRole::Selection; 2]
         } else {
             [StyleRole::Title, StyleRole::Text]

@@ -2,8 +2,10 @@
 
 use crate::faults;
 use crate::faults::Target;
+use crate::lab::tour::{Comparison, Experiment};
+use crate::tui::input::{command::Command, keymap::Keymap};
 
-use crate::lab::assessment::State;
+use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
 use crate::oracles::Subject;
 use crate::tui::input::action;
@@ -48,6 +50,77 @@ pub struct Next {
     pub hint: String,
 }
 
+/// Where the user is in the protocol's experiments.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum TourStep {
+    Begin(&'static Experiment),
+    /// A walkthrough has not come to its verdict. Its fault need not be an experiment's.
+    Watch(Option<&'static Experiment>),
+    Heal,
+    Recover,
+    Compare(&'static Comparison),
+    /// Both experiments are over, and nothing else has been tried since.
+    Done,
+}
+
+/// Suggests the next step of the experiments, or else whatever `read` does.
+pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Next {
+    let usual = || read(summary, selected, &|it| keymap.key(it));
+    let (key, asks) = match (summary.tour_step, summary.assessment.faults.last()) {
+        (Some(TourStep::Begin(it)), _) => {
+            let key = digit_keys(summary, it, selected, keymap)
+                .unwrap_or_else(|| keymap.in_lab().hint(&[Command::Experiment]));
+            // An older keymap may use the key for something else.
+            if key.is_empty() {
+                return usual();
+            }
+            (key, format!("{} {}", it.action, it.question))
+        }
+        (Some(TourStep::Watch(experiment)), Some(AssessedFault { fault, .. })) => {
+            let (class, variant) = (faults::class(&fault.spec), fault.spec.title());
+            let variant =
+                if class.variants.len() > 1 { format!(" ({variant})") } else { String::new() };
+            let question = experiment.map_or("", |it| &it.question);
+            (String::new(), format!("{}: {}{variant}. {question}", fault.id, class.title()))
+        }
+        (Some(TourStep::Heal), Some(it)) if summary.selected_faults == [it.fault.id] => {
+            let why = keymap.key(Action::Why);
+            (
+                keymap.key(Action::Heal),
+                format!("Heal {} to go on, or first press {why} for an explanation.", it.fault.id),
+            )
+        }
+        (Some(TourStep::Recover), Some(it)) => {
+            (String::new(), format!("{} is healed. The next experiment follows.", it.fault.id))
+        }
+        (Some(TourStep::Compare(it)), _) => (keymap.key(Action::Compare), it.hint.clone()),
+        (Some(TourStep::Done), _) => return untried_class(summary, selected, &|it| keymap.key(it)),
+        _ => return usual(),
+    };
+    Next { key, asks, hint: String::new() }
+}
+
+/// Returns the keys of a failure class that inject an experiment's fault into a fresh cluster.
+fn digit_keys(
+    summary: &RunSummary<'_>,
+    experiment: &Experiment,
+    selected: &Target,
+    keymap: &Keymap,
+) -> Option<String> {
+    let (scenario, variant) =
+        (summary.moment.session.scenario(), faults::variant(&experiment.fault));
+    let leader = summary.assessment.cluster.leaders.first().map(|it| Target::Node(it.0));
+    let is_leader = *selected == Target::Leader || Some(selected) == leader.as_ref();
+    let is_same = is_leader && (variant.make)(&Target::Leader, scenario.nodes) == experiment.fault;
+    (is_same && summary.moment.faults.is_empty()).then_some(())?;
+    let digit = faults::class(&experiment.fault).digit;
+    let (key, has_menu) = (
+        keymap.key(Action::Class(digit)),
+        action::menu_variants(digit, Some(scenario)).nth(1).is_some(),
+    );
+    Some(if has_menu { format!("{key} {}", variant.letter) } else { key })
+}
+
 /// Chooses the next suggestion. `key` returns the name of the key bound to an action.
 pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) -> String) -> Next {
     let next = |action: Action, asks: String| Next { key: key(action), asks, hint: String::new() };
@@ -55,6 +128,12 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     let is_explained = !summary.moment.chains.is_empty();
 
     let run = &summary.assessment;
+    if let Some(armed) = run.active_fault().filter(|it| it.is_armed) {
+        return Next {
+            asks: format!("{} is armed, and has not acted yet.", armed.fault.id),
+            ..Next::default()
+        };
+    }
     let failed = run.failure().is_some();
     if run.state == State::NoLeader && summary.gap.is_some() && !failed {
         return next(Action::Next, "Step to the next event.".to_owned());
@@ -102,7 +181,9 @@ fn untried_class(
     let leaders = summary.leaders();
     let tried = |digit: char| {
         let mut faults = summary.moment.faults.iter();
-        faults.any(|(fault, _)| faults::class(&fault.spec).digit == digit)
+        // A digit's menu may have a second class, which the prompt is not about.
+        let class = action::classes(digit).next().map(|it| it.name);
+        faults.any(|(fault, _)| Some(faults::class(&fault.spec).name) == class)
     };
     let prompts = if is_service_graph { SERVICE_PROMPTS } else { PROMPTS };
     let session = summary.moment.session;

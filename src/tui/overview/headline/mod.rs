@@ -1,11 +1,13 @@
 //! The headline: the state of the run in at most twelve characters, with two sentences that explain
 //! it. The assessment decides the state, and this module only words it.
 
+pub(super) mod layout;
 pub(crate) mod legacy_headline_aliases;
 mod sentences;
 mod service_graph;
 pub(in crate::tui) mod topic;
 pub(crate) mod violation_headlines;
+pub(in crate::tui) mod walkthrough;
 
 use sentences::{client_impact, latest_fault};
 pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
@@ -46,7 +48,8 @@ impl Headline {
             (State::Spreading | State::Converged, Some(false)) => "SPREADING",
             _ => word(run),
         };
-        Headline { word: word.to_owned(), ink: style(run), says: explanation(summary) }
+        let usual = Headline { word: word.to_owned(), ink: style(run), says: explanation(summary) };
+        walkthrough::headline(summary, &usual).unwrap_or(usual)
     }
 
     /// Returns the headline of the overview, which stays until it can have been read.
@@ -80,6 +83,9 @@ pub(in crate::tui) fn word(run: &Assessment<'_>) -> &'static str {
         State::SloMissed => "SLO MISSED",
         State::Backlogged => "BACKLOG",
         State::Exposed => "EXPOSED",
+        State::Armed => "ARMED",
+        State::Unnoticed => "CRASHED",
+        State::Detected => "DETECTED",
         State::Injected => run.fault().map_or("", |it| fault_descriptions::loud(&it.fault.spec)),
         State::Spreading => "SPREADING",
         State::Converged => "CONVERGED",
@@ -113,8 +119,9 @@ fn style(run: &Assessment<'_>) -> StyleRole {
         | State::Exposed
         | State::Lagging(_) => StyleRole::Error,
         State::Starting => StyleRole::Title,
-        State::Injected => StyleRole::Active,
-        State::Spreading
+        State::Armed | State::Unnoticed | State::Injected => StyleRole::Active,
+        State::Detected
+        | State::Spreading
         | State::Converged
         | State::Recovered
         | State::Failover
@@ -162,7 +169,10 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
         State::SloMissed => only(service_graph::missed_slo(run)),
         State::Backlogged => only(sentences::symptom(summary, Symptom::Backlog)),
         State::Exposed => only(sentences::noticed(run).unwrap_or_default()),
-        State::Injected => [latest_fault(summary).unwrap_or_default(), reaction(summary)],
+        State::Armed => only(latest_fault(summary).unwrap_or_default()),
+        State::Unnoticed | State::Detected | State::Injected => {
+            [latest_fault(summary).unwrap_or_default(), reaction(summary)]
+        }
         State::Spreading | State::Converged => only(format!(
             "The newest update is on {} of {} running nodes.",
             run.cluster.informed, run.cluster.running

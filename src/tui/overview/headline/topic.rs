@@ -9,6 +9,7 @@ use crate::lab::trace_queries::topics;
 use crate::oracles::Finding;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Op, Outcome, ProcessState};
+use crate::tui::overview::focus::Stage;
 use crate::tui::overview::summary::RunSummary;
 
 const NAMES_MAX: usize = 4;
@@ -57,6 +58,9 @@ pub(super) fn is_of_other_member(summary: &RunSummary<'_>, finding: &Finding) ->
 
 /// Names the topic, and then tells each of its turns.
 pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
+    if summary.narration.is_some_and(|it| it.stage != Stage::Past) {
+        return None;
+    }
     let (shot, run) = (summary.shot()?, summary.moment);
     let (topic, name) = (shot.topic(), name(run.session, shot.topic(), shot.op));
     let Some(Report { turn, who, .. }) = summary.focus?.report() else {

@@ -64,7 +64,17 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
     [
         faults(summary, shares[0]),
         fitted(errors, shares[1], "error"),
-        fitted(failures, shares[2], "failure"),
+        if failures.is_empty()
+            && !summary.moment.session.is_in_lesson()
+            && summary.assessment.violation().is_some()
+        {
+            vec![Row {
+                labels: ["None reached a client", "None"].map(String::from).into(),
+                ..Row::empty("")
+            }]
+        } else {
+            fitted(failures, shares[2], "failure")
+        },
     ]
 }
 
@@ -142,6 +152,13 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
     let (class, blame) = (faults::class(spec).title(), summary.blames.get(&id));
     let notes = match blame {
         Some(blame) => marks::of_one(blame, &summary.blames, whole_run(summary)),
+        None if fault.is_armed => vec!["armed".to_owned()],
+        // A delay counts as active only once a late message arrives, which can be after its harm.
+        None if summary.narration.is_some()
+            && run.faults.last().is_some_and(|it| it.fault.id == id) =>
+        {
+            Vec::new()
+        }
         None if fault.stage == FaultStatus::Dormant => vec!["latent".to_owned()],
         None if fault.activated.is_none() => vec!["never acted".to_owned()],
         None => Vec::new(),

@@ -6,7 +6,8 @@ pub mod quorum_counts;
 use equivocation::Equivocation;
 
 use super::cluster::playback::Playback;
-use super::focus::Focus;
+use super::focus::{Focus, Narration};
+use super::footer::next_step_hint::TourStep;
 use crate::causes::attribution::Blames;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
@@ -65,6 +66,8 @@ pub struct RunSummary<'a> {
     pub(crate) playback: Option<&'a Playback>,
     /// What the lab follows, if the run is its own.
     pub(crate) focus: Option<&'a Focus>,
+    pub(crate) narration: Option<&'a Narration>,
+    pub(crate) tour_step: Option<TourStep>,
     /// The topic to which the arrows are limited.
     pub(crate) topic: Option<Topic>,
     /// Whether that run is playing, so that the headline leaves out numbers that keep changing.
@@ -129,6 +132,8 @@ impl<'a> RunSummary<'a> {
             selected_faults: Vec::from_iter(assessment.active_fault().map(|it| it.fault.id)),
             diagram: None,
             focus: None,
+            narration: None,
+            tour_step: None,
             topic: None,
             is_playing: false,
             others: unhealed.count().saturating_sub(1),

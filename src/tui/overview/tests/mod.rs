@@ -3,6 +3,7 @@
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
+use super::headline::layout::wrap_explanation;
 use super::*;
 use crate::lab::Session;
 use crate::sim::Span;

@@ -1,0 +1,63 @@
+//! Gossip: how far one update gets.
+
+use std::collections::BTreeMap;
+
+use super::{CANDIDATES_MAX, Events};
+use crate::lab::walkthrough::Fact;
+use crate::lab::walkthrough::trace::{Records, Trace, distinct};
+use crate::sim::{EventKind, ProtocolEvent as P, Record, StoredVersion};
+
+fn stores(records: Records<'_>) -> impl Iterator<Item = (&Record, StoredVersion)> {
+    records.notes().filter_map(|(record, note)| match *note {
+        P::Holds(held) => Some((record, held)),
+        _ => None,
+    })
+}
+
+/// An update is sent to crashed nodes in vain, and still reaches all the others.
+pub(super) fn spread(trace: &Trace<'_>) -> Events {
+    let is_new = |record: &Record| trace.trigger(record).is_some_and(|it| !it.from.is_node());
+    let updates = stores(trace.since_fault()).filter(|it| is_new(it.0)).take(CANDIDATES_MAX);
+    let told = updates.filter_map(|(first, update)| {
+        let (topic, mut reached) = (trace.topic(first), BTreeMap::new());
+        let (last, _) = stores(trace.since_fault()).find(|(record, held)| {
+            if held.key == update.key && held.version >= update.version {
+                reached.insert(record.who, *held);
+            }
+            reached.len() == trace.cluster.running
+        })?;
+        let mut losses = trace.all().after(first).up_to(last).lost();
+        let wasted = losses
+            .find(|it| trace.cluster.crashed.contains(&it.to) && trace.topic(it.record) == topic)?;
+        let is_replaced = reached.values().any(|it| *it != update);
+        let events = vec![
+            trace.event(first, Fact::StartsRumour { key: update.key })?,
+            trace.sending(wasted, Fact::WastesRumour { to: wasted.to })?,
+            trace.event(last, Fact::ReachesAll { nodes: reached.len(), is_replaced })?.about(topic),
+        ];
+        Some((is_replaced, events))
+    });
+    told.min_by_key(|it| it.0).map(|it| it.1)
+}
+
+/// A node invents an update, and correct nodes pass it on.
+pub(super) fn forgery(trace: &Trace<'_>) -> Events {
+    trace.violations().take(CANDIDATES_MAX).find_map(|violation| {
+        let first = trace.session.record(violation.event)?;
+        let EventKind::Noted(P::Holds(forged)) = first.what else { return None };
+        let lie = trace.trigger(first).filter(|it| !trace.is_correct(it.from))?;
+        let copies: Vec<&Record> = trace.since_fault().noting(P::Holds(forged)).collect();
+        let relay = copies
+            .iter()
+            .filter_map(|it| trace.trigger(it))
+            .find(|it| trace.is_correct(it.from))?;
+        let nodes = distinct(copies.iter().filter_map(|it| it.who)).len();
+        Some(vec![
+            trace
+                .sending(lie, Fact::Forges { key: forged.key, to: lie.to })?
+                .about(trace.topic(first)),
+            trace.sending(relay, Fact::PassesForgery { to: relay.to })?.about(trace.topic(first)),
+            trace.event(copies.last()?, Fact::ForgeryReaches { nodes })?,
+        ])
+    })
+}
