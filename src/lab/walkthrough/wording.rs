@@ -205,7 +205,7 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
             format!("{who} takes a write to k{key}, and starts telling random peers")
         }
         F::WastesRumour { to } => {
-            format!("{who} tells the crashed {to} in vain, but others will be told")
+            format!("{who} wastes a rumour on the crashed {to}, but more will follow")
         }
         F::ReachesAll { nodes, is_replaced } => {
             format!(

@@ -14,7 +14,7 @@ fn stores(records: Records<'_>) -> impl Iterator<Item = (&Record, StoredVersion)
     })
 }
 
-/// An update is sent to crashed nodes in vain, and still reaches all the others.
+/// An update is also sent to crashed nodes, and still reaches all the others.
 pub(super) fn spread(trace: &Trace<'_>) -> Events {
     let is_new = |record: &Record| trace.trigger(record).is_some_and(|it| !it.from.is_node());
     let updates = stores(trace.since_fault()).filter(|it| is_new(it.0)).take(CANDIDATES_MAX);
