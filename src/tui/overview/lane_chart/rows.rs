@@ -69,7 +69,7 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
             && summary.assessment.violation().is_some()
         {
             vec![Row {
-                labels: ["None reached a client", "None"].map(String::from).into(),
+                labels: ["None noticed by clients", "None"].map(String::from).into(),
                 ..Row::empty("")
             }]
         } else {
