@@ -16,6 +16,8 @@ pub(crate) const COMMIT_OWN_TERM: &str = "commit_own_term";
 pub(crate) const MATCHING_REPLIES: &str = "matching_replies";
 /// A PBFT replica resends its votes while it has a backlog, and not only while it is stuck.
 pub(crate) const RESEND_BACKLOG: &str = "resend_backlog";
+/// A SWIM member gossips its refutation again when it learns that a peer has missed it.
+pub(crate) const REPEAT_REFUTATION: &str = "repeat_refutation";
 
 /// Says what a rule demands, and what happens without it.
 pub(crate) fn describe(rule: &str) -> Option<[&'static str; 2]> {

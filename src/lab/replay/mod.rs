@@ -15,7 +15,7 @@ use token::BadToken;
 
 use self::token::SCRIPTED_VERSION;
 use super::parse::{Report, options, read_ron, write_ron};
-use super::scenario::{Scenario, builtin, former_pbft, read_scenario};
+use super::scenario::{Scenario, builtin, former_rules, read_scenario};
 use super::{RunCommand, Seek, Session};
 #[doc(hidden)]
 pub use crate::compat::types::lab_replay::*;
@@ -190,12 +190,12 @@ impl Source {
         }
     }
 
-    /// Like `of`, but keeps the name of a built-in scenario that runs the former PBFT, because
+    /// Like `of`, but keeps the name of a built-in scenario that runs by former rules, because
     /// homework is recognised by it.
     fn of_session(session: &Session) -> Source {
         let scenario = session.scenario();
-        if former_pbft::is_used(scenario)
-            && let named @ Source::Embedded { .. } = Source::of(&former_pbft::removed(scenario))
+        if former_rules::dropped_rule(scenario).is_some()
+            && let named @ Source::Embedded { .. } = Source::of(&former_rules::removed(scenario))
         {
             return named;
         }
@@ -357,7 +357,7 @@ impl Replay {
     /// Fails if the scenario is unknown or has changed, or if the run diverges.
     pub fn open(&self) -> Result<Session, ReplayError> {
         let scenario = self.scenario.scenario()?;
-        let former = former_pbft::scenario(&scenario);
+        let former = former_rules::scenario(&scenario);
         self.verify(scenario)
             .or_else(|error| former.and_then(|former| self.verify(former).ok()).ok_or(error))
     }
@@ -391,7 +391,7 @@ impl Replay {
     /// Fails if the scenario is unknown or has changed.
     pub fn play_to(&self, until: Instant) -> Result<Session, ReplayError> {
         let mut scenario = self.scenario.scenario()?;
-        if former_pbft::scenario(&scenario).is_some()
+        if former_rules::scenario(&scenario).is_some()
             && let Ok(recorded) = self.open()
         {
             scenario = recorded.scenario().clone();

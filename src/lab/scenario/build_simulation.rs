@@ -4,12 +4,11 @@ use super::resolve_service_graph::Names;
 use super::validate::RUN_MAX;
 use super::{
     LatencySpec, Mechanism, NetworkSpec, PlannedFault, Scenario, TopologySpec, VersionsSpec,
-    former_pbft, resolve_service_graph,
+    former_rules, resolve_service_graph,
 };
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::scenario::script;
-use crate::mechanisms::rules::RESEND_BACKLOG;
 use crate::mechanisms::setting_id;
 use crate::oracles::{Bounds, OF_LOAD, OF_MONITORS, OracleSet};
 use crate::protocols::ProtocolSpec;
@@ -170,8 +169,8 @@ fn world_with_clients<P: Protocol>(
     };
     let mut world = World::new(setup, sink);
     director::prepare(&mut world, scenario.protocol.facts().rules, later_seed);
-    if former_pbft::is_used(scenario) {
-        world.drop_rule(RESEND_BACKLOG);
+    if let Some(rule) = former_rules::dropped_rule(scenario) {
+        world.drop_rule(rule);
     }
     for (mechanism, switch) in [
         (Mechanism::Checksum, CHECKSUM),

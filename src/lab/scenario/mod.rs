@@ -7,7 +7,7 @@ mod default_bound;
 pub(crate) mod expectations;
 mod file_form;
 pub(crate) mod file_with_what_ifs;
-pub(crate) mod former_pbft;
+pub(crate) mod former_rules;
 pub(crate) mod headless_run;
 pub(crate) mod ineffective_settings;
 pub mod overrides;

@@ -370,7 +370,7 @@ fn check_switches(scenario: &Scenario) -> Checked {
         let path = |field| [path[0], Item(k), Field(field)];
         before_the_end(&path("at"), planned.at, scenario.until)?;
         if !known.contains(&planned.switch.as_str())
-            && !super::former_pbft::is_switch(scenario, planned)
+            && !super::former_rules::is_switch(scenario, planned)
         {
             let message = format!("this run has no switch `{}`", planned.switch);
             let mut problem = Problem::at(&path("switch"), message, one_of(&known));

@@ -6,6 +6,7 @@ use super::NEWS_MAX;
 use super::message::{Claim, Health, MembershipUpdate};
 use super::probing::Step;
 use super::state::{Delta, Member};
+use crate::mechanisms::rules::REPEAT_REFUTATION;
 use crate::sim::{Address, ProtocolEvent, Signed};
 use crate::sim::{Awaited, DecisionKind};
 
@@ -46,10 +47,17 @@ impl Step<'_> {
         if self.swim.spec.incarnation_signatures && !has_valid_signature(updates) {
             return self.reject_unsigned(from);
         }
-        if health != Health::Alive
-            && incarnation >= self.state.incarnation
-            && let Some(next) = incarnation.checked_add(1)
-        {
+        if health == Health::Alive {
+            return;
+        }
+        let me = self.state.me;
+        if incarnation < self.state.incarnation {
+            // The sender has missed the refutation. Lost messages count towards the retransmission
+            // limit too, so no other member may know of it.
+            if self.state.member(me).told.is_none() && self.out.follows(REPEAT_REFUTATION) {
+                self.queue_gossip(me);
+            }
+        } else if let Some(next) = incarnation.checked_add(1) {
             self.raise_incarnation(next);
         }
     }

@@ -45,7 +45,9 @@
 //!
 //! In the paper, death is final and a returning member joins under a new name. Names are fixed
 //! here, so a restarted or wrongly evicted member can refute its death with a higher incarnation.
-//! Dead members are pinged occasionally so that they learn of their status (`reconnect`).
+//! Dead members are pinged occasionally so that they learn of their status (`reconnect`). A member
+//! repeats its refutation if a peer turns out to have missed it. That takes the place of the
+//! exchange of full state in the `memberlist` library.
 //!
 //! # Dissemination
 //!

@@ -104,6 +104,20 @@ fn suspect_refutes_with_a_higher_incarnation() {
 }
 
 #[test]
+fn a_refutation_is_repeated_for_a_peer_that_missed_it() {
+    for health in [Health::Suspect, Health::Dead] {
+        let mut harness = Harness::new(5, SwimSpec::default());
+        let doubt = MembershipUpdate { of: 1, claim: Claim { incarnation: 0, health }, seal: None };
+        for _ in 0..2 * harness.swim.tellings() {
+            let msg = Message { body: Body::Ping { by: 2, number: 0 }, news: [doubt].into() };
+            let effects = harness.step(Event::Deliver { from: Address::Node(2), msg });
+            let claim = sends(&effects)[0].1.news.first().map(|it| it.claim);
+            assert_eq!(claim, Some(Claim { incarnation: 1, health: Health::Alive }));
+        }
+    }
+}
+
+#[test]
 fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
     let mut harness = Harness::new(5, SwimSpec { helpers: 0, ..SwimSpec::default() });
     assert_eq!(

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use faultlab::lab::replay::Digest;
+use faultlab::lab::replay::{Digest, Replay};
 use faultlab::lessons::LessonProgress;
 use faultlab::talks::{Phase, SavedTalk, read_talk};
 
@@ -37,6 +37,20 @@ fn its_token_for_each_protocol_opens_with_its_digest() {
         let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
         assert_eq!(session.commands().len(), 1, "{name}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn its_swim_runs_with_a_lost_refutation_verify_and_can_be_shared_again() {
+    let file =
+        Replay::from_ron("replay", &stored::read("b5197a8c/swim-replay.ron")).expect("valid");
+    let tokens = stored::read("b5197a8c/swim-tokens.txt");
+    let runs = tokens.lines().map(stored::parse_token_line);
+    for (name, digest, replay) in runs.chain([("the file", "a247d77208ad1dd9", file)]) {
+        let token = Replay::of(&replay.open().expect(name)).to_token();
+        let session = Replay::from_token(&token).and_then(|it| it.open()).expect(name);
+        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
     }
 }
 

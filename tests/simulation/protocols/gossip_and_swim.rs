@@ -3,12 +3,13 @@
 //! The tests use a fixed seed and fewer trials than the command's default, so the results are
 //! deterministic. The tolerances allow for changes that only alter the random sequence.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use faultlab::experiments::{Row, Trials, find};
 use faultlab::lab::{Scenario, Trial, read_scenario};
 use faultlab::oracles::State;
-use faultlab::sim::{Instant, TraceLevel};
+use faultlab::sim::{EventKind, Instant, ProtocolEvent, TraceLevel};
 
 fn rows(name: &str, trials: u64, settings: &[&str]) -> (Vec<Row>, Option<Vec<Row>>) {
     let settings: Vec<String> = settings.iter().map(|text| (*text).to_owned()).collect();
@@ -214,6 +215,41 @@ fn partition_shorter_than_the_suspicion_timeout_causes_no_false_death() {
     let scenario = Scenario { nodes: 30, ..scenario("Swim()", cut) };
     for seed in 1..=10 {
         assert!(!is_violated(&scenario, seed, "accuracy"), "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_member_rejoins_after_a_fault_has_healed() {
+    for fault in [
+        r#"Partition(kind: CannotSend, isolate: Node("n1"))"#,
+        r#"Partition(kind: CannotReceive, isolate: Node("n1"))"#,
+        r#"Partition(kind: CannotSend, isolate: Nodes(["n1", "n2", "n3"]))"#,
+        r#"Partition(kind: Complete, isolate: Nodes(["n1", "n2", "n3"]))"#,
+        r#"SendOmission(node: Node("n1"), rate: 0.95)"#,
+        r#"Pause(node: Node("n1"))"#,
+    ] {
+        let planned = format!(r#"(id: "f", at: "1s", until: "10s", fault: {fault})"#);
+        let scenario = Scenario { nodes: 8, ..scenario("Swim()", &planned) };
+        for seed in 1..=10 {
+            let mut dead = BTreeSet::new();
+            Trial::new(&scenario, seed, TraceLevel::Milestones).run(
+                Instant(30_000_000),
+                |it, _| {
+                    match it.what {
+                        EventKind::Noted(ProtocolEvent::Buries(of)) => {
+                            _ = dead.insert((it.who, of))
+                        }
+                        EventKind::Noted(ProtocolEvent::Trusts(of)) => {
+                            _ = dead.remove(&(it.who, of))
+                        }
+                        _ => {}
+                    }
+                    ControlFlow::Continue(())
+                },
+            );
+            assert!(dead.is_empty(), "{fault}, seed {seed}: {dead:?}");
+        }
     }
 }
 
