@@ -43,6 +43,8 @@ pub(crate) struct Brief<'a> {
     pub is_first: bool,
     /// What the protocol's diagram would show by itself.
     pub current: Option<Topic>,
+    /// Whether a safety violation is about that topic.
+    pub is_current_unsafe: bool,
     /// The real time that it should take at most, in microseconds.
     pub real_us: u64,
 }
@@ -76,7 +78,8 @@ impl Forecast {
         };
         let members = self.threads.range(Topic::Member(0)..=Topic::Member(u16::MAX));
         let first = members.filter_map(|(topic, it)| Some((next(it)?, *topic))).min();
-        match (self.threads.get(&member).and_then(next), first) {
+        match (self.threads.get(&member).and_then(next), first.filter(|_| !brief.is_current_unsafe))
+        {
             (Some(own), Some((at, other))) if at + MEMBER_LEAD < own => (other, Interest::Timeout),
             (Some(_), _) => (member, Interest::Timeout),
             (None, Some((_, other))) if brief.is_first => (other, Interest::Timeout),

@@ -6,6 +6,7 @@ use super::Lab;
 use super::auto_speed::RecommendedSpeed;
 use crate::lab::FaultStatus;
 use crate::lab::following::{Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic};
+use crate::oracles::Subject;
 use crate::sim::{Address, Instant, Span};
 
 use crate::tui::overview::focus::{Focus, Stage};
@@ -307,8 +308,16 @@ impl Lab {
         let involved: Vec<Address> =
             faults.filter_map(|it| self.session.targets_of(it.0.id)).flatten().copied().collect();
         let hit = involved.first().copied();
-        let current = match (self.session.diagram(&self.scene, hit).and_then(|it| it.topic), hit) {
-            (Some(Topic::Member(_)), Some(Address::Node(node))) if is_outdated => {
+        let own = self.session.diagram(&self.scene, hit).and_then(|it| it.topic);
+        // The headline is about a member that is wrongly dead, so a new fault does not displace it.
+        let is_current_unsafe = self.session.active_findings().iter().any(|it| {
+            matches!((it.subject, own), (Subject::Node(Address::Node(node)), Some(Topic::Member(shown))) if node == shown)
+                && it.is_safety()
+        });
+        let current = match (own, hit) {
+            (Some(Topic::Member(_)), Some(Address::Node(node)))
+                if is_outdated && !is_current_unsafe =>
+            {
                 Some(Topic::Member(node))
             }
             (own, _) => own,
@@ -316,8 +325,16 @@ impl Lab {
         let previous = self.follower.focus.shot.as_ref().filter(|_| !is_outdated);
         let before = limits.before.unwrap_or(Instant(u64::MAX));
         let is_first = previous.is_none() && !self.follower.focus.is_hurrying;
-        let brief =
-            Brief { is_first, now, before, involved: &involved, previous, current, real_us };
+        let brief = Brief {
+            is_first,
+            now,
+            before,
+            involved: &involved,
+            previous,
+            current,
+            is_current_unsafe,
+            real_us,
+        };
         let shot = self.follower.forecast.as_ref()?.plan(&brief)?;
         // After the deciding event, only a still more telling one holds up the verdict.
         let seen = previous.map(|it| it.interest).filter(|it| *it >= Interest::Timeout);

@@ -321,9 +321,16 @@ fn a_violation_is_followed_and_later_dated() {
 fn swim_shows_the_member_that_is_wrongly_dead() {
     let mut tally = Tally::default();
     let mut run = Run::open("swim-steady", 1, &mut tally);
-    run.perform(&[("", 1_000), ("4p", 5_000), ("l8m", 5_000), ("l1", 12_000)]);
-    let text = Screen::of(&run, USUAL).text();
-    assert!(text.contains("believes about n2") && text.contains("n2 was declared dead"), "{text}");
+    run.perform(&[("", 1_000), ("4p", 5_000), ("l8m", 5_000)]);
+    run.press("l1");
+    let playing = run.film(2, USUAL).pop().expect("a frame");
+    run.advance(12_000);
+    for text in [playing, Screen::of(&run, USUAL).text()] {
+        assert!(
+            text.contains("believes about n2") && text.contains("n2 was declared dead"),
+            "{text}"
+        );
+    }
 }
 
 #[test]
