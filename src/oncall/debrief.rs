@@ -1,5 +1,6 @@
 //! The debrief of a case: the marks, and reruns that show what else could have happened.
 
+use super::bystander::{self, Bystanders};
 use super::case::fault::Kind;
 use super::case::story::Story;
 use super::case::{Answer, Case};
@@ -166,6 +167,11 @@ impl Debrief {
     /// Returns the run with the learner's actions, unless there were none.
     pub fn played(&self) -> Option<&Session> {
         self.played.as_ref().map(|(session, _)| session)
+    }
+
+    /// Lists the healthy instances that looked faulty before the learner acted.
+    pub fn bystanders(&self) -> Bystanders {
+        bystander::all(&self.case, &self.telemetry, &self.session)
     }
 
     /// Lists what the learner's response leaves open or, if nobody played, the recommended one.

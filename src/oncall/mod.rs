@@ -4,6 +4,7 @@
 //! it, `diagnosis` nor `risk` may import `case`. Everything here is typed data, which `tui::oncall`
 //! turns into English.
 
+pub(crate) mod bystander;
 pub(crate) mod case;
 mod class;
 pub(crate) mod course;

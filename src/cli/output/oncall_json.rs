@@ -30,6 +30,7 @@ pub fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
             "wrong": traffic.wrong,
         },
         "decoys": report.decoys,
+        "bystander": report.bystander.as_ref().map(|[long, _]| long),
         "lookalikes": report.lookalikes,
         "actions": actions(debrief, report),
         "recommendation": report.steps(),

@@ -55,6 +55,11 @@ pub(super) fn draw(
         let mut sections = vec![
             chain,
             evidence(frame, report),
+            report
+                .bystander
+                .iter()
+                .flat_map(|[long, _]| frame.paragraph(StyleRole::Text, long))
+                .collect(),
             recommendation(frame, report),
             actions,
             lookalikes(frame, report),
@@ -93,7 +98,10 @@ fn marks<'a>(
     };
     let findings =
         if density == Density::Tightest { &report.names } else { &report.findings.join(" ") };
-    sections.push(labelled(frame, "WHAT IT WAS", StyleRole::Title, findings));
+    let bystander =
+        report.bystander.as_ref().map_or("", |it| &it[usize::from(density == Density::Tightest)]);
+    let findings = format!("{findings} {bystander}");
+    sections.push(labelled(frame, "WHAT IT WAS", StyleRole::Title, findings.trim_end()));
     sections.push(match density {
         Density::Roomy => recommendation(frame, report),
         _ => labelled(frame, "RECOMMENDED", StyleRole::Contained, &report.steps()),

@@ -307,3 +307,24 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
 fn three_hundred_cases_are_fair_and_need_a_real_decision() {
     sweep(contradictions);
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_debrief_says_why_a_healthy_instance_looked_faulty() {
+    let deal = |number| Dealer::deal(CaseNumber::new(number).expect("in range"));
+    let report = |case| Report::of(&Debrief::of(&Investigation::by_reference(case)));
+    let case = deal(9910);
+    let (mut state, gray_db) = (playing(case.clone()), report(case));
+    "jjjj5\n".chars().for_each(|key| press(&mut state, key));
+    check_fit(&mut state);
+    for text in [screen(&mut state, (80, 24)), gray_db.summary()] {
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            text.contains("web.1 was healthy") && text.contains("92% of its traffic to db.1"),
+            "{text}"
+        );
+    }
+    assert!(gray_db.decoys.is_some_and(|it| it.contains("p99 of api.2")));
+    // Both web instances call a faulty api instance equally often.
+    assert_eq!(report(deal(16)).bystander, None);
+}

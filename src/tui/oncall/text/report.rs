@@ -5,6 +5,7 @@ use super::marks::{self, Verdict};
 use super::{action, clues, list, response, truth};
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, Error, properties};
+use crate::oncall::bystander::{Bystander, Bystanders, Symptom};
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, MONITOR};
 use crate::oncall::case::number::CaseNumber;
@@ -38,6 +39,8 @@ pub(crate) struct Report {
     pub findings: Vec<String>,
     /// The names alone.
     pub names: String,
+    /// Why a healthy instance looked faulty, in a long and a short form.
+    pub bystander: Option<[String; 2]>,
     pub recommendation: Vec<Advice>,
     pub open: Open,
     pub faults: Vec<String>,
@@ -117,6 +120,7 @@ impl Report {
             1 => String::new(),
             count => format!(", mean of {count} faults"),
         };
+        let bystanders = debrief.bystanders();
         Report {
             number: case.number,
             diagnosis: marks::of_diagnosis(debrief),
@@ -125,6 +129,7 @@ impl Report {
                 case.story.faults.iter().map(|it| truth::name(system, it)),
                 "and",
             )) + ".",
+            bystander: bystander(system, &bystanders.of_routing),
             recommendation: advice::recommendation(debrief),
             open: advice::open(debrief),
             findings: pairs().map(finding).collect(),
@@ -132,7 +137,10 @@ impl Report {
             errors: errors(debrief),
             failures: vec![failure(debrief)],
             evidence: evidence(debrief),
-            decoys: decoys(debrief),
+            decoys: decoys(debrief)
+                .into_iter()
+                .chain(packet_loss(system, &bystanders))
+                .reduce(|all, it| all + " " + &it),
             lookalikes: pairs()
                 .filter_map(|(fault, it)| truth::lookalikes(system, fault, it))
                 .collect(),
@@ -165,7 +173,11 @@ impl Report {
             it.as_ref()
                 .map(|it| format!("{name}: {}. {}", it.word.to_lowercase(), it.reasons.join(" ")))
         });
-        marks.chain(self.findings.clone()).collect::<Vec<_>>().join(" ")
+        marks
+            .chain(self.findings.clone())
+            .chain(self.bystander.clone().map(|[long, _]| long))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 
@@ -245,6 +257,31 @@ fn evidence(debrief: &Debrief) -> Vec<Vec<Evidence>> {
         all.push(lines.chain([decisive]).collect());
     }
     all
+}
+
+fn bystander(system: System, all: &[Bystander]) -> Option<[String; 2]> {
+    let (first, others) = all.split_first()?;
+    let ([node, peer], [own, other]) = (first.nodes.map(|it| system.name(it)), first.routed);
+    let symptom = match first.symptom {
+        Symptom::Errors => "had more errors",
+        Symptom::Latency => "was slower",
+    };
+    let sent = format!("sent {own}% of its traffic to {}", system.name(first.faulty));
+    let mut long = format!(
+        "{node} was healthy. It {symptom} than {peer} because round robin {sent}, and {other}% of {peer}'s."
+    );
+    if !others.is_empty() {
+        let others = list(others.iter().map(|it| system.name(it.nodes[0])), "and");
+        long = format!("{long} For a while, uneven routing hit {others} too.");
+    }
+    Some([long, format!("Healthy {node} {sent}.")])
+}
+
+fn packet_loss(system: System, bystanders: &Bystanders) -> Option<String> {
+    let nodes = list(bystanders.of_packet_loss.iter().map(|it| system.name(*it)), "and");
+    (!nodes.is_empty()).then(|| {
+        format!("Ordinary packet loss raised the p99 of {nodes}: with so few calls, one timeout is enough.")
+    })
 }
 
 fn decoys(debrief: &Debrief) -> Option<String> {
