@@ -7,11 +7,14 @@
 use std::collections::BTreeSet;
 
 use crate::causes::chain::Confirmed;
+use crate::causes::counterfactual::leader_swap::LeaderSwap;
 use crate::causes::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
 use crate::causes::counterfactual::rerun::Shows;
 use crate::causes::trace::backward_slice::Strength;
-use crate::sim::FaultId;
+use crate::sim::{FaultId, Span};
 
+/// How much earlier or later a violation can come in a rerun, and still be the same one.
+pub(crate) const SHIFT_MAX: Span = Span::secs(1);
 /// Two runs whose numbers of failed requests differ by at most this much are treated as equal.
 pub(crate) const NOISE_TOLERANCE: u64 = 2;
 /// A failure counts as persisting in a rerun if at least this percentage of its harm (such as
@@ -26,6 +29,12 @@ pub(super) const SUSPECTS_MAX: usize = 10;
 /// cause.
 const RESEEDED_RERUNS: u64 = 3;
 
+/// Returns whether so few requests failed that they are just the worst of the slow ones. On another
+/// node, the same fault may then fail none by chance.
+pub(crate) const fn is_tail(failed: u64, slow: u64) -> bool {
+    failed * 10 <= slow
+}
+
 /// A rerun that omits some faults, to measure how much of the failure remains without them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Omission {
@@ -37,6 +46,8 @@ pub(crate) enum Omission {
     /// The rerun omits this fault, and switches to the given seed at the time when the fault would
     /// have begun.
     Reseeded(FaultId, u64),
+    /// The rerun omits this fault, and moves others to the node that leads in its absence.
+    Swapped(FaultId, LeaderSwap),
 }
 
 /// Reference values for judging a rerun: the amount of harm (such as failed requests) with all
@@ -54,6 +65,22 @@ impl HarmScale {
         left > 0 && (left + NOISE_TOLERANCE) * 100 >= of * PERSISTS_PERCENT
     }
 
+    fn persists_in(
+        self,
+        rerun: Omission,
+        ask: &dyn Fn(Omission) -> Result<u64, Omission>,
+    ) -> Result<bool, Omission> {
+        match rerun {
+            // A violation counts as 1, so a single rerun says little about how likely it is.
+            Omission::Swapped(fault, swap) if self.with_all_faults == 1 => {
+                swap.repeated().try_fold(true, |all, it| {
+                    Ok(all && self.persists(ask(Omission::Swapped(fault, it))?))
+                })
+            }
+            _ => Ok(self.persists(ask(rerun)?)),
+        }
+    }
+
     fn is_gone(self, size: u64) -> bool {
         size * 100 <= self.with_all_faults * GONE_PERCENT
     }
@@ -63,7 +90,8 @@ impl HarmScale {
 ///
 /// `proposed` holds the faults that the trace points to, most likely first. `all` holds every fault
 /// that began early enough to be a cause. `size` returns the amount of harm in a rerun, or `None`
-/// if that rerun has not been made yet.
+/// if that rerun has not been made yet. `retargeted` lists the reruns without a fault in which the
+/// others hit the same roles instead of the same nodes.
 ///
 /// # Errors
 /// Returns the rerun that is needed next.
@@ -71,6 +99,7 @@ pub(crate) fn find_causes(
     proposed: &[FaultId],
     all: &BTreeSet<FaultId>,
     size: &dyn Fn(&Omission) -> Option<u64>,
+    retargeted: &dyn Fn(FaultId) -> Vec<Omission>,
 ) -> Result<Option<Causes>, Omission> {
     let ask = |omission: Omission| size(&omission).ok_or(omission);
     let without = |faults: &BTreeSet<FaultId>| ask(Omission::Faults(faults.clone()));
@@ -111,10 +140,10 @@ pub(crate) fn find_causes(
         // it in more reruns, with other seeds or with targets such as "the leader" resolved again.
         // If the failure persists in any of them, it is not a cause.
         let reseeded = (1..=RESEEDED_RERUNS).map(|seed| Omission::Reseeded(fault, seed));
-        let variations = std::iter::once(Omission::Retargeted(fault)).chain(reseeded);
+        let variations = retargeted(fault).into_iter().chain(reseeded);
         let mut is_replaceable = false;
         for variation in variations.take_while(|_| causes.len() > 1) {
-            is_replaceable = is_replaceable || scale.persists(ask(variation)?);
+            is_replaceable = is_replaceable || scale.persists_in(variation, &ask)?;
         }
         if is_replaceable {
             causes.remove(&fault);
@@ -139,12 +168,15 @@ mod tests {
                 Omission::Faults(omitted) => {
                     harm(!omitted.contains(&both[0]), !omitted.contains(&both[1]), false)
                 }
-                Omission::Retargeted(omitted) | Omission::Reseeded(omitted, _) => {
+                Omission::Retargeted(omitted)
+                | Omission::Reseeded(omitted, _)
+                | Omission::Swapped(omitted, _) => {
                     harm(*omitted != both[0], *omitted != both[1], true)
                 }
             })
         };
-        let found = find_causes(&both, &both.into(), &size).expect("every size is known");
+        let found = find_causes(&both, &both.into(), &size, &|it| vec![Omission::Retargeted(it)])
+            .expect("every size is known");
         found.expect("the harm recurs").into_iter().map(|(fault, how)| (fault.0, how)).collect()
     }
 

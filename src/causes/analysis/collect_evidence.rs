@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::causes::containment::{self, ContainmentEvent, contained_by_placement};
+use crate::causes::counterfactual::leader_swap::Leaders;
 use crate::causes::counterfactual::pin_fault_targets;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::trace::backward_slice::Slice;
@@ -24,6 +25,7 @@ use crate::sim::{
 #[derive(Debug)]
 pub(crate) struct Measurements {
     pub harm: HarmLog,
+    pub leaders: Leaders,
     pub detector: Option<ConditionDetector>,
 }
 
@@ -32,7 +34,7 @@ impl Measurements {
     /// logged only if `focus` gives the requests and nodes of the failure.
     pub fn new(scenario: &Scenario, is_custom: bool, focus: Option<Focus>) -> Measurements {
         let detector = focus.map(|focus| ConditionDetector::new(scenario, is_custom, focus));
-        Measurements { harm: scenario.harm_log(), detector }
+        Measurements { harm: scenario.harm_log(), leaders: Leaders::default(), detector }
     }
 
     /// Measures a session's run from the trace records that it has not discarded.
@@ -53,6 +55,7 @@ impl Measurements {
 
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
         self.harm.observe(record, signals);
+        self.leaders.observe(record);
         if let Some(watcher) = &mut self.detector {
             watcher.observe(record, signals);
         }

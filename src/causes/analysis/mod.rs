@@ -14,7 +14,7 @@ mod same_failure_criteria;
 
 use std::collections::BTreeSet;
 
-use blame_faults::Omission;
+use blame_faults::{Omission, SHIFT_MAX};
 use collect_evidence::{Measurements, OriginalRun};
 use same_failure_criteria::FailureWindow;
 
@@ -22,6 +22,7 @@ use super::chain::Chain;
 use super::conditions::Focus;
 use super::containment::LOOK_AHEAD;
 use super::counterfactual::incremental_run::IncrementalRun;
+use super::counterfactual::leader_swap::LeaderSwap;
 use super::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
 use super::counterfactual::pin_fault_targets;
 use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Retrial, Shows};
@@ -334,6 +335,9 @@ impl CauseAnalysis {
             RerunPurpose::Blame(Omission::Reseeded(omitted, _)) => {
                 (timely(&original.pinned_inputs), Question::Without([*omitted].into()))
             }
+            RerunPurpose::Blame(Omission::Swapped(omitted, swap)) => {
+                (swap.apply(timely(&original.pinned_inputs)), Question::Without([*omitted].into()))
+            }
             RerunPurpose::Baseline => {
                 let causes = self.blamed_faults(original).into_iter().map(|named| named.fault);
                 (timely(&original.pinned_inputs), Question::Without(causes.collect()))
@@ -354,7 +358,35 @@ impl CauseAnalysis {
         if let RerunPurpose::Blame(Omission::Reseeded(omitted, seed)) = rerun {
             retrial.run.reseed = original.onsets.get(omitted).map(|(at, _)| (*at, *seed));
         }
+        if let RerunPurpose::Blame(Omission::Swapped(_, swap)) = rerun {
+            retrial.run.reseed = swap.reseed();
+        }
+        if let RerunPurpose::Blame(omission) = rerun {
+            retrial.run.until = retrial.run.until.max(self.window_of(omission).1);
+        }
         Some(retrial)
+    }
+
+    /// Returns the period in which a rerun's harm counts. The reruns that check for a coincidence look
+    /// beyond a violation that has only just happened, because a short delay is no cure.
+    fn window_of(&self, omission: &Omission) -> (Instant, Instant) {
+        let FailureWindow { harm, window: (since, until), cutoff, .. } = self.failure_window;
+        let looks_ahead =
+            harm.is_some_and(Harm::is_unsafe) && !matches!(omission, Omission::Faults(_));
+        (since, if looks_ahead { until.max(cutoff + SHIFT_MAX) } else { until })
+    }
+
+    /// Lists the reruns without `fault` in which the other faults hit the same roles as in the run.
+    fn retargeted(&self, original: &OriginalRun, fault: FaultId) -> Vec<Omission> {
+        let rerun = self.results.get(&RerunPurpose::Blame(Omission::Faults([fault].into())));
+        let in_time = original.faults_until(self.failure_window.cutoff);
+        let journal =
+            pin_fault_targets::without(&original.pinned_inputs, |it| !in_time.contains(&it));
+        let swaps = rerun.into_iter().flat_map(|(_, rerun)| {
+            let leaders = [&original.measurements.leaders, &rerun.leaders];
+            LeaderSwap::all(&journal, fault, leaders, self.failure_window.until)
+        });
+        swaps.map(|it| Omission::Swapped(fault, it)).chain([Omission::Retargeted(fault)]).collect()
     }
 
     /// Returns the next rerun needed, or `None` if there are no more.
@@ -381,7 +413,19 @@ impl CauseAnalysis {
         let proposals = original.slice.proposals.iter().filter(|it| all.contains(&it.fault));
         if let Some(harm) = self.failure_window.harm {
             let size = |it: &Omission| {
-                let (log, window) = (&result(it)?.1.harm, self.failure_window.window);
+                let (log, window) = (&result(it)?.1.harm, self.window_of(it));
+                let run = &original.measurements.harm;
+                let (own, slow) = (run.amount(harm, window), run.amount(Harm::Slow, window));
+                let is_failed = matches!(harm, Harm::Failed | Harm::Unanswered);
+                if is_failed
+                    && matches!(it, Omission::Swapped(..))
+                    && blame_faults::is_tail(own, slow)
+                {
+                    return Some(
+                        log.amount(harm, window)
+                            .max((own * log.amount(Harm::Slow, window) + slow / 2) / slow.max(1)),
+                    );
+                }
                 let is_lesser = self.is_follow_up && matches!(harm, Harm::Partial | Harm::Slow);
                 Some(
                     log.amount(harm, window)
@@ -392,11 +436,22 @@ impl CauseAnalysis {
                 &proposals.map(|it| it.fault).collect::<Vec<_>>(),
                 &all,
                 &size,
+                &|fault| self.retargeted(original, fault),
             );
         }
-        // The finding is an internal error, so there is no client-visible harm to compare. Instead,
-        // check whether each rerun reproduces the error.
         let proposed: Vec<Suspect> = proposals.rev().map(|it| (it.fault, it.strength)).collect();
+        self.decide_causes_of_error(original, &proposed, &all)
+    }
+
+    /// An internal error has no client-visible harm to compare, so this checks whether each rerun
+    /// reproduces it.
+    fn decide_causes_of_error(
+        &self,
+        original: &OriginalRun,
+        proposed: &[Suspect],
+        all: &BTreeSet<FaultId>,
+    ) -> Result<Option<Causes>, Omission> {
+        let result = |omission: &Omission| self.results.get(&RerunPurpose::Blame(omission.clone()));
         let shows = |omitted: &BTreeSet<FaultId>| {
             let answer = result(&Omission::Faults(omitted.clone()));
             answer.map(|(answer, _)| answer.shows).ok_or_else(|| Unknown(omitted.clone()))
@@ -404,15 +459,28 @@ impl CauseAnalysis {
         let decide = |suspects: &[Suspect]| {
             necessary_faults::decide(suspects, shows).map_err(|it| Omission::Faults(it.0))
         };
-        match decide(&proposed)? {
+        let decided = match decide(proposed)? {
             // Reruns ruled out every fault that the trace points to, so test the most recent faults
             // instead. The trace can miss a cause: if two partitions cut the same link, it may
             // blame only one of them.
             Some(causes) if causes.is_empty() && all.len() > proposed.len() => {
                 let recent = all.iter().rev().take(blame_faults::SUSPECTS_MAX);
-                decide(&recent.map(|fault| (*fault, Strength::Strong)).collect::<Vec<_>>())
+                decide(&recent.map(|fault| (*fault, Strength::Strong)).collect::<Vec<_>>())?
             }
-            decided => Ok(decided),
+            decided => decided,
+        };
+        let Some(mut causes) = decided else { return Ok(None) };
+        // An error that comes back once the other faults follow the leader does not need this one.
+        for fault in causes.clone().into_keys() {
+            for omission in self.retargeted(original, fault) {
+                if causes.len() > 1
+                    && shows(&[fault].into()) == Ok(Shows::Nothing)
+                    && result(&omission).ok_or(omission)?.0.shows != Shows::Nothing
+                {
+                    causes.remove(&fault);
+                }
+            }
         }
+        Ok(Some(causes))
     }
 }

@@ -2,12 +2,10 @@
 
 use super::ledger::{Fate, Ledger};
 use super::question::{Effect, Question};
-use crate::causes::analysis::blame_faults::NOISE_TOLERANCE;
+use crate::causes::analysis::blame_faults::{NOISE_TOLERANCE, SHIFT_MAX};
 use crate::lab::assessment::Bar;
 use crate::sim::{Instant, Span};
 
-/// How much earlier or later a violation can come in a rerun, and still be the same one.
-const SHIFT_MAX: Span = Span::secs(1);
 /// A stall is reported after a deadline, which can begin anew at any fault.
 const STALL_DELAY_MAX: Span = Span::millis(2_500);
 
@@ -39,6 +37,31 @@ impl Amounts {
     }
 }
 
+const fn delay_max(effect: Effect) -> Span {
+    if matches!(effect, Effect::Violation(_)) { STALL_DELAY_MAX } else { SHIFT_MAX }
+}
+
+/// Returns the time up to which reruns must go. In the first moments of a failure, a rerun in which
+/// it comes a little later would look like a cure.
+pub(super) fn horizon(question: &Question, run: &Ledger) -> Instant {
+    let is_recent = |at: &Instant| Some(at) >= question.changes.last();
+    let settled = question.effects.iter().filter_map(|&effect| {
+        let first = match effect {
+            Effect::Requests(fate) => run
+                .fates(question.now)
+                .filter(|it| it.0 == fate)
+                .map(|it| it.1)
+                .filter(is_recent)
+                .min(),
+            Effect::Unsafe(property) | Effect::Violation(property) => {
+                run.periods(property, question.now).map(|it| it.start).filter(is_recent).min()
+            }
+        };
+        Some(first? + delay_max(effect))
+    });
+    settled.filter(|_| question.all_faults.len() > 1).fold(question.now, Instant::max)
+}
+
 /// Returns the amounts in each period of the question, and then those in the whole run.
 pub(super) fn compare(question: &Question, effect: Effect, runs: [&Ledger; 2]) -> Vec<Amounts> {
     match effect {
@@ -55,12 +78,10 @@ pub(super) fn compare(question: &Question, effect: Effect, runs: [&Ledger; 2]) -
             let [run, rerun] =
                 runs.map(|it| it.periods(property, question.now).collect::<Vec<_>>());
             let whole = Bar { start: Instant::ZERO, end: question.now };
-            let delay =
-                if matches!(effect, Effect::Unsafe(_)) { SHIFT_MAX } else { STALL_DELAY_MAX };
             question
                 .periods()
                 .chain([whole])
-                .map(|it| violations(it, [&run, &rerun], delay))
+                .map(|it| violations(it, [&run, &rerun], delay_max(effect)))
                 .collect()
         }
     }

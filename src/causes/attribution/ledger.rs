@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::causes::counterfactual::leader_swap::Leaders;
 use crate::lab::Session;
 use crate::lab::assessment::Bar;
 use crate::lab::session::read_checker::{BadRead, ReadChecker};
@@ -42,6 +43,7 @@ pub(super) struct Ledger {
     /// Each violation with its start and, unless it still lasts, its end.
     violations: Vec<(&'static str, Subject, Instant, Option<Instant>)>,
     pub silent_stalls: SilentStalls,
+    pub leaders: Leaders,
 }
 
 impl Ledger {
@@ -55,11 +57,13 @@ impl Ledger {
             entries: Vec::new(),
             violations: Vec::new(),
             silent_stalls: SilentStalls::default(),
+            leaders: Leaders::default(),
         }
     }
 
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
         signals.iter().for_each(|signal| self.observe_signal(signal));
+        self.leaders.observe(record);
         if let Some(reads) = &mut self.reads {
             reads.observe(record);
         }
@@ -126,6 +130,19 @@ impl Ledger {
         });
         let open = self.open.values().filter(move |began| is_overdue(**began));
         finished.chain(open.map(|began| (Fate::Waiting, *began)))
+    }
+
+    /// Returns the number of requests with `fate` that this run's own lanes show at `now`. They call
+    /// overdue requests slow, unless one has failed while those were waiting.
+    pub fn shown(&self, fate: Fate, now: Instant) -> u64 {
+        let with = |fate| self.fates(now).filter(move |it| it.0 == fate).map(|it| it.1);
+        let has_failed_since = |began| {
+            let mut failed = self.entries.iter().filter(|it| it.fate == Fate::Failed);
+            failed.any(|it| it.ended <= now && self.contract.is_late(it.ended.since(began)))
+        };
+        let is_waiting_slow =
+            fate == Fate::Slow && !with(Fate::Waiting).min().is_some_and(has_failed_since);
+        with(fate).chain(with(Fate::Waiting).filter(|_| is_waiting_slow)).count() as u64
     }
 
     /// Lists the periods until `now` in which `property` was violated.

@@ -34,11 +34,27 @@ pub(crate) const EXPORT_EVENTS_MAX: u64 = 10_000_000;
 /// The age up to which marks are shown while the reruns catch up.
 const LAG_MAX: Span = Span::secs(2);
 
-/// What reruns have shown about a fault.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// How much of an effect is due to a fault. For a violation, both amounts are 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Share {
+    pub effect: Effect,
+    /// How much less the comparison without the fault shows.
+    pub drop: u64,
+    /// The part of that which depends neither on the seed nor on which node is the leader.
+    pub sure: u64,
+}
+
+/// What reruns have shown about a fault. If its effects differ, the first in this order is chosen.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Blame {
-    /// The run has this much less of each effect without the fault. The most serious is first.
-    Caused(Vec<(Effect, u64)>),
+    /// The most serious effect is first.
+    Caused(Vec<Share>),
+    /// There are wrong reads without the fault too, but fewer.
+    Worsened(Share),
+    /// The fault does harm in one period, but the run without it has at least as much in all.
+    Mixed,
+    /// There is less harm without the fault, but only because other faults then hit other roles.
+    ChangedLeader,
     /// There is less harm without the fault, but not with other seeds, or there is worse instead.
     Unclear,
     /// A failure needs some of the faults that were active during it, but no particular one.
@@ -46,6 +62,16 @@ pub(crate) enum Blame {
     NotACause,
     /// The reruns are unfinished.
     Pending,
+}
+
+impl Blame {
+    pub fn shares(&self) -> &[Share] {
+        match self {
+            Blame::Caused(shares) => shares,
+            Blame::Worsened(share) => std::slice::from_ref(share),
+            _ => &[],
+        }
+    }
 }
 
 pub(crate) type Blames = BTreeMap<FaultId, Blame>;
@@ -56,7 +82,9 @@ struct Inquiry {
     question: Question,
     /// The inputs with every fault aimed at nodes. Known once the unchanged rerun has caught up.
     named: Option<Vec<TimedInput>>,
-    /// The reruns that have yet to reach the question's time.
+    /// The time up to which the reruns go.
+    horizon: Instant,
+    /// The reruns that have yet to reach it.
     behind: Vec<Variation>,
 }
 
@@ -113,7 +141,9 @@ impl Attribution {
         }
         let is_outdated = |at: Instant| at > run.now || changed.is_some_and(|it| it <= at);
         self.answer.take_if(|(question, _)| is_outdated(question.now));
-        self.inquiry.take_if(|inquiry| is_outdated(inquiry.question.now));
+        self.inquiry.take_if(|inquiry| {
+            is_outdated(inquiry.question.now) || changed.is_some_and(|it| it <= inquiry.horizon)
+        });
         self.question = Question::of(run);
     }
 
@@ -124,22 +154,24 @@ impl Attribution {
     /// Simulates about `events_max` more events.
     pub fn work(&mut self, session: &Session, events_max: u64) {
         let Some(mut inquiry) = self.inquiry.take().or_else(|| self.next_inquiry()) else { return };
-        let now = inquiry.question.now;
+        let horizon = inquiry.horizon;
         if let Some(variation) = inquiry.behind.last() {
-            let named = inquiry.named.as_ref().filter(|_| variation.seed.is_none());
+            let named = inquiry.named.as_ref().filter(|_| variation.keeps_targets());
             let journal = named.unwrap_or(&self.journal);
             let start = || Rerun::new(session, journal, variation);
             let rerun = self.reruns.entry(variation.clone()).or_insert_with(start);
-            rerun.advance(now, events_max);
-            inquiry.behind.pop_if(|_| rerun.has_reached(now));
-        } else if inquiry.named.is_none() {
-            self.prepare_omissions(&mut inquiry);
-        } else {
+            rerun.advance(horizon, events_max);
+            inquiry.behind.pop_if(|_| rerun.has_reached(horizon));
+        } else if let Some(journal) = &inquiry.named {
             let ledger = |it: &Variation| self.reruns.get(it).map(|rerun| &rerun.ledger);
-            match (Judge { question: &inquiry.question, ledger: &ledger }).blames() {
+            match (Judge { question: &inquiry.question, horizon, journal, ledger: &ledger })
+                .blames()
+            {
                 Ok(blames) => return self.answer = Some((inquiry.question, blames)),
                 Err(needed) => inquiry.behind.push(needed),
             }
+        } else {
+            self.prepare_omissions(&mut inquiry);
         }
         self.inquiry = Some(inquiry);
     }
@@ -149,7 +181,7 @@ impl Attribution {
         let unchanged = Variation::default();
         self.reruns
             .retain(|it, rerun| *it != unchanged || rerun.adopt(&self.journal, it, question.now));
-        Some(Inquiry { question, named: None, behind: vec![unchanged] })
+        Some(Inquiry { horizon: question.now, question, named: None, behind: vec![unchanged] })
     }
 
     /// Aims the faults at the nodes that they hit in the run, and lists the reruns that still apply.
@@ -157,15 +189,19 @@ impl Attribution {
         let (question, unchanged) = (&inquiry.question, Variation::default());
         let applied = self.reruns[&unchanged].applied.iter().filter(|it| it.at <= question.now);
         let named = name_targets(&self.journal, &applied.collect::<Vec<_>>());
+        // What a later input does is no part of the question.
+        let later = self.journal.iter().filter(|it| it.at > question.now);
+        let horizon = comparison::horizon(question, &self.reruns[&unchanged].ledger);
+        let horizon = later.map(|it| Instant(it.at.0 - 1)).fold(horizon, Instant::min);
         let is_tested = |fault: &FaultId| question.faults.iter().any(|it| it.0 == *fault);
         self.reruns.retain(|it, rerun| {
             let is_wanted = it.omitted == question.all_faults
                 || it.omitted.len() == 1 && it.omitted.iter().all(is_tested);
-            let journal = if it.seed.is_none() { &named } else { &self.journal };
-            *it == unchanged || is_wanted && rerun.adopt(journal, it, question.now)
+            let journal = if it.keeps_targets() { &named } else { &self.journal };
+            (*it == unchanged || is_wanted) && rerun.adopt(journal, it, horizon)
         });
         inquiry.behind = self.reruns.keys().cloned().collect();
-        inquiry.named = Some(named);
+        (inquiry.named, inquiry.horizon) = (Some(named), horizon);
     }
 
     /// Returns the marks. While the run plays, they are those of a moment ago.

@@ -21,6 +21,12 @@ pub(crate) enum Effect {
     Violation(&'static str),
 }
 
+impl Effect {
+    pub(super) const fn is_unsafe(self) -> bool {
+        matches!(self, Effect::Unsafe(_) | Effect::Requests(Fate::Corrupt | Fate::Stale))
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Question {
     pub now: Instant,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::ledger::Ledger;
 use crate::causes::counterfactual::incremental_run::IncrementalRun;
+use crate::causes::counterfactual::leader_swap::LeaderSwap;
 use crate::causes::counterfactual::pin_fault_targets::without;
 use crate::lab::Session;
 use crate::sim::{EventKind, FaultId, Input, Instant, Record, TimedInput, TraceLevel};
@@ -15,6 +16,26 @@ pub(super) struct Variation {
     /// Another seed, from the time at which the first omitted fault would have been injected. With
     /// one, a fault that was aimed at a role such as "the leader" finds its node anew.
     pub seed: Option<u64>,
+    pub swap: Option<LeaderSwap>,
+}
+
+impl Variation {
+    pub fn without(omitted: impl Into<BTreeSet<FaultId>>) -> Variation {
+        Variation { omitted: omitted.into(), ..Variation::default() }
+    }
+
+    /// Returns whether the faults have to be aimed at the nodes that they hit in the run.
+    pub fn keeps_targets(&self) -> bool {
+        self.seed.is_none() && !self.omitted.is_empty()
+    }
+
+    fn inputs(&self, journal: &[TimedInput]) -> Vec<TimedInput> {
+        let inputs = without(journal, |fault| self.omitted.contains(&fault));
+        match &self.swap {
+            Some(swap) => swap.apply(inputs),
+            None => inputs,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -36,18 +57,19 @@ pub(super) fn first_difference(one: &[TimedInput], other: &[TimedInput]) -> Opti
 
 impl Rerun {
     pub fn new(session: &Session, journal: &[TimedInput], variation: &Variation) -> Rerun {
-        let inputs = without(journal, |fault| variation.omitted.contains(&fault));
+        let inputs = variation.inputs(journal);
         let trial = session.trial(inputs.clone(), TraceLevel::Milestones);
         let mut run = IncrementalRun::new(trial, Instant(u64::MAX));
         let is_omitted = |it: &&TimedInput| matches!(it.input, Input::Inject(fault, _) if variation.omitted.contains(&fault));
         run.reseed = journal.iter().find(is_omitted).map(|it| it.at).zip(variation.seed);
+        run.reseed = run.reseed.or_else(|| variation.swap.as_ref()?.reseed());
         Rerun { inputs, run, reached: None, ledger: Ledger::new(session), applied: Vec::new() }
     }
 
     /// Takes over new inputs. Returns `false` if the rerun has passed one that matters at `now`, and
     /// so has to start again.
     pub fn adopt(&mut self, journal: &[TimedInput], variation: &Variation, now: Instant) -> bool {
-        let inputs = without(journal, |fault| variation.omitted.contains(&fault));
+        let inputs = variation.inputs(journal);
         let Some(changed) = first_difference(&self.inputs, &inputs) else { return true };
         let simulated = self.run.trial.position().at.max(self.reached.unwrap_or_default());
         if changed <= simulated {

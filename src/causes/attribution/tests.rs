@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::causes::{CauseAnalysis, Confirmed, RunVariant, episodes};
-use crate::faults::{FAULTS, Target};
+use crate::faults::{FAULTS, FaultSpec, Target};
 use crate::lab::assessment::ErrorKind;
 use crate::lab::scenario::builtin;
 use crate::lab::session::lockstep_comparison::ComparisonRun;
@@ -86,6 +86,15 @@ fn amounts(session: &Session) -> [(Fate, u64); 4] {
     .map(|(fate, count)| (fate, count.into()))
 }
 
+/// Returns whether a share is the difference between the lanes of two runs, or a lower bound of it.
+fn agrees(share: Share, runs: [&Session; 2]) -> bool {
+    let [with, without] = runs.map(|run| match share.effect {
+        Effect::Requests(Fate::Slow) => Some(Assessment::of(run).slow_requests().into()),
+        effect => amounts(run).iter().find(|it| Effect::Requests(it.0) == effect).map(|it| it.1),
+    });
+    (1..=share.drop).contains(&share.sure) && with == without.map(|it| it + share.drop)
+}
+
 fn describe(session: &Session) -> String {
     let commands = session.commands().iter().map(|(at, command)| match command {
         RunCommand::Inject { fault, .. } => format!("{at} {fault}"),
@@ -115,7 +124,7 @@ fn a_fault_that_changes_nothing_is_never_blamed() {
         for (fault, blame) in Attribution::complete(&session).blames() {
             if compared(&session, fault).shared.parting.is_none() {
                 identical += 1;
-                let is_blamed = matches!(blame, Blame::Caused(_) | Blame::Unclear);
+                let is_blamed = blame <= Blame::Unclear;
                 wrong.extend(
                     is_blamed.then(|| format!("{}, {fault}: {blame:?}", describe(&session))),
                 );
@@ -148,23 +157,26 @@ fn the_run_without_a_fault_has_the_harm_that_its_mark_says() {
                         !is_safer && !has_fewer,
                     )
                 }
-                Blame::Caused(effects) => {
+                Blame::Caused(_) | Blame::Worsened(_) => {
+                    let effects = blame.shares();
                     // Slow requests are counted while they are still waiting, too.
                     let mut ended = both.filter(|((fate, with), (_, without))| {
                         *fate != Fate::Slow && without * 2 + 4 < *with
                     });
                     let is_stated = |((fate, with), (_, without))| {
-                        let stated = effects.iter().find(|it| it.0 == Effect::Requests(fate));
-                        stated.is_none_or(|it| it.1 == with - without)
+                        let stated = effects.iter().find(|it| it.effect == Effect::Requests(fate));
+                        stated.is_none_or(|it| it.sure == with - without)
                     };
                     // A mark leaves out the periods whose drop does not hold with other seeds.
                     let is_whole = ended.all(is_stated);
                     (
                         if is_whole { "cause" } else { "partial count" },
-                        is_whole || session.faults().len() > 1,
+                        (is_whole || session.faults().len() > 1)
+                            && effects.iter().all(|it| agrees(*it, [&session, &other])),
                     )
                 }
-                Blame::Unclear => ("unclear", true),
+                Blame::ChangedLeader => ("changed the leader", true),
+                Blame::Mixed | Blame::Unclear => ("unclear", true),
                 Blame::Pending => ("pending", false),
             };
             *marks.entry(kind).or_default() += 1;
@@ -220,7 +232,10 @@ fn a_small_failure_is_blamed_beside_a_large_one() {
     let Blame::Caused(effects) = &Attribution::complete(&session).blames()[&FaultId(2)] else {
         panic!("the crash makes requests slow")
     };
-    assert!(matches!(effects[..], [(Effect::Requests(Fate::Slow), _)]), "{effects:?}");
+    assert!(
+        matches!(effects[..], [Share { effect: Effect::Requests(Fate::Slow), .. }]),
+        "{effects:?}"
+    );
     // The corrupt reads take the place of stale ones, so the number of wrong reads stays the same.
     let session = play("quorum-store-steady", &[(1_500, "4j", 2), (3_500, "5w", 5)], 4_000);
     assert_eq!(causes(&session), [true, true]);
@@ -359,4 +374,74 @@ fn the_lost_message_that_matters_is_blamed() {
     let mut session = Session::new(read_scenario("t", &text).expect("valid"), 1);
     wait(&mut session, 1_000);
     assert_eq!(causes(&session), [false, true]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_that_only_decides_an_election_is_no_cause() {
+    // Without the clock drift, the flaky n3 does not become the primary.
+    let faults = [(2_000, "4d", 2), (2_000, "8c", 2), (2_000, "5n", 3)];
+    let session = play("primary-backup-steady", &faults, 4_000);
+    let blames = Attribution::complete(&session).blames();
+    assert_eq!(blames[&FaultId(1)], Blame::ChangedLeader);
+    // The partition is to blame for the failover, but not for what the new primary drops.
+    let share = blames[&FaultId(2)].shares()[0];
+    assert!(share.sure * 2 < share.drop, "{share:?}");
+    let causes: Vec<_> = chains(&session).into_iter().map(|it| it.2).collect();
+    assert_eq!(causes, [[FaultId(2)], [FaultId(3)]]);
+
+    let faults = [(2_000, "4d", 2), (2_000, "8c", 2), (2_000, "5s", 3)];
+    let session = play("primary-backup-steady", &faults, 2_000);
+    assert_eq!(Attribution::complete(&session).blames()[&FaultId(1)], Blame::ChangedLeader);
+    assert_eq!(chains(&session).pop().expect("a stale read").2, [FaultId(3)]);
+
+    // Each fault hits the leader of its time. The last one fails two requests, and slows many.
+    let mut session = open("steady", 3);
+    for (keys, node) in [("1", 4), ("1", 5), ("5n", 3)] {
+        wait(&mut session, 2_000);
+        inject(&mut session, keys, node);
+    }
+    wait(&mut session, 3_500);
+    let blames = Attribution::complete(&session).blames();
+    let worst = blames.values().map(|it| it.shares()[0].effect);
+    assert!(worst.eq([Fate::Slow, Fate::Slow, Fate::Failed].map(Effect::Requests)), "{blames:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_mark_claims_no_more_than_the_comparison_and_the_explanation() {
+    let session = play("steady", &[(2_000, "4p", 1), (2_000, "2w", 3), (2_000, "8b", 1)], 4_000);
+    let blames = Attribution::complete(&session).blames();
+    let other = compared(&session, FaultId(1)).session;
+    assert!(agrees(blames[&FaultId(1)].shares()[0], [&session, &other]), "{blames:?}");
+    assert_eq!(blames[&FaultId(2)], Blame::Mixed);
+    // The partition sends more clients to the replica that serves stale reads.
+    let faults = [(2_000, "8c", 2), (2_000, "5s", 3), (2_000, "2u", 4)];
+    assert_eq!(causes(&play("quorum-store-steady", &faults, 4_000)), [false, true, false]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_healed_crash_is_not_blamed_in_the_first_moment_of_a_violation() {
+    for seed in share(1..=8) {
+        let mut session = open("steady", seed);
+        let command = |fault| RunCommand::Inject { fault, heal_after: None };
+        for command in [
+            command(FaultSpec::CrashStop { node: Target::Leader }),
+            RunCommand::Heal(FaultId(1)),
+            command(ron::from_str("Equivocate(nodes: Leader)").expect("valid")),
+        ] {
+            wait(&mut session, 1_000);
+            session.apply(command);
+        }
+        while !session.active_findings().iter().any(|it| it.is_safety()) {
+            assert!(session.clock() < Instant(9_000_000), "seed {seed} has a violation");
+            wait(&mut session, 1);
+        }
+        let blames = Attribution::complete(&session).blames();
+        let is_unsafe = |it: &Blame| it.shares().iter().any(|it| it.effect.is_unsafe());
+        assert!(blames.values().map(is_unsafe).eq([false, true]), "seed {seed}: {blames:?}");
+        let violation = chains(&session).into_iter().find(|it| it.1.is_some_and(Harm::is_unsafe));
+        assert_eq!(violation.expect("an explanation").2, [FaultId(2)], "seed {seed}");
+    }
 }

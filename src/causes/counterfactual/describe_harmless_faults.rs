@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::attribution::{Attribution, Blame};
+use crate::causes::attribution::Attribution;
 use crate::causes::render::join_with_and;
 use crate::causes::trace::index::Index;
 use crate::faults;
@@ -62,8 +62,8 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
 /// random variation.
 pub fn spared(session: &Session, pinned: &[TimedInput], fault: FaultId) -> usize {
     match Attribution::of_fault(session, pinned, fault) {
-        Some(Blame::Caused(effects)) => effects.iter().map(|(_, amount)| *amount as usize).sum(),
-        _ => 0,
+        Some(blame) => blame.shares().iter().map(|it| it.drop as usize).sum(),
+        None => 0,
     }
 }
 

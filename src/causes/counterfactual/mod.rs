@@ -7,6 +7,7 @@ pub(crate) mod confirm_remedy;
 pub(crate) mod describe_harmless_faults;
 pub mod failure_probability;
 pub(crate) mod incremental_run;
+pub(crate) mod leader_swap;
 pub mod necessary_faults;
 pub mod pin_fault_targets;
 mod remedy_candidates;

@@ -138,7 +138,7 @@ pub(crate) fn draw(
             talk_slides::draw(&run, options, controls, area, buf, hits);
         }
         _ => {
-            let mut summary = lab.summary(&run).with_blames(lab.settled_blames());
+            let mut summary = lab.summary(&run).with_blames(lab.blames());
             summary.tour_step = lab.tour_step(&summary.assessment);
             summary.playback = Some(&lab.playback);
             summary.selected_faults = lab.selected_faults();

@@ -8,7 +8,7 @@ use super::follower::READING_US;
 use crate::causes::attribution::{Blame, Blames};
 use crate::lab::following::{Forecast, Shot};
 use crate::lab::tour::Tour;
-use crate::lab::walkthrough::{CATCH_UP, Walkthrough};
+use crate::lab::walkthrough::Walkthrough;
 use crate::lab::{Fault, Origin};
 use crate::sim::{Input, Instant, Span};
 use crate::tui::overview::focus::{Narration, Stage};
@@ -122,18 +122,14 @@ impl Lab {
         narrator.search = None;
     }
 
-    /// Returns the marks of the faults, without those that slow motion would show too early. In the
-    /// first moments of a violation, any rerun in which it comes a little later looks like a cure.
-    pub(super) fn settled_blames(&self) -> Blames {
+    /// Returns the marks of the faults. A walkthrough's fault is not cleared before its verdict,
+    /// because the harm may be yet to come.
+    pub(super) fn blames(&self) -> Blames {
         let mut blames = self.attribution.blames();
         if let (Some(told), Some((fault, _))) = (&self.narrator.narration, &self.narrator.examined)
+            && !told.has_verdict()
         {
-            let is_fresh = told.walkthrough.is_unsafe
-                && self.scene.now < told.walkthrough.verdict_at + CATCH_UP;
-            blames.retain(|id, blame| match () {
-                () if *id == fault.id => told.has_verdict() || matches!(blame, Blame::Caused(_)),
-                () => told.has_verdict() && !is_fresh,
-            });
+            blames.retain(|id, blame| *id != fault.id || matches!(blame, Blame::Caused(_)));
         }
         blames
     }

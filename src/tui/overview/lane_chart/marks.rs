@@ -1,6 +1,6 @@
 //! Words what reruns have shown about a fault.
 
-use crate::causes::attribution::{Blame, Blames, Effect, Fate};
+use crate::causes::attribution::{Blame, Blames, Effect, Fate, Share};
 use crate::lab::assessment::properties;
 use crate::lab::session::request_log::Counts;
 use crate::oracles::display_names;
@@ -9,10 +9,10 @@ use crate::sim::FaultId;
 use crate::tui::widgets::assessment_text::class_title;
 
 /// Returns a long and a short form. `counts` are those of the whole run.
-fn amount(effect: Effect, count: u64, counts: Counts) -> [String; 2] {
+fn amount(Share { effect, drop, sure }: Share, counts: Counts) -> [String; 2] {
     // A step through the events of one instant can leave a request for the next step.
-    let at_most = |all: u32| count.min(all.into());
-    match effect {
+    let at_most = |all: u32| sure.min(all.into());
+    let forms = match effect {
         Effect::Unsafe(property) => {
             let headline = properties::headline_of(property).map_or("a violation", |it| it.text);
             [display_names::error_name(property), headline].map(str::to_owned)
@@ -38,13 +38,14 @@ fn amount(effect: Effect, count: u64, counts: Counts) -> [String; 2] {
             };
             [long, format!("{count} failed")]
         }
-        Effect::Requests(Fate::Partial) => [(); 2].map(|()| format!("{count} partial")),
-        Effect::Requests(Fate::Slow | Fate::Waiting) => [(); 2].map(|()| format!("{count} slow")),
-    }
+        Effect::Requests(Fate::Partial) => [(); 2].map(|()| format!("{sure} partial")),
+        Effect::Requests(Fate::Slow | Fate::Waiting) => [(); 2].map(|()| format!("{sure} slow")),
+    };
+    forms.map(|it| if sure < drop { format!("at least {it}") } else { it })
 }
 
 /// Returns whether other faults are blamed for the same requests, so that the counts do not add up.
-fn is_shared((effect, _): (Effect, u64), all: &Blames, counts: Counts) -> bool {
+fn is_shared(effect: Effect, all: &Blames, counts: Counts) -> bool {
     let total = match effect {
         Effect::Requests(Fate::Corrupt) => counts.wrong_reads,
         Effect::Requests(Fate::Stale) => counts.stale_reads,
@@ -53,7 +54,7 @@ fn is_shared((effect, _): (Effect, u64), all: &Blames, counts: Counts) -> bool {
         _ => return false,
     };
     let amount = |blame: &Blame| match blame {
-        Blame::Caused(effects) => effects.iter().find(|it| it.0 == effect).map(|it| it.1),
+        Blame::Caused(effects) => effects.iter().find(|it| it.effect == effect).map(|it| it.sure),
         _ => None,
     };
     let amounts = all.values().filter_map(amount);
@@ -64,6 +65,20 @@ fn is_shared((effect, _): (Effect, u64), all: &Blames, counts: Counts) -> bool {
 pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String> {
     let effects = match blame {
         Blame::Caused(effects) => effects,
+        Blame::Worsened(share) => {
+            let [long, short] = amount(*share, counts);
+            return vec![
+                format!("added {long}"),
+                format!("added {short}"),
+                "made it worse".to_owned(),
+            ];
+        }
+        Blame::ChangedLeader => {
+            return ["only changed the leader", "changed leader"].map(String::from).into();
+        }
+        Blame::Mixed => {
+            return ["caused some, prevented some", "mixed effect"].map(String::from).into();
+        }
         Blame::Unclear => return vec!["effect unclear".to_owned()],
         Blame::NotNeeded => {
             return ["fails without it too", "fails anyway"].map(String::from).into();
@@ -71,9 +86,8 @@ pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String>
         Blame::Pending => return vec!["rerunning".to_owned()],
         Blame::NotACause => return vec!["not a cause".to_owned()],
     };
-    let forms: Vec<_> =
-        effects.iter().map(|(effect, count)| amount(*effect, *count, counts)).collect();
-    let verb = if is_shared(effects[0], all, counts) { "co-caused" } else { "caused" };
+    let forms: Vec<_> = effects.iter().map(|it| amount(*it, counts)).collect();
+    let verb = if is_shared(effects[0].effect, all, counts) { "co-caused" } else { "caused" };
     let list = |verb: &str, kept: usize, form: usize| {
         let parts = forms[..kept].iter().map(|it| it[form].as_str());
         format!("{verb} {}", parts.collect::<Vec<_>>().join(", "))
@@ -82,6 +96,8 @@ pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String>
     marks.extend((1..forms.len()).rev().map(|kept| list(verb, kept, 0) + " etc."));
     marks.extend([0, 1].map(|form| list(verb, 1, form)));
     marks.extend([0, 1].map(|form| list("caused", 1, form)));
+    // A narrow screen has no room for both the verb and "at least".
+    marks.extend((effects[0].sure < effects[0].drop).then(|| forms[0][1].clone()));
     marks.push("caused a failure".to_owned());
     marks
 }
@@ -89,7 +105,7 @@ pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String>
 /// Returns the forms of the mark of a row that several faults share.
 pub(super) fn of_several(blames: &[(FaultId, Option<&Blame>)], counts: Counts) -> Vec<String> {
     let worst = |(id, blame): &(FaultId, Option<&Blame>)| match blame {
-        Some(Blame::Caused(effects)) => Some((*id, amount(effects[0].0, effects[0].1, counts))),
+        Some(Blame::Caused(effects)) => Some((*id, amount(effects[0], counts))),
         _ => None,
     };
     let causes: Vec<_> = blames.iter().filter_map(worst).collect();
