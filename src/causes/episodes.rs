@@ -83,7 +83,7 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     let has_unblamed_fault =
         session.faults().into_iter().any(|(fault, _)| !failed.contains(&fault.id));
     let mut errors: Vec<(BTreeSet<FaultId>, Vec<&Finding>)> = Vec::new();
-    let mild = raised().filter(|finding| finding.grade == Severity::Deviation);
+    let mild = raised().filter(|it| it.grade == Severity::Deviation && !it.is_repeated_work());
     for finding in mild.take(if has_unblamed_fault { SLICES_MAX } else { 0 }) {
         let faults = blame(finding);
         match errors.iter_mut().find(|(known, _)| !known.is_disjoint(&faults)) {
@@ -96,6 +96,9 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
         .into_iter()
         .filter_map(|(faults, found)| Some(Episode { faults, ..from_findings(found)? }));
     episodes.extend(errors);
+    // Repeated work matters whatever else its faults have done.
+    let repeats = from_findings(raised().filter(|it| it.is_repeated_work()).collect());
+    episodes.extend(repeats.map(|it| Episode { faults: blame(&it.finding), ..it }));
     episodes.order_by_key(|episode| episode.finding.event);
     episodes
 }
@@ -168,7 +171,7 @@ fn contained_episode(
 /// Returns whether two findings report the same class of harm. Slow requests, failed requests and
 /// other symptoms of an outage count as one class.
 pub fn are_alike(one: &Finding, other: &Finding) -> bool {
-    harm_class(one) == harm_class(other)
+    harm_class(one) == harm_class(other) && one.is_repeated_work() == other.is_repeated_work()
 }
 
 /// Returns the class of harm by which findings are grouped, or `None` for an internal error. All

@@ -11,6 +11,7 @@
 
 pub mod commands;
 mod configured_web_url;
+mod defences;
 mod explain_run;
 pub mod files;
 mod former_commands;

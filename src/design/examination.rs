@@ -232,7 +232,7 @@ impl Seen {
             Symptom::SkipsCatchUp => decides(|it| *it == DecisionKind::SkipsCatchUp),
 
             Symptom::AcceptsStalePrimary => {
-                decides(|it| matches!(it, DecisionKind::AcceptsStalePrimary(_)))
+                decides(|it| matches!(it, DecisionKind::AcceptsStalePrimary { .. }))
             }
             Symptom::SloppyAnswer => decides(|it| matches!(it, DecisionKind::SloppyAnswer { .. })),
             Symptom::ReadsUnsettled => decides(|it| *it == DecisionKind::ReadsUnsettled),

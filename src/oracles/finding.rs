@@ -121,6 +121,10 @@ impl Finding {
         matches!(self.grade, Severity::Breach | Severity::Failure)
             && declared().is_none_or(|it| it.is_safety)
     }
+
+    pub(crate) fn is_repeated_work(&self) -> bool {
+        self.property == super::errors::repeated_work::KIND.property
+    }
 }
 
 /// The start or end of a property violation, reported by an oracle in response to one trace record.

@@ -94,6 +94,12 @@ impl<'a> Evidence<'a> {
         reads().rfind(|read| value(read).is_none()).or(agree.then_some(newest))
     }
 
+    pub(crate) fn is_of_queue(&self) -> bool {
+        let finding = self.finding;
+        finding.property == super::progress::message_backlog::KIND.property
+            || finding.is_repeated_work() && matches!(finding.subject, Subject::Node(_))
+    }
+
     /// Returns whether a client read a value that no client had written.
     pub(crate) fn is_invented_value(&self) -> bool {
         // A read of a never-written value is the only linearizability violation whose evidence is a

@@ -38,6 +38,7 @@ pub use crate::compat::modules::oracles::*;
 pub use crate::compat::types::oracles::*;
 use display_names::Property;
 
+use crate::sim::CallEvent;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, ProtocolEvent, Record, Span};
 
 /// The time bounds that oracles check, and the protocol's name for an epoch.
@@ -103,6 +104,8 @@ impl Subscriptions {
     pub const TRANSACTIONS: Subscriptions = Subscriptions(1 << 10);
     /// Subscribes to the start and end of overload at a node.
     pub const LOAD: Subscriptions = Subscriptions(1 << 11);
+    /// Subscribes to the decisions that show repeated work.
+    pub(crate) const WORK: Subscriptions = Subscriptions(1 << 12);
     /// Subscribes to probe requests from monitors, which are kept separate from client requests.
     pub const PROBES: Subscriptions = Subscriptions(1 << 14);
     /// Subscribes to node health, as observed by clients and reported by monitors.
@@ -126,6 +129,7 @@ impl Subscriptions {
     /// disk record.
     const fn of(record: &Record) -> Subscriptions {
         match &record.what {
+            EventKind::Call(CallEvent::Decision(it)) if it.kind.shows_work() => Subscriptions::WORK,
             EventKind::Sent { .. }
             | EventKind::Delivered { .. }
             | EventKind::Withheld { .. }
@@ -346,6 +350,7 @@ pub(crate) static CATALOGUE: &[&Property] = &[
     &progress::membership_completeness::PROPERTY,
     &progress::metastable::PROPERTY,
     &progress::message_backlog::PROPERTY,
+    &errors::repeated_work::PROPERTY,
 ];
 
 /// Every oracle, in the order in which they receive each record.

@@ -174,12 +174,15 @@ impl OracleSet {
         for byzantine in newly_byzantine(record) {
             self.byzantine.insert(*byzantine);
         }
-        let noted = matches!(record.what, EventKind::Noted(_));
+        let is_work = category == Subscriptions::WORK;
+        let noted = is_work || matches!(record.what, EventKind::Noted(_));
         if noted && record.who.is_some_and(|who| self.byzantine.contains(&who)) {
             return;
         }
-        self.truth.observe(record);
-        let mut listeners = match self.truth.just_restarted() {
+        if !is_work {
+            self.truth.observe(record);
+        }
+        let mut listeners = match self.truth.just_restarted().filter(|_| !is_work) {
             Some(_) => (1 << self.states.len()) - 1,
             None => self.listeners[category.0.trailing_zeros() as usize],
         };

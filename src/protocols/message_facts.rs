@@ -20,6 +20,8 @@ pub(crate) struct MessageFacts {
     pub deciding_fields: &'static [&'static str],
     /// What else its receiver learns from it, such as why it refuses a request.
     pub remark: Option<&'static str>,
+    /// How far its sender has committed the log, if it passes that on.
+    pub commit_index: Option<u64>,
     pub purpose: Purpose,
     pub tally: Option<Tally>,
     pub payload: Option<Payload>,

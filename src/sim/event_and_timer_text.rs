@@ -137,9 +137,9 @@ pub(crate) fn format_value(value: u64) -> String {
     format_value_with(value, &|_| None)
 }
 
-/// Formats a value as `format_value` does, but prefers the letter of the value that was forged.
-pub(crate) fn format_value_with(value: u64, letter: &dyn Fn(u64) -> Option<char>) -> String {
-    let mut known = (0..=MARKS_MAX).filter_map(|marks| format_forged(value, marks, letter));
+/// Formats a value as `format_value` does, but prefers the run's name for the value that was forged.
+pub(crate) fn format_value_with(value: u64, own_name: &dyn Fn(u64) -> Option<String>) -> String {
+    let mut known = (0..=MARKS_MAX).filter_map(|marks| format_forged(value, marks, own_name));
     known.next().unwrap_or_else(|| {
         let places = std::iter::successors(Some(value), |rest| (*rest >= 36).then_some(rest / 36));
         let digits = places.filter_map(|rest| char::from_digit((rest % 36) as u32, 36));
@@ -147,13 +147,32 @@ pub(crate) fn format_value_with(value: u64, letter: &dyn Fn(u64) -> Option<char>
     })
 }
 
+/// Returns the value of a client's write that `format_value` shows as `name`.
+pub(crate) fn parse_value(name: &str) -> Option<u64> {
+    let (round, rest) = name.strip_prefix('+').map_or((0, name), |rest| (100, rest));
+    let (serial, client) =
+        rest.split_at(rest.find(|it: char| !it.is_ascii_digit()).unwrap_or(rest.len()));
+    let client = match client.as_bytes() {
+        [] => 1,
+        [letter @ b'b'..=b'z'] => u16::from(letter - b'a') + 1,
+        _ => client.strip_prefix('c')?.parse().ok()?,
+    };
+    let value = (round * 1_000 + u64::from(client)) * VALUES_PER_CLIENT
+        + u64::from(serial.parse::<u32>().ok()?);
+    (format_value(value) == name).then_some(value)
+}
+
 /// Formats a value that a client wrote and that was then forged exactly `marks` times.
-fn format_forged(value: u64, marks: u32, letter: &dyn Fn(u64) -> Option<char>) -> Option<String> {
+fn format_forged(
+    value: u64,
+    marks: u32,
+    own_name: &dyn Fn(u64) -> Option<String>,
+) -> Option<String> {
     if marks > 0 {
         return FORGERIES.iter().find_map(|(offset, mark)| {
             let original = value.checked_sub(*offset)?;
             let is_unwritten = (1..VALUES_PER_CLIENT).contains(&original);
-            let name = format_forged(original, marks - 1, letter).filter(|_| !is_unwritten)?;
+            let name = format_forged(original, marks - 1, own_name).filter(|_| !is_unwritten)?;
             Some(format!("{name}{mark}"))
         });
     }
@@ -173,7 +192,7 @@ fn format_forged(value: u64, marks: u32, letter: &dyn Fn(u64) -> Option<char>) -
         27..500 if serial < 10_000 => format!("c{client}"),
         _ => return None,
     };
-    Some(letter(value).map_or_else(|| format!("{series}{serial}{client}"), String::from))
+    Some(own_name(value).unwrap_or_else(|| format!("{series}{serial}{client}")))
 }
 
 /// Formats a duration with two or three significant digits: `12 ms`, `1.2 s`, `350 us`.

@@ -39,7 +39,7 @@ pub use model::network::{Latency, LinkImpairment, Network};
 pub use model::node_runtime_state::{CrashDurability, ProcessState};
 pub use model::work_queue::Service;
 pub use protocol::decisions::Decision;
-pub(crate) use protocol::decisions::{Awaited, DecisionKind, Peers, Refusal};
+pub(crate) use protocol::decisions::{Awaited, DecisionKind, OrderTally, Peers, Refusal};
 pub use protocol::outbox::Outbox;
 pub(crate) use protocol::reactions::{Counted, Reaction, Reason, Until};
 pub use protocol::service_events::{

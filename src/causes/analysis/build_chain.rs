@@ -234,6 +234,7 @@ impl CauseAnalysis {
         let narrator =
             Narrator::new(&self.scenario, is_custom, self.values.with_writes_of(&detector.values));
         let group = |node| narrator.service(node);
+        let mut previous = Instant::ZERO;
         for step in select_relevant::explanation_steps(&detector.log, baseline, &failure, &group) {
             // Date the error no earlier than the start of its fault, so that the timeline lists the
             // fault first. A delayed message, for example, may have been sent before the fault that
@@ -241,7 +242,12 @@ impl CauseAnalysis {
             let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
             let ending = detector.ending(&step);
             let error = narrator.to_finding(&step, ending);
-            let at = error.at.max(onset.map_or(lead_up.0, |it| it.0));
+            let mut at = error.at.max(onset.map_or(lead_up.0, |it| it.0));
+            // A rate holds for a whole second, so it need not be dated before its cause in that second.
+            if step.is_rate() && previous <= step.first().first().at {
+                at = at.max(previous);
+            }
+            previous = at;
             visit(&step, Finding { at, ..error }, ending);
         }
     }

@@ -195,6 +195,10 @@ impl CauseAnalysis {
 
     fn read_original(&mut self, memory: &dyn Memory, measurements: Measurements) {
         self.failure_window.narrow_to_harmed(&measurements.harm, self.end);
+        if self.scenario.services().is_some() {
+            let first_fault = memory.pulled().first().map(|it| it.at);
+            self.failure_window.include_first_fault(&measurements.harm, first_fault);
+        }
         let run = (&self.scenario, &self.inputs[..]);
         self.original = Some(OriginalRun::read(memory, run, &self.finding, measurements));
     }

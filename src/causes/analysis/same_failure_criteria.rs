@@ -88,6 +88,17 @@ impl FailureWindow {
         }
     }
 
+    /// Lets the run's first fault be a cause if nearly all the harm came after it. A few failures of a
+    /// rare kind of request can begin an episode long before.
+    pub fn include_first_fault(&mut self, original: &HarmLog, onset: Option<Instant>) {
+        if let Some((harm, onset)) = self.harm.filter(|it| it.is_per_request()).zip(onset)
+            && original.amount(harm, (self.window.0, onset)) * 4
+                < original.amount(harm, self.window)
+        {
+            self.cutoff = self.cutoff.max(onset);
+        }
+    }
+
     /// Narrows the time window to the requests that were actually harmed in the `original` run. A
     /// finding about a success rate over an interval gives only rough bounds. If none of the
     /// failed requests was rejected, rejections in a rerun are another failure.

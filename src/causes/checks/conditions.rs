@@ -71,6 +71,7 @@ impl Claim<'_> {
                 it.serves_when_deposed((role, epoch), successor_epoch),
             K::Decided { kind, is_own: _, has_request: _ } =>
                 it.record.decision().is_some_and(|(who, it)| (who, it.kind) == (self.node, kind)),
+            K::LateWrite { epoch, is_after_pause } => it.is_late_write(epoch, is_after_pause),
             K::Dropped(reason) => it.is_dropped(reason),
             K::Delayed { normal } => it.is_delayed(normal),
             K::RequestMessageLost { request, reason } => it.is_lost_for(request, reason),

@@ -6,8 +6,23 @@ use super::conditions::Claim;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::CALL;
 use crate::sim::{CallId, DiskFault, EventKind, FaultPrimitive, Op, Outcome, ProtocolEvent};
+use crate::sim::{ProcessState, Record};
 
 impl Claim<'_> {
+    pub fn is_late_write(&self, epoch: u64, is_after_pause: bool) -> bool {
+        let sent = self.trace.cause(self.record).expect("it was sent");
+        let was_paused =
+            |it: &Record| it.who == sent.who && it.what == EventKind::Life(ProcessState::Paused);
+        let is_newer = |it: &ProtocolEvent| matches!(it, ProtocolEvent::Stored { epoch: later } if *later > epoch);
+        sent.who == Some(self.node)
+            && self.trace.all_notes(self.record.id).any(|it| is_newer(it.1))
+            && self
+                .trace
+                .effects(self.record.id)
+                .any(|it| it.what == EventKind::Noted(ProtocolEvent::Stored { epoch }))
+            && (!is_after_pause || self.trace.until(sent.id).iter().any(was_paused))
+    }
+
     pub fn loses_writes(&self) -> bool {
         self.is_at(self.node) && matches!(self.record.what, EventKind::Forgot { writes: 1.. })
     }

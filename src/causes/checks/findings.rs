@@ -55,6 +55,7 @@ fn predicate(property: &str) -> Option<fn(&Said<'_>) -> bool> {
         "accountability" => |it| it.evidence_is_wrong(),
         "integrity" => |it| it.holds_unwritten_value(),
         "resurrection" => |it| it.value_returns(),
+        "repeated work" => |it| it.was_sent_twice(),
         "no leader" => |it| it.nobody_leads(),
         "two leaders" => |it| it.both_lead(),
         "stale leader" => |it| it.leads_old_epoch(),
@@ -94,6 +95,18 @@ pub(super) fn check_at(trace: &Trace, finding: &Finding, at: EventId) -> Option<
 }
 
 impl Said<'_> {
+    fn was_sent_twice(&self) -> bool {
+        let mut arrivals =
+            self.trace.until(self.at).iter().filter(|it| match (&it.what, self.requests.first()) {
+                (EventKind::Delivered { from, detail }, Some(write)) => {
+                    detail.asks() == Some(write.op) && *from == write.id.0
+                }
+                (EventKind::Delivered { from, .. }, None) => *from == self.nodes[1],
+                _ => false,
+            });
+        arrivals.nth(1).is_some()
+    }
+
     fn decisions_conflict(&self) -> bool {
         self.conflict(|note| match note {
             E::Decided { slot, entry } => Some((*slot, *entry)),

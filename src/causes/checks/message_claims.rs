@@ -242,6 +242,13 @@ impl Claim<'_> {
         let (mut sent, mut lost, mut done) = (0, 0, 0);
         for record in then {
             match &record.what {
+                EventKind::Call(event)
+                    if bottleneck == Bottleneck::Consumers && record.who == Some(self.node) =>
+                {
+                    sent += u32::from(matches!(event, crate::sim::CallEvent::Enqueued { .. }));
+                    done += u32::from(matches!(event, crate::sim::CallEvent::Acknowledged { .. }));
+                }
+                _ if bottleneck == Bottleneck::Consumers => {}
                 EventKind::Sent { to, detail } if *to == self.node && counts(detail) => sent += 1,
                 _ if record.who != Some(self.node) => {}
                 EventKind::Withheld { detail, .. } if counts(detail) => lost += 1,

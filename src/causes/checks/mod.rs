@@ -11,6 +11,7 @@ mod findings;
 mod lines;
 mod message_claims;
 mod paths;
+mod questions;
 mod raw_trace;
 mod reruns;
 mod sentence;

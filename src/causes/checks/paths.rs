@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{Trace, Verdicts, detect, nodes_in};
 use crate::causes::conditions::Focus;
+use crate::causes::conditions::condition_kind::Bottleneck;
 use crate::causes::conditions::condition_kind::ConditionKind as K;
 use crate::causes::conditions::condition_log::{Condition, Fact};
 use crate::causes::conditions::throughput::Rates;
@@ -14,7 +15,7 @@ use crate::sim::{Address, EventKind, FaultId, Instant, ProtocolEvent};
 
 /// A scenario: its settings, and the fields of each fault except its id.
 #[derive(Clone, Copy)]
-pub(crate) struct Case(&'static str, &'static [&'static str]);
+pub(crate) struct Case(pub(super) &'static str, pub(super) &'static [&'static str]);
 
 const LOSSY_LINK: Case = Case(
     r#"protocol: Raft(first_leader: "n1"), nodes: 3, until: "6s""#,
@@ -165,7 +166,7 @@ pub(crate) const fn cases() -> [Case; 16] {
 }
 
 impl Case {
-    fn run(self, seed: u64, omitted: Option<FaultId>) -> Session {
+    pub(super) fn run(self, seed: u64, omitted: Option<FaultId>) -> Session {
         let faults = (1..).zip(self.1).filter(|(id, _)| omitted != Some(FaultId(*id)));
         let faults: Vec<_> = faults.map(|(id, it)| format!("(id: \"f{id}\", {it})")).collect();
         let text = format!("Scenario(title: \"t\", {}, faults: [{}])", self.0, faults.join(", "));
@@ -188,7 +189,10 @@ impl Case {
 }
 
 /// Lists the steps of the short explanation, each with the faults that it stands for.
-fn told(analysis: &CauseAnalysis, brief: &Brief) -> Vec<(Line, Fact, BTreeSet<FaultId>)> {
+pub(super) fn told(
+    analysis: &CauseAnalysis,
+    brief: &Brief,
+) -> Vec<(Line, Fact, BTreeSet<FaultId>)> {
     let mut all = Vec::new();
     analysis.visit_steps(&mut |step, error, _| {
         let lines = brief.lines.iter().filter(|it| it.stage == Stage::Error && it.at == error.at);
@@ -294,7 +298,8 @@ fn a_late_order_has_a_step_of_its_own() {
 fn connections_that_a_restart_resets_do_not_count_as_handled() {
     // Three workers that take 100 ms each handle about 30 requests a second.
     let detector = detect(&Trace::of(&RESTARTS.run(1, None)), Focus::default(), None);
-    let seconds = detector.throughput.rates(Address::Node(1), false).expect("an instance");
+    let seconds =
+        detector.throughput.rates(Address::Node(1), Bottleneck::Requests).expect("an instance");
     assert!(seconds.iter().all(|it| it.handled <= 45), "{seconds:?}");
 }
 

@@ -4,11 +4,16 @@
 //! step for each fault, the one that held up the harmed requests, and the numbers of an overload.
 //! Importance only decides what fills the remaining room.
 
+use super::condition_kind::Bottleneck;
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
 use super::step::Step;
 use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::{Address, Awaited};
 use crate::sim::{CallFailure, DecisionKind, FaultId};
+
+/// Maps a node to its service, if any.
+type Group<'a> = &'a dyn Fn(Address) -> Option<usize>;
 
 /// Returns the length limit for adding a step of this importance to a failure's explanation. The
 /// step is added only if the explanation has fewer steps than this, so minor steps appear only in
@@ -51,12 +56,46 @@ fn mark_essential(ranked: &mut [&mut Step<'_>], faults: &[FaultId]) {
     }
 }
 
+/// Marks the steps without which an essential step would come out of nowhere.
+fn require_premise(ranked: &mut [&mut Step<'_>], effect: usize, group: Group<'_>) {
+    let step = &*ranked[effect];
+    let is_needed = |it: &Step<'_>| {
+        let moves_load = matches!(it.main().fact.kind, ConditionKind::DependencySkipped { .. });
+        is_premise(&it.main().fact, &step.main().fact) || moves_load && spreads_to(it, step, group)
+    };
+    if step.is_essential
+        && let Some(premise) = ranked.iter().position(|it| is_needed(it))
+    {
+        ranked[premise].is_essential = true;
+        require_premise(ranked, premise, group);
+    }
+}
+
+fn is_premise(cause: &Fact, effect: &Fact) -> bool {
+    use {ConditionKind as K, DecisionKind as D};
+    match (&cause.kind, &effect.kind) {
+        (
+            K::Decided { kind: D::TimesOut(Awaited::Leader | Awaited::Votes, _), .. },
+            K::Decided { kind: D::StepsDown(_), .. },
+        )
+        | (K::LateWrite { .. }, K::Decided { kind: D::AcceptsStalePrimary { .. }, .. }) => {
+            cause.node == effect.peer
+        }
+        (K::Elected { epoch: new, .. }, K::LateWrite { epoch: old, .. }) => new > old,
+        (K::WorkersBlocked { .. }, K::OverCapacity { bottleneck: Bottleneck::Consumers, .. }) => {
+            true
+        }
+        _ => false,
+    }
+}
+
 /// Chooses from `ranked`, preferring different kinds of condition to several of one kind.
 /// `outcomes` are always included.
 pub(super) fn choose<'a>(
     mut outcomes: Vec<Step<'a>>,
     mut ranked: Vec<Step<'a>>,
     faults: &[FaultId],
+    group: Group<'_>,
 ) -> Vec<Step<'a>> {
     // What became of the attempts says more than a supporting step, such as a dropped message.
     let key = ranked.partition_point(|it| it.importance <= Importance::Key);
@@ -64,6 +103,9 @@ pub(super) fn choose<'a>(
     let mut all: Vec<_> = first.iter_mut().chain(&mut outcomes).chain(last).collect();
     all.iter_mut().enumerate().for_each(|(place, step)| step.rank = place);
     mark_essential(&mut all, faults);
+    for effect in 0..all.len() {
+        require_premise(&mut all, effect, group);
+    }
 
     let mut seen: SmallMap<(&str, &str), (usize, u64)> = SmallMap::new();
     let mut candidates = Vec::new();
@@ -102,24 +144,60 @@ pub(super) fn choose<'a>(
         let room = steps_max(importance) - 2 * usize::from(is_repeat);
         let is_new = step.is_essential
             || chosen.iter().all(|it| !says_the_same(&it.main().fact, &step.main().fact));
+
         if is_new && chosen.len() < room.max(least) {
             chosen.push(step);
         }
     }
-    put_in_causal_order(&mut chosen);
+    put_in_causal_order(&mut chosen, group);
     chosen
 }
 
 /// Orders steps by time, except that a step follows those that lead to it. Times alone can mislead,
 /// because rates are measured by the second and a state can recur.
-fn put_in_causal_order(steps: &mut [Step<'_>]) {
+fn put_in_causal_order(steps: &mut [Step<'_>], group: Group<'_>) {
     steps.order_by_key(|step| (step.first().began(), step.first().first()));
     for place in 0..steps.len() {
         let is_ready = |step: &Step<'_>| {
-            !steps[place..].iter().any(|it| leads_to(&it.main().fact, &step.main().fact))
+            !steps[place..].iter().any(|it| {
+                let (cause, effect) = (&it.main().fact, &step.main().fact);
+                leads_to(cause, effect) || is_premise(cause, effect) || spreads_to(it, step, group)
+            })
         };
         let next = steps[place..].iter().position(is_ready).unwrap_or(0);
         steps[place..=place + next].rotate_right(1);
+    }
+}
+
+/// Returns whether the trouble of one service is that of another in turn.
+fn spreads_to(cause: &Step<'_>, effect: &Step<'_>, group: Group<'_>) -> bool {
+    use ConditionKind as K;
+    let (one, other) = (&cause.main().fact, &effect.main().fact);
+    let is_same = |a: Option<Address>, b: Option<Address>| {
+        a.and_then(group).is_some_and(|it| Some(it) == b.and_then(group))
+    };
+    match (&one.kind, &other.kind) {
+        // A rate is dated from the start of its second, but known only at the end.
+        (
+            K::DependencySkipped { has_fallback: true },
+            K::LoadRise { .. } | K::OverCapacity { .. },
+        ) => cause.first().began() <= effect.first().first().at && !is_same(one.peer, other.node),
+        // A slow call is dated from its start, so an outer one seems to precede the faulty one within it.
+        (
+            K::SlowResponses { impairment: Some(_), .. },
+            K::WorkersBlocked { .. } | K::SlowResponses { impairment: None, .. },
+        ) => cause.first().first() <= effect.first().first(),
+        (K::CallsFail { .. } | K::Timeouts { .. }, K::DependencySkipped { .. })
+        | (K::SlowResponses { .. }, K::WorkersBlocked { .. }) => is_same(one.node, other.peer),
+        // The responses of a service are slow because it waits for another.
+        (K::SlowResponses { .. }, K::SlowResponses { impairment: None, .. }) => {
+            is_same(one.peer, other.node) && !is_same(one.node, other.node)
+        }
+        (
+            K::SlowResponses { .. } | K::Timeouts { .. },
+            K::OverCapacity { bottleneck: Bottleneck::Consumers, .. },
+        ) => true,
+        _ => false,
     }
 }
 
@@ -150,7 +228,7 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
     }
 }
 
-/// Returns whether the sentences about two facts would tell a reader the same thing.
+/// Returns whether the sentence about `other` tells nothing new to a reader of that about `one`.
 fn says_the_same(one: &Fact, other: &Fact) -> bool {
     use ConditionKind::{
         Decided, Elected, ImpairedQuorum, Minority, QueueFull, Queueing, Reported, RoleImpaired,
@@ -174,5 +252,13 @@ fn says_the_same(one: &Fact, other: &Fact) -> bool {
         | (Decided { kind: DecisionKind::ReadsUnsettled, .. }, UnfinishedWrite { .. }, _) => true,
         _ => false,
     };
-    covers(one, other) || covers(other, one)
+    // Elections that a disruptive node forces are sometimes split, which adds nothing to the story.
+    let is_sequel = matches!(
+        (&one.kind, &other.kind),
+        (
+            Decided { kind: DecisionKind::StepsDown(_), .. },
+            Decided { kind: DecisionKind::SplitsVote(_), .. }
+        )
+    );
+    is_sequel || covers(one, other) || covers(other, one)
 }

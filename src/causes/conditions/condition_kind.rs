@@ -95,6 +95,12 @@ pub(crate) enum ConditionKind {
         epoch: u64,
         successor_epoch: u64,
     },
+    /// A write that the node made as the primary of `epoch` reaches a replica of a later epoch.
+    /// `is_after_pause` means that the node sent it on resuming.
+    LateWrite {
+        epoch: u64,
+        is_after_pause: bool,
+    },
     /// The node records a decision. `is_own` means that it concerns the violation being explained.
     Decided {
         kind: DecisionKind,
@@ -248,6 +254,8 @@ pub(crate) enum Bottleneck {
     Messages,
     /// Requests, because its workers mostly wait for another service.
     Dependency,
+    /// The messages of a queue, because its consumers finish too few.
+    Consumers,
 }
 
 /// The class of failure (safety, liveness or both) that an abnormal condition can explain.
@@ -302,7 +310,7 @@ const fn describe_decision(kind: DecisionKind) -> (&'static str, Relevance) {
     use {Awaited as A, DecisionKind as D};
     match kind {
         D::TimesOut(A::Leader, _) => ("leader timeout", (Liveness, Key)),
-        D::TimesOut(A::Votes | A::Promises | A::Acceptances, _) =>
+        D::TimesOut(A::Votes | A::PreVotes | A::Promises | A::Acceptances, _) =>
             ("election timeout", (Liveness, Supporting)),
         D::TimesOut(A::TransactionVotes, _) => ("missing vote", (Liveness, Deciding)),
         D::TimesOut(A::PreCommitAcks, _) => ("missing ack", (Both, Key)),
@@ -327,7 +335,7 @@ const fn describe_decision(kind: DecisionKind) -> (&'static str, Relevance) {
         D::ProposesOwn { .. } => ("value proposed", (Safety, Deciding)),
         D::RecoversLog { .. } | D::SkipsCatchUp => ("log recovered", (Safety, Key)),
         D::CountsOldEntry { commits: true } | D::LowBallot { accepts: true, .. }
-        | D::LearnsWithoutQuorum(_) | D::AcceptsStalePrimary(_) => ("rule off", (Safety, Deciding)),
+        | D::LearnsWithoutQuorum(_) | D::AcceptsStalePrimary { .. } => ("rule off", (Safety, Deciding)),
         D::ReadsLocally { .. } => ("local read", (Safety, Deciding)),
         D::AcknowledgesEarly => ("early acknowledgement", (Safety, Deciding)),
         D::ReadsUnsettled => ("unsettled read", (Safety, Deciding)),
@@ -405,6 +413,7 @@ impl ConditionKind {
             Self::LateCrash => ("crash", (Both, Key)),
             Self::Elected { .. } => ("elected", (Both, Supporting)),
             Self::DeposedLeader { .. } => ("deposed leader", (Safety, Deciding)),
+            Self::LateWrite { .. } => ("late write", (Safety, Key)),
             Self::Dropped(reason) => describe_drop(*reason),
             Self::Delayed { .. } => ("overdue message", (Both, Supporting)),
             Self::RequestMessageLost { .. } => ("missed write", (Both, Key)),
@@ -413,7 +422,7 @@ impl ConditionKind {
             Self::BitFlip(_) => ("bit flip", (Both, Deciding)),
             Self::Attempts(fates) => (attempts_id(fates.as_slice()), OUTAGE_RELEVANCE),
             Self::FailedWriteRead => ("failed write is read", OUTAGE_RELEVANCE),
-            Self::OverCapacity { bottleneck: Bottleneck::Requests, .. } =>
+            Self::OverCapacity { bottleneck: Bottleneck::Requests | Bottleneck::Consumers, .. } =>
                 ("over capacity", (Liveness, Deciding)),
             Self::OverCapacity { .. } => ("over capacity", OUTAGE_RELEVANCE),
             Self::QueueFull => ("overloaded", OUTAGE_RELEVANCE),

@@ -24,7 +24,10 @@ pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> 
         K::WeakLink { to, unavailable, .. } => {
             [plain(&mut to.iter().copied()), named(unavailable)].concat()
         }
-        K::OverCapacity { bottleneck: Bottleneck::Dependency, unavailable } => named(unavailable),
+        K::OverCapacity {
+            bottleneck: Bottleneck::Dependency | Bottleneck::Consumers,
+            unavailable,
+        } => named(unavailable),
         K::OverCapacity { unavailable, .. } => {
             [own(Some(Impairment::Slow)), named(unavailable)].concat()
         }
@@ -39,7 +42,7 @@ pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> 
         | K::DependencySkipped { .. }
         | K::Elected { .. } => plain(&mut fact.peer.into_iter()),
         K::Decided { kind: D::TimesOut(_, peers), .. } => plain(&mut peers.named()),
-        K::Decided { kind: D::Retreats { silent, opposed }, .. } => {
+        K::Decided { kind: D::Retreats { silent, opposed, .. }, .. } => {
             plain(&mut silent.named().chain(opposed.named()))
         }
         K::Decided {
@@ -50,7 +53,7 @@ pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> 
                 | D::PhiExceeded(peer)
                 | D::SeesTwoOrders(peer)
                 | D::SeesConflictingVote(peer)
-                | D::AcceptsStalePrimary(peer),
+                | D::AcceptsStalePrimary { old: peer, .. },
             ..
         } => vec![(None, *peer)],
         K::Attempts(fates) => {

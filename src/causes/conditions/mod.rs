@@ -54,6 +54,8 @@ pub(crate) struct Focus {
     /// The events whose handling produced that evidence.
     pub handlers: BTreeSet<EventId>,
     pub key: Option<u64>,
+    /// Whether the failure is about the messages of a queue.
+    pub is_of_queue: bool,
     /// Whether a single read shows the failure, because no client wrote its value.
     pub is_invented_value: bool,
 }
@@ -84,6 +86,7 @@ impl Focus {
                 .filter_map(|it| Some(it.because.first()?.id()))
                 .collect(),
             key: if let Subject::Key(key) = finding.subject { Some(key) } else { None },
+            is_of_queue: evidence.is_of_queue(),
             is_invented_value: evidence.is_invented_value(),
         }
     }

@@ -96,6 +96,7 @@ pub(crate) fn explanation_steps<'a>(
         let key = (kind, (is_named || is_copy).then_some(fact.label), units, ends);
         groups.entry(key).or_default().push(condition);
     }
+
     groups.retain(|_, group| {
         // A sentence that named only the nodes closest to the failure would seem to clear the rest.
         let is_tied = |it: &&Condition| failure.is_tied_to(it, &tied);
@@ -112,7 +113,7 @@ pub(crate) fn explanation_steps<'a>(
     all.order_by_key(|step| failure.rank(step));
     let outcomes = failure.outcomes.iter().map(|it| failure.step(vec![it], &exposure)).collect();
     let faults: Vec<_> = failure.causes.into_iter().flat_map(|it| it.0).copied().collect();
-    choose_steps::choose(outcomes, all, &faults)
+    choose_steps::choose(outcomes, all, &faults, group)
 }
 
 /// Returns the key by which a condition is matched between two runs. It omits details, such as
@@ -200,6 +201,8 @@ impl Failure<'_> {
                         || condition.fact.kind.is_direct_effect()
                             && condition.fact.fault.is_some_and(is_blamed)
                         || self.focus.nodes.is_empty()
+// A queue falls behind because of the services beyond it.
+|| self.focus.is_of_queue
                         || nodes.iter().flatten().any(|node| self.focus.nodes.contains(node))
                 }
                 _ if tied.is_empty() => true,
@@ -252,7 +255,11 @@ impl Failure<'_> {
         } else if self.harmed.is_empty() {
             step.is_on_path = step.importance < Importance::Minor;
             if self.class != ExplainedFailures::Liveness {
-                limit = violation::weigh(step, exposure.log);
+                limit =
+                    violation::weigh(step, exposure.log, self.class == ExplainedFailures::Safety);
+            }
+            if self.focus.is_of_queue && violation::follows_redelivery(step, exposure.log) {
+                (step.is_on_path, limit) = (false, Importance::Supporting);
             }
             // That the leader is impaired only repeats the fault, unless requests wait for it.
             if matches!(kind, ConditionKind::RoleImpaired { .. }) && self.causes.is_some() {

@@ -53,6 +53,10 @@ impl<'a> Step<'a> {
         matches!(self.main().fact.kind, ConditionKind::OverCapacity { .. })
     }
 
+    pub fn is_rate(&self) -> bool {
+        self.is_capacity() || matches!(self.main().fact.kind, ConditionKind::LoadRise { .. })
+    }
+
     /// Returns the seconds in which each node of a capacity step fell behind.
     pub fn overloads(&self) -> BTreeMap<Address, Vec<Rates>> {
         let mut nodes: BTreeMap<Address, Vec<Rates>> = BTreeMap::new();

@@ -14,8 +14,8 @@ use crate::lab::scenario::ServiceGraph;
 
 use crate::sim::client::CALL;
 use crate::sim::{
-    Address, DropReason, EventId, EventKind, FaultPrimitive, InstanceEvent, Instant, MessageClass,
-    MessageSummary, ProcessState, ProtocolEvent, Record, Span,
+    Address, CallEvent, DropReason, EventId, EventKind, FaultPrimitive, InstanceEvent, Instant,
+    MessageClass, MessageSummary, ProcessState, ProtocolEvent, Record, Span,
 };
 
 pub(crate) const SECOND: Span = Span::secs(1);
@@ -85,6 +85,10 @@ struct Node {
     messages: Meter,
     /// The requests that an instance of a service has received and not answered.
     backlog: u32,
+    /// The messages that a queue accepts, and those that its consumers acknowledge.
+    queued: Meter,
+    /// The messages of a queue beyond those that its consumers can work on at once.
+    waiting: u32,
 }
 
 #[derive(Debug)]
@@ -107,9 +111,13 @@ impl Throughput {
     }
 
     /// Returns a node's rates in each whole second of the run.
-    pub fn rates(&self, node: Address, of_messages: bool) -> Option<&[Rates]> {
+    pub fn rates(&self, node: Address, bottleneck: Bottleneck) -> Option<&[Rates]> {
         let node = self.nodes.get(usize::from(node.node()?.checked_sub(1)?))?;
-        Some(if of_messages { &node.messages.past } else { &node.requests.past })
+        Some(match bottleneck {
+            Bottleneck::Messages => &node.messages.past,
+            Bottleneck::Consumers => &node.queued.past,
+            Bottleneck::Requests | Bottleneck::Dependency => &node.requests.past,
+        })
     }
 
     fn node(&mut self, node: Address) -> Option<&mut Node> {
@@ -150,9 +158,30 @@ impl Throughput {
                 });
                 self.count(who, detail, |it| it.handle(!has_queued));
             }
+            EventKind::Call(event) => _ = self.observe_queue(who, *event),
             _ => {}
         }
         self.observe_instance(who, record);
+    }
+
+    fn observe_queue(&mut self, who: Address, event: CallEvent) -> Option<()> {
+        let (CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. }) = event
+        else {
+            return None;
+        };
+        let layout = self.layout.as_ref()?;
+        let queue = layout.of(who)?;
+        let consumer = &layout.parts[*queue.needs.first()?];
+        let workers = consumer.spec.workers * u32::from(consumer.min_instances)
+            / u32::from(queue.spec.copies);
+        let room = queue.spec.message_queue.as_ref()?.max_in_flight.unwrap_or(workers).min(workers);
+        let node = self.node(who)?;
+        node.waiting = backlog.saturating_sub(room);
+        match event {
+            CallEvent::Enqueued { .. } => node.queued.now.arrived += 1,
+            _ => node.queued.handle(backlog < room),
+        }
+        Some(())
     }
 
     fn observe_instance(&mut self, who: Address, record: &Record) -> Option<()> {
@@ -185,11 +214,13 @@ impl Throughput {
         self.second += 1;
         for (who, node) in cluster.nodes.iter().copied().zip(&mut self.nodes) {
             let (requests, messages) = (node.requests.close(), node.messages.close());
+            let queued = node.queued.close().filter(|_| node.waiting > 0);
             let impairment = cluster.impairment(who);
             let is_slow = cluster.all_impairments.contains(&(Impairment::Slow, who));
             let service = self.layout.as_ref().and_then(|it| it.of(who));
             let found = match service {
                 _ if impairment.is_some_and(Impairment::is_stopped) => None,
+                _ if queued.is_some() => queued.map(|it| (it, Bottleneck::Consumers)),
                 Some(service) => {
                     requests.filter(|_| node.backlog > service.spec.workers).map(|it| {
                         let busy = u64::from(it.handled) * service.mean_service_time().0;

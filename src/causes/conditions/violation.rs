@@ -4,8 +4,10 @@
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::{ABOUT_FAILURE, Condition, ConditionLog};
 use super::step::Step;
+use crate::sim::DecisionKind;
 use crate::sim::EventId;
 use crate::sim::client::ANSWER;
+use crate::sim::event_and_timer_text::REDELIVERING;
 
 /// Returns the occurrence of a step that led to a single violation: one about its own requests,
 /// or else the latest that is its causal ancestor.
@@ -19,12 +21,14 @@ pub(super) fn link(step: &Step<'_>, is_ancestor: &dyn Fn(EventId) -> bool) -> Op
 }
 
 /// Takes a step off the path unless it led to the violation. Returns its highest importance.
-pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog) -> Importance {
+pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog, is_safety: bool) -> Importance {
     use ConditionKind as K;
     let fact = &step.main().fact;
     let is_applied_twice = |it: &Condition| matches!(it.fact.kind, K::AppliedTwice { .. });
     let is_elsewhere = fact.kind.concerns_one_request() && step.link.is_none();
     let is_bystander = match fact.kind {
+        // Stepping down is what the node should do.
+        K::Decided { kind: DecisionKind::LeaseExpires, .. } => is_safety,
         K::Decided { .. } => is_elsewhere,
         // What clients go through is a symptom of the cluster's state, and no cause of it.
         K::SlowResponses { .. } | K::Timeouts { .. } => fact.peer.is_some_and(|it| !it.is_node()),
@@ -50,4 +54,11 @@ pub(super) fn drop_later_losses(steps: &mut Vec<Step<'_>>) {
     steps.retain(|step| {
         loss(step).is_none_or(|own| !all.iter().any(|it| it.0 == own.0 && it.1 < own.1))
     });
+}
+
+/// Returns whether a step is only the load that a queue has created by delivering messages again.
+pub(super) fn follows_redelivery(step: &Step<'_>, log: &ConditionLog) -> bool {
+    let is_earlier =
+        |it: &Condition| it.fact.label == REDELIVERING && it.began() <= step.first().began();
+    step.is_rate() && log.conditions.iter().any(is_earlier)
 }

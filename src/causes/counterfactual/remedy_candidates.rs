@@ -66,8 +66,12 @@ pub(super) fn candidate_changes(session: &Session, written: &Scenario) -> Vec<Ch
     if session.custom_protocol().is_none() {
         let faults = session.faults().into_iter();
         let faulty = faults.flat_map(|(it, _)| session.targets_of(it.id).unwrap_or_default());
-        let mut settings =
-            suggested_overrides::settings(written, &faulty.copied().collect::<Vec<_>>());
+        let faulty: Vec<_> = faulty.copied().collect();
+        // A long run tries only the first few changes.
+        let timeouts = suggested_overrides::useful_timeouts(written, &faulty);
+        let place = changes.len().min(3);
+        changes.splice(place..place, timeouts.into_iter().take(3).map(Change::Setting));
+        let mut settings = suggested_overrides::settings(written, &faulty);
         if switches.contains(&(BREAKER, true)) {
             settings.extend(suggested_overrides::client_breaker_settings(written));
         }

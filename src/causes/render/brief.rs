@@ -6,16 +6,20 @@ use std::collections::BTreeSet;
 use super::conditions::Narrator;
 use super::exhibit::Exhibit;
 use super::join_with_and;
+use super::sharing::Sharing;
 use crate::causes::conditions::ConditionDetector;
 use crate::causes::conditions::aftermath::Aftermath;
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::{ConditionKind, Importance};
+use crate::causes::conditions::condition_log::Fact;
 use crate::causes::conditions::exposure::Harmed;
 use crate::causes::conditions::request_fates::Fate;
 use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::Throughput;
 use crate::causes::counterfactual::broken_rule;
 use crate::causes::{Chain, Reruns, explain_pending_request};
+use crate::lab::scenario::QuorumRule;
+use crate::lab::session::request_log::Status;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::text::decisions;
 use crate::lab::text::narration::as_sentence;
@@ -54,6 +58,8 @@ pub(crate) struct Line {
 #[derive(Clone, Debug)]
 pub(crate) struct Brief {
     pub question: String,
+    #[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only a report needs it"))]
+    pub is_of_aborts: bool,
     /// In causal order.
     pub lines: Vec<Line>,
     /// The records that prove a single violation. Empty for an outage.
@@ -66,7 +72,7 @@ pub(crate) struct Brief {
 struct Candidate {
     line: Line,
     importance: Importance,
-    kind: ConditionKind,
+    fact: Fact,
     rank: usize,
     rule: Option<String>,
     faults: BTreeSet<FaultId>,
@@ -172,7 +178,7 @@ impl<'a> BriefWriter<'a> {
         self.errors.push(Candidate {
             line: Line::new(Stage::Error, text, error.at, exhibit),
             importance,
-            kind: main.fact.kind.clone(),
+            fact: main.fact.clone(),
             rank: if is_bare { usize::MAX } else { rank },
             rule,
             faults: step.faults.clone(),
@@ -181,15 +187,60 @@ impl<'a> BriefWriter<'a> {
         });
     }
 
+    /// Adds a sentence on the requests that suffer only because of what they share, if there are any.
+    fn add_sharing(&mut self, faults: &[FaultId], harm: Option<Harm>) -> Option<()> {
+        let verb = match harm? {
+            Harm::Slow => "are slow",
+            Harm::Partial => "are incomplete",
+            _ => "fail",
+        };
+        let sharing = Sharing::of(self.session, &self.harmed, faults)?;
+        let mut steps: Vec<_> = self
+            .errors
+            .iter()
+            .filter(|it| it.is_on_path && it.importance <= Importance::Key)
+            .collect();
+        steps.order_by_key(|it| (it.importance, it.rank));
+        let (step, text) =
+            steps.into_iter().find_map(|it| Some((it, sharing.sentence(&it.fact, verb)?)))?;
+        self.errors.push(Candidate {
+            line: Line::new(Stage::Error, text, step.line.at, Exhibit::Lanes),
+            importance: Importance::Key,
+            fact: step.fact.clone(),
+            rank: step.rank,
+            rule: None,
+            faults: BTreeSet::new(),
+            is_on_path: false,
+            is_essential: true,
+        });
+        Some(())
+    }
+
+    /// Returns whether every harmed request is a write whose transaction was aborted.
+    fn are_aborted(&self) -> bool {
+        let rule = self.session.scenario().characteristics(false).quorum_rule;
+        let log = self.session.requests();
+        let rejected = log
+            .newest(self.session.next_record())
+            .filter(|it| it.status == Status::Rejected && it.is_write);
+        matches!(rule, QuorumRule::Unanimous) && !self.harmed.is_empty() && {
+            let periods: BTreeSet<_> = rejected.map(|it| (it.began(), it.at)).collect();
+            self.harmed.iter().all(|it| periods.contains(&it.period))
+        }
+    }
+
     /// Lowers the importance of the steps that a comparison of load and capacity says better.
     fn defer_to_capacity(&mut self, outlasts_fault: bool) {
         use ConditionKind as K;
-        if !self.errors.iter().any(|it| it.is_on_path && matches!(it.kind, K::OverCapacity { .. }))
+        if !self
+            .errors
+            .iter()
+            .any(|it| it.is_on_path && matches!(it.fact.kind, K::OverCapacity { .. }))
         {
             return;
         }
         for error in &mut self.errors {
-            error.importance = error.importance.max(match error.kind {
+            error.importance = error.importance.max(match error.fact.kind {
                 K::Queueing => Importance::Supporting,
                 // If no fault is a rise in the load, this says where the load comes from.
                 K::LoadRise { .. } if !error.faults.is_empty() => Importance::Supporting,
@@ -220,7 +271,7 @@ impl<'a> BriefWriter<'a> {
         let mut essential = errors.iter().filter(|it| it.1.is_essential).count();
         let (mut chosen, mut kinds) = (Vec::new(), Vec::new());
         for (place, error) in errors {
-            let id = error.kind.id();
+            let id = error.fact.kind.id();
             let is_new = !kinds.contains(&id) || id == "transaction outcome";
             let is_wanted = error.importance <= Importance::Key || chosen.len() < ERRORS_MIN;
             if room > 0 && (error.is_essential || is_wanted && is_new) {
@@ -274,7 +325,12 @@ impl<'a> BriefWriter<'a> {
     }
 
     /// Returns what follows the last of the blamed faults to end, if the outage goes on.
-    fn aftermath(&self, blamed: &[FaultId], finding: &Finding) -> Option<Aftermath> {
+    fn aftermath(
+        &self,
+        blamed: &[FaultId],
+        finding: &Finding,
+        reruns: Option<&Reruns>,
+    ) -> Option<Aftermath> {
         let faults = self.session.faults();
         let ends = faults
             .iter()
@@ -292,14 +348,18 @@ impl<'a> BriefWriter<'a> {
         let onsets = faults.iter().filter_map(|it| self.session.fault_history(it.0.id).applied);
         let next_fault = onsets.map(|it| it.1).filter(|at| *at > last.1).min();
         if self.harmed.is_empty() && finding.grade == Severity::Stall {
-            let later = self.session.signals().filter(|it| it.event() > finding.event);
-            let mut own = later
-                .filter(|it| (it.property(), it.subject()) == (finding.property, finding.subject));
-            let end = own
-                .find_map(|it| if let Signal::Cleared { at, .. } = it { Some(*at) } else { None });
+            let end = self.session.end_of(finding);
             return Aftermath::of_stall(last, end, next_fault, self.session.clock());
         }
-        Aftermath::of(last, &self.harmed, next_fault, self.session.clock())
+        let background = reruns
+            .filter(|it| it.harm.is_per_request() && blamed.len() == 1)
+            .and_then(|it| it.without.get(&last.0));
+        Aftermath::of(
+            last,
+            (&self.harmed, background.map_or(0, |it| *it as usize)),
+            next_fault,
+            self.session,
+        )
     }
 
     /// Returns the line for a rule that is off and has let the violation happen, and the line for
@@ -334,8 +394,9 @@ impl<'a> BriefWriter<'a> {
         let (session, finding) = (self.session, &chain.finding);
         let is_outage = !self.harmed.is_empty();
         let own = |event| if is_outage { Exhibit::Lanes } else { Exhibit::event(event) };
+        let is_of_aborts = self.are_aborted();
         let said = match size.filter(|it| it.1 > 0) {
-            Some((harm, count)) => super::outage::said(session, harm, count),
+            Some((harm, count)) => super::outage::said(session, harm, count, is_of_aborts),
             None if explain_pending_request::is_of_one(chain) => statements::of_pending(finding),
             None => statements::of(session, finding, &self.values),
         };
@@ -365,7 +426,7 @@ impl<'a> BriefWriter<'a> {
         let mut last = Vec::from_iter(
             gap.map(|text| Line { exhibit: Exhibit::Lanes, ..line(Stage::Error, text) }),
         );
-        let aftermath = self.aftermath(&ids, finding);
+        let aftermath = self.aftermath(&ids, finding, reruns.as_ref());
         last.extend(aftermath.map(|it| aftermath_line(session, it, chain)));
         last.push(line(if is_failure { Stage::Failure } else { Stage::Error }, said.statement));
         last.extend(said.sequel.map(|(is_seen, text)| {
@@ -376,7 +437,11 @@ impl<'a> BriefWriter<'a> {
         let room =
             SENTENCES_MAX.saturating_sub(lines.len() + closing + usize::from(breach.is_some()));
         self.errors.retain(|it| breach.as_ref().is_none_or(|breach| breach.text != it.line.text));
+        self.errors.retain(|it| {
+            !is_of_aborts || it.is_essential || !matches!(it.fact.kind, ConditionKind::Attempts(_))
+        });
         self.defer_to_capacity(aftermath.is_some());
+        self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.
         let needs_step =
             |id: &FaultId| !chain.has_gap() && !session.is_scripted(*id) && chain.is_harmful();
@@ -394,6 +459,7 @@ impl<'a> BriefWriter<'a> {
         let is_exact = |it: &&Reruns| it.without.values().all(|count| *count == 0);
         Brief {
             question: said.question,
+            is_of_aborts,
             lines,
             witnesses: if is_outage { Vec::new() } else { finding.evidence.clone() },
             values: self.values,

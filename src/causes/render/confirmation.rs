@@ -81,7 +81,9 @@ impl Chain {
             )),
         };
         // The counts would otherwise seem to be those of the whole run without the fault.
-        let is_later = |fault: &Fault| fault.at > self.finding.at;
+        let is_later = |fault: &Fault| {
+            fault.at > self.finding.at && self.faults.iter().all(|it| it.fault != fault.id)
+        };
         let has_later = session.faults().iter().any(|(fault, _)| is_later(fault));
         let later = if has_later { ", and without later faults" } else { "" };
         match needed.into_iter().chain(partial).collect::<Vec<_>>().join(". ") {

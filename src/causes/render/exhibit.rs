@@ -88,13 +88,13 @@ impl Exhibit {
     pub(super) fn of(step: &Step<'_>, harmed: &[Harmed], meters: Option<&Throughput>) -> Exhibit {
         use ConditionKind as K;
         let (main, first) = (step.main(), step.first());
-        let throughput = |of_messages| {
+        let throughput = |bottleneck| {
             let node = if step.is_capacity() {
                 most_overloaded(&step.overloads())
             } else {
                 main.fact.node
             }?;
-            Some(Exhibit::Throughput(node, meters?.rates(node, of_messages)?.to_vec()))
+            Some(Exhibit::Throughput(node, meters?.rates(node, bottleneck)?.to_vec()))
         };
         let nodes = match &main.fact.kind {
             // The nodes that are unavailable meanwhile are not what these sentences are about.
@@ -108,15 +108,15 @@ impl Exhibit {
             K::LoadRise { .. } | K::Retries if !main.fact.node.is_some_and(Address::is_node) => {
                 Exhibit::Load
             }
-            K::OverCapacity { bottleneck, .. } => {
-                throughput(*bottleneck == Bottleneck::Messages).unwrap_or(Exhibit::Lanes)
-            }
+            K::OverCapacity { bottleneck, .. } => throughput(*bottleneck).unwrap_or(Exhibit::Lanes),
             K::QueueFull
             | K::Queueing
             | K::LoadRise { .. }
             | K::WastedWork
             | K::AttractsTraffic
-            | K::Reported("overloaded", _) => throughput(false).unwrap_or(Exhibit::Lanes),
+            | K::Reported("overloaded", _) => {
+                throughput(Bottleneck::Requests).unwrap_or(Exhibit::Lanes)
+            }
             // No message shows these.
             K::Retries
             | K::SlowResponses { .. }

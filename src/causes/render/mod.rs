@@ -7,6 +7,7 @@ pub(crate) mod confirmation;
 pub(crate) mod exhibit;
 pub(crate) mod fixes;
 mod outage;
+mod sharing;
 
 use std::collections::BTreeSet;
 

@@ -15,7 +15,7 @@ use crate::cli::protective_defaults::{self, ProtectiveDefault};
 use crate::cli::report::{Report, Source};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, explain_run, idle_lines, print, print_error,
+    CliError, NOT_AS_EXPECTED, Result, defences, explain_run, idle_lines, print, print_error,
     print_json_line, resolve_run_argument, run_seeds, run_within_event_limit,
 };
 use crate::lab::incidents::Incident;
@@ -297,11 +297,13 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let short = report.short_explanation();
     let is_full = args.full || short.is_none();
     let defaults: String = defaults(args, unexplained).iter().map(ToString::to_string).collect();
+    let defences = if args.no_explain { Vec::new() } else { defences::find(session, is_full) };
+    let defences: String = defences.iter().map(ToString::to_string).collect();
     let rest =
         if is_full { format!("{report}{}", Internals::of(session)) } else { report.short_ending() };
     let (short, totals) = (short.unwrap_or_default(), report.totals(is_full));
     print(format_args!(
-        "{verdict}{short}{totals}{defaults}{rest}\n{}\n",
+        "{verdict}{short}{totals}{defences}{defaults}{rest}\n{}\n",
         format_replay_token(session, args.share)
     ))
 }

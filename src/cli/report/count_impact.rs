@@ -53,7 +53,7 @@ pub struct Impact<'a> {
     pub first: &'a Finding,
     /// How many of the counted requests timed out.
     timed_out: u64,
-    rejected: u64,
+    pub rejected: u64,
 }
 
 /// Groups `findings` by property and counts the impact of each group, worst first.

@@ -85,6 +85,7 @@ impl ReportContext<'_> {
         }
         let mut own = chains.to_vec();
         own.retain(|chain| chain.faults.iter().any(|named| named.fault == fault.id()));
+        own.sort_by_key(|chain| !chain.finding.is_repeated_work());
         let findings = own.iter().map(|chain| &chain.finding);
         let mut errors =
             findings.filter(|it| it.is_from_oracle() && it.grade == Severity::Deviation);
@@ -97,7 +98,7 @@ impl ReportContext<'_> {
         }
         let label = match self.harmed_count() {
             _ if !self.run.violations.is_empty() => "not a cause",
-            0 if self.lacks_requests() => "active",
+            0 if self.lacks_requests() || !self.unobserved().is_empty() => "active",
             0 => "masked",
             _ => "active",
         };
@@ -195,18 +196,10 @@ impl ReportContext<'_> {
         if chains.flat_map(|chain| &chain.errors).any(|error| is_two(&error)) {
             return None;
         }
-        let period = |finding: &Finding| {
-            let mut later = self.session.signals().filter(|it| it.event() > finding.event);
-            later.find_map(|signal| match *signal {
-                Signal::Cleared { property, subject, at, .. } => {
-                    ((property, subject) == (finding.property, finding.subject)).then_some(at)
-                }
-                Signal::Raised(_) => None,
-            })
-        };
+
         let all = self.session.signals().filter_map(Signal::raised).filter(is_two);
         let (finding, end) = all
-            .map(|finding| (finding, period(finding)))
+            .map(|finding| (finding, self.session.end_of(finding)))
             .max_by_key(|(finding, end)| end.unwrap_or(self.run.end).since(finding.at))?;
         let end = end.map_or_else(|| "the end".to_owned(), |at| at.to_string());
         Some(Note::new("two leaders", format!("from {} to {end}, {}", finding.at, finding.text)))

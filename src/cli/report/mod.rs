@@ -190,7 +190,12 @@ impl Report {
         Report {
             grade,
             summary,
-            details: context.outage_line(&incidents).into_iter().chain(details).collect(),
+            details: context
+                .outage_line(&incidents)
+                .into_iter()
+                .chain(context.unobserved_lines())
+                .chain(details)
+                .collect(),
             heading: heading(source),
             requests: Requests::of(&assessment, &run),
             incident_sections: blocks.collect(),

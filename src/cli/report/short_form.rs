@@ -3,7 +3,9 @@
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use super::{Note, Report};
+use crate::causes::Confirmed;
 use crate::causes::{Brief, Line, Stage};
+use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::{join_with_and, wrap_hanging};
 use crate::lab::Names;
 use crate::lab::text::narration::as_sentence;
@@ -23,13 +25,22 @@ pub(super) struct ShortForm {
 }
 
 impl ReportContext<'_> {
+    fn of_repeated_work(&self) -> Option<ShortForm> {
+        let ExplainedChain { chain, brief, .. } =
+            self.explained.iter().find(|it| it.chain.finding.is_repeated_work())?;
+        let is_confirmed = chain.faults.iter().any(|it| it.confirmed != Confirmed::Unconfirmed);
+        let notes =
+            vec![Note::new(if is_confirmed { "confirmed" } else { "cause" }, &brief.confirmation)];
+        Some(ShortForm { question: brief.question.clone(), lines: brief.lines.clone(), notes })
+    }
+
     /// Explains the worst incident, and names the others. `pending` explains an overdue request.
     pub(super) fn short_form(
         &self,
         incidents: &[ViolationGroup],
         pending: Option<&Brief>,
     ) -> Option<ShortForm> {
-        let (worst, others) = incidents.split_first()?;
+        let Some((worst, others)) = incidents.split_first() else { return self.of_repeated_work() };
         let chain = *worst.chains.first()?;
         let explained = self.explained.iter().find(|it| std::ptr::eq(&raw const it.chain, chain));
         let brief = explained.map(|it| &it.brief).or(pending)?;
@@ -38,7 +49,12 @@ impl ReportContext<'_> {
         if let (Some(harm), Some(last)) = (worst.worst().harm(), lines.last_mut())
             && Harm::of(&chain.finding).is_some_and(Harm::is_per_request)
         {
-            let said = statements::of_outage(harm, worst.worst().count);
+            let impact = worst.worst();
+            let said = if brief.is_of_aborts && impact.rejected == impact.count {
+                statements::of_aborts(impact.count)
+            } else {
+                statements::of_outage(harm, impact.count)
+            };
             (question, last.text) =
                 (said.question, as_sentence(&said.statement, &Names::default()));
         }

@@ -5,12 +5,14 @@ use std::collections::BTreeSet;
 use unicode_width::UnicodeWidthStr;
 
 use super::count_impact::{Impact, ImpactUnit, count_unsuccessful, impacts};
+use super::format_times_and_ids::reformat_times_and_ids;
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use crate::causes::counterfactual::broken_rule;
 use crate::cli::output::text_layout::{WIDTH, count, format_thousands, percent};
 use crate::lab::Names;
 use crate::lab::assessment::Grade;
+use crate::lab::assessment::{Assessment, Unobserved};
 use crate::lab::session::request_log::Status;
 use crate::oracles::finding::format_exact;
 use crate::oracles::{Finding, Severity};
@@ -23,6 +25,24 @@ pub const fn grade_word(grade: Grade) -> &'static str {
         Grade::Stalled => "STALLED",
         Grade::Degraded => "DEGRADED",
         Grade::Ok => "OK",
+    }
+}
+
+fn describe(unobserved: Unobserved) -> String {
+    let twice = |number: u64, noun: &str, verb: &str| {
+        format!(
+            "{} {} {verb} more than once",
+            count(number, noun),
+            if number == 1 { "was" } else { "were" }
+        )
+    };
+    let time = |at: Instant| reformat_times_and_ids(&at.to_string());
+    match unobserved {
+        Unobserved::NoLeader(Instant::ZERO) => "No leader was ever elected".to_owned(),
+        Unobserved::NoLeader(since) => format!("No leader from {} to the end", time(since)),
+        Unobserved::NoQuorum(since) => format!("No quorum from {} to the end", time(since)),
+        Unobserved::RepeatedWrites(number) => twice(number, "write", "applied"),
+        Unobserved::RepeatedMessages(number) => twice(number, "queued message", "processed"),
     }
 }
 
@@ -56,12 +76,31 @@ impl ReportContext<'_> {
                 effects = vec!["No request failed, but an SLO was missed".to_owned()];
             }
         }
+        if self.is_otherwise_fine()
+            && let Some(first) = self.unobserved().first()
+        {
+            effects = vec![describe(*first)];
+        }
         let unmet = match unmet {
             (0, 0) => String::new(),
             (0, unjudged) => format!(" {} not judged.", count(unjudged as u64, "expectation")),
             (unmet, _) => format!(" {} not met.", count(unmet as u64, "expectation")),
         };
         self.longest_fitting_line(grade, &effects, &causes, &unmet)
+    }
+
+    pub fn unobserved(&self) -> Vec<Unobserved> {
+        Assessment::of(self.session).unobserved()
+    }
+
+    fn is_otherwise_fine(&self) -> bool {
+        self.run.violations.is_empty() && self.harmed_count() == 0 && !self.is_degraded_graph()
+    }
+
+    /// Returns the further lines on what no request shows, apart from the one in the summary.
+    pub fn unobserved_lines(&self) -> impl Iterator<Item = String> {
+        let rest = self.unobserved().into_iter().skip(self.is_otherwise_fine().into());
+        rest.map(|it| format!("{}.", describe(it)))
     }
 
     /// Returns a second summary line, about failed requests or a stall. It is needed only if the
@@ -247,6 +286,8 @@ impl ReportContext<'_> {
             active.iter().all(|it| scenario.missing_effect(&it.fault.spec).is_some());
         let verb = if is_unmodelled {
             "No effect in this model"
+        } else if !self.unobserved().is_empty() {
+            "Active"
         } else if self.lacks_requests() {
             "Not tested"
         } else if harmed > 0 || self.is_degraded_graph() {

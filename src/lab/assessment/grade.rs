@@ -23,6 +23,16 @@ pub(crate) enum Grade {
     Ok,
 }
 
+/// Something wrong with a run that violates no guarantee, and that no request shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unobserved {
+    /// The run has had no leader since then, and no client has tried it.
+    NoLeader(Instant),
+    NoQuorum(Instant),
+    RepeatedWrites(u64),
+    RepeatedMessages(u64),
+}
+
 impl Grade {
     /// Returns the grade that a finding gives to its run.
     fn of(finding: &Finding) -> Grade {
@@ -48,7 +58,52 @@ impl Assessment<'_> {
         let misses_slo = self.session.objectives().iter().any(|it| it.status == Status::Missed);
         let is_degraded = counts.failed() + counts.slow > 0 || misses_slo;
         let of_requests = if is_degraded { Grade::Degraded } else { Grade::Ok };
-        findings.map(Grade::of).chain(self.grade_of_services()).fold(of_requests, Grade::min)
+        let bound = self.session.scenario().bounds.progress_within;
+        let unobserved = self.unobserved().into_iter().map(|it| match it {
+            Unobserved::NoLeader(since) | Unobserved::NoQuorum(since)
+                if self.ago(since) >= bound =>
+            {
+                Grade::Stalled
+            }
+            _ => Grade::Degraded,
+        });
+        findings
+            .map(Grade::of)
+            .chain(self.grade_of_services())
+            .chain(unobserved)
+            .fold(of_requests, Grade::min)
+    }
+
+    pub(crate) fn unobserved(&self) -> Vec<Unobserved> {
+        let repeats = self.all_findings().filter(|it| it.is_repeated_work()).count() as u64;
+        let repeats = (repeats > 0).then(|| match self.flow {
+            Some(_) => Unobserved::RepeatedMessages(repeats),
+            None => Unobserved::RepeatedWrites(repeats),
+        });
+        self.final_outage().into_iter().chain(repeats).collect()
+    }
+
+    /// Returns the outage with which the run ends, if no request has met it.
+    fn final_outage(&self) -> Option<Unobserved> {
+        let (cluster, slo) = (&self.cluster, self.session.scenario().bounds.on_time);
+        let (since, outage): (_, fn(_) -> _) = if cluster.has_stable_leader(self.session)
+            && cluster.leaders.is_empty()
+        {
+            // A first election takes a moment.
+            let has_had_time = self.now.0 >= self.session.scenario().bounds.progress_within.0;
+            (
+                self.leaderless_period().map(|it| it.0).or(has_had_time.then_some(Instant::ZERO))?,
+                Unobserved::NoLeader,
+            )
+        } else {
+            let voting = cluster.voting.as_ref().filter(|it| it.is_lost() && it.spare() > 0)?;
+            (
+                self.while_stopped(&voting.voters, voting.spare() + 1).last()?.start,
+                Unobserved::NoQuorum,
+            )
+        };
+        let is_tried = self.current.requests.open > 0 || self.counts_since(since + slo).total() > 0;
+        (!is_tried).then(|| outage(since))
     }
 
     fn grade_of_services(&self) -> Option<Grade> {

@@ -13,7 +13,7 @@ use super::{
 use crate::lab::service_levels::RequestGroup;
 use crate::lab::session::request_log::{BURST_GAP, Suffering};
 use crate::oracles::errors::{membership_accuracy, two_leaders};
-use crate::oracles::failures::windowed_slos::SERVED;
+use crate::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE, WINDOW};
 use crate::oracles::{Finding, Severity};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, ProcessState, Span};
@@ -73,7 +73,7 @@ impl<'a> Assessment<'a> {
                 continue;
             }
             let end = ended.unwrap_or_else(|| self.unreported_end(finding));
-            let bar = Bar { start: finding.at, end };
+            let bar = Bar { start: self.onset(finding), end };
             let property = Some(finding.property);
             match lanes
                 .iter_mut()
@@ -104,6 +104,28 @@ impl<'a> Assessment<'a> {
             lane.what.finding().is_some_and(|it| properties::is(it, &[&two_leaders::KIND]))
         });
         lanes.into_iter().filter_map(|lane| lane.joined(Span::ZERO)).collect()
+    }
+
+    /// Returns when the thing that a finding reports began. An oracle reports a wait only once it has
+    /// lasted too long, and a rate only at the end of its window.
+    fn onset(&self, finding: &Finding) -> Instant {
+        let bounds = &self.session.scenario().bounds;
+        let start = if properties::is_wait(finding) {
+            finding.evidence.first().and_then(|id| self.session.record(*id)).map(|it| it.at)
+        } else if properties::is(finding, &[&WHOLE, &SLOWDOWN_KIND]) {
+            let window = Instant(finding.at.0.saturating_sub(WINDOW.0))..finding.at;
+            let slo = properties::is(finding, &[&SLOWDOWN_KIND]).then_some(bounds.on_time);
+            self.levels.as_ref().and_then(|it| it.measured.first_degraded(window, slo))
+        } else {
+            None
+        };
+        let Some(start) = start else { return finding.at };
+        // A request that was already under way when a fault began was not stuck until then.
+        let onsets = self.faults.iter().filter(|it| it.activated.is_some()).map(|it| it.onset);
+        let is_first = onsets.clone().all(|at| at > start);
+        let fault =
+            onsets.filter(|at| *at >= start && (is_first || *at <= start + bounds.on_time)).min();
+        fault.filter(|at| *at <= finding.at).unwrap_or(start).min(finding.at)
     }
 
     /// Returns the end of an error whose oracle has reported none.
@@ -171,7 +193,7 @@ impl<'a> Assessment<'a> {
     }
 
     /// Lists the periods in which at least `count` of `nodes` were crashed or paused.
-    fn while_stopped(&self, nodes: &[Address], count: usize) -> Vec<Bar> {
+    pub(super) fn while_stopped(&self, nodes: &[Address], count: usize) -> Vec<Bar> {
         let (mut stopped, mut since, mut bars) = (BTreeSet::new(), None, Vec::new());
         for (at, node, state) in self.session.lives().filter(|life| nodes.contains(&life.1)) {
             if state == ProcessState::Up {
@@ -212,7 +234,7 @@ impl<'a> Assessment<'a> {
         let mut wrong = self.bursts(Suffering::Wrong);
         let first_bad_read = self.all_findings().find(|it| properties::is_bad_read(it));
         for &Episode { finding, ended } in &self.findings.episodes {
-            let bars = vec![Bar { start: finding.at, end: ended.unwrap_or(self.now) }];
+            let bars = vec![Bar { start: self.onset(finding), end: ended.unwrap_or(self.now) }];
             match (finding.grade, first_bad_read) {
                 // The oracles report only the first incorrect read of each key.
                 (_, Some(first)) if properties::is_bad_read(finding) => {
@@ -228,7 +250,7 @@ impl<'a> Assessment<'a> {
             }
         }
         for stall in self.session.silent_stalls().filter(|it| !self.is_error(&it.finding)) {
-            let bar = Bar { start: stall.finding.at, end: stall.last };
+            let bar = Bar { start: self.onset(&stall.finding), end: stall.last };
             add(FailureKind::Stall(Cow::Borrowed(&stall.finding)), vec![bar]);
         }
         add(FailureKind::Failed, failed);
@@ -236,7 +258,9 @@ impl<'a> Assessment<'a> {
         add(FailureKind::Slow, Vec::from_iter(self.overdue_period()));
         for failure in &self.current.failures {
             let bar = match &failure.kind {
-                FailureKind::Stall(Cow::Owned(silent)) => Bar { start: silent.at, end: self.now },
+                FailureKind::Stall(Cow::Owned(silent)) => {
+                    Bar { start: self.onset(silent), end: self.now }
+                }
 
                 FailureKind::MissedSlo(_) => Bar::at(self.now),
                 _ => continue,

@@ -6,6 +6,7 @@
 //! Non-goals: English, and causes. An error or failure is listed under the faults during which it
 //! occurred. Only a rerun shows that a fault caused it (see `causes`).
 
+mod abort;
 mod cluster;
 mod effect;
 mod errors;
@@ -28,7 +29,7 @@ pub(crate) use failures::{Failure, FailureKind};
 pub(crate) use faults::AssessedFault;
 use findings::Findings;
 #[cfg(any(test, feature = "terminal"))]
-pub(crate) use grade::Grade;
+pub(crate) use grade::{Grade, Unobserved};
 pub(crate) use lanes::{Bar, Lane};
 pub(crate) use requests::{Requests, WAITING_MIN};
 pub(crate) use service_levels::Levels;
@@ -120,9 +121,16 @@ impl<'a> Assessment<'a> {
         self.active_fault().or(self.faults.last())
     }
 
-    /// Returns the newest unhealed fault.
+    /// Returns the newest unhealed fault. One that stays latent gives way to one that acts, except in
+    /// a lesson, whose text is about the fault that it has just injected.
     pub(crate) fn active_fault(&self) -> Option<&AssessedFault> {
-        self.faults.iter().rfind(|fault| fault.stage != FaultStatus::Healed)
+        let unhealed = || self.faults.iter().filter(|fault| fault.stage != FaultStatus::Healed);
+        let is_idle = |it: &AssessedFault| {
+            it.activated.is_none() && !it.is_armed && self.ago(it.fault.at) > state::TOLERATED_AFTER
+        };
+        unhealed()
+            .rfind(|it| self.session.is_in_lesson() || !is_idle(it))
+            .or_else(|| unhealed().next_back())
     }
 
     /// Returns the fault to show beside the current error and failure. For a safety violation, that
@@ -194,7 +202,12 @@ impl<'a> Assessment<'a> {
             _ => failure.finding(),
         });
         let of_failure = of_failure.filter(|it| it.at >= self.current.requests.since);
+        // The retry that repeats a write is often slow too, which matters less.
+        let is_mild = self.current.requests.counts.slow <= 1
+            && self.current.failures.iter().all(|it| matches!(it.kind, FailureKind::Slow));
+        let mut errors = self.current.errors.iter().filter_map(Error::finding);
         self.violation()
+            .or(errors.find(|it| is_mild && it.is_repeated_work()))
             .or(of_failure)
             .or_else(|| self.current.errors.iter().find_map(Error::finding))
     }

@@ -8,6 +8,7 @@ use crate::oracles::errors::{
     two_leaders, unique_prepared_certificate,
 };
 use crate::oracles::failures::{linearizable, regular_register, windowed_slos};
+use crate::oracles::progress::{consensus_progress, convergence, eventual_delivery};
 use crate::oracles::{CATALOGUE, Finding, Kind, Severity};
 
 /// Returns whether `finding` is about one of `kinds`.
@@ -34,6 +35,21 @@ pub(super) fn rank(finding: &Finding) -> (bool, u8) {
 pub(crate) fn is_rate(finding: &Finding) -> bool {
     use windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
     is(finding, &[&SERVED, &WHOLE, &FRESH, &SLOWDOWN_KIND])
+}
+
+/// Returns whether the finding reports a wait, and cites first the record at which that began.
+pub(super) fn is_wait(finding: &Finding) -> bool {
+    is(
+        finding,
+        &[
+            &consensus_progress::KIND,
+            &convergence::KIND,
+            &eventual_delivery::KIND,
+            &in_doubt::AC5,
+            &in_doubt::NON_BLOCKING,
+            &in_doubt::IN_DOUBT,
+        ],
+    )
 }
 
 /// Returns whether the finding is a read that returned the wrong value.
@@ -74,7 +90,7 @@ pub(super) fn importance(finding: &Finding) -> u8 {
     let is = |kinds: &[&Kind]| is(finding, kinds);
     match finding.grade {
         Severity::Breach => 9,
-        _ if is(&[&stale_leader::KIND]) => 8,
+        _ if is(&[&stale_leader::KIND]) || finding.is_repeated_work() => 8,
         _ if is(&[&no_leader::KIND, &two_leaders::KIND, &operators_locked_out::KIND]) => 7,
         _ if is(&[
             &overloaded::KIND,

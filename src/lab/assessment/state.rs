@@ -14,7 +14,7 @@ use crate::oracles::{Finding, Severity};
 use crate::sim::{Address, Instant, Span};
 
 /// How long a cluster has to serve clients under a fault before the fault counts as tolerated.
-const TOLERATED_AFTER: Span = Span::millis(500);
+pub(super) const TOLERATED_AFTER: Span = Span::millis(500);
 
 /// The state of a run. If several apply, the first in this order is chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

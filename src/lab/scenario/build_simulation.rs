@@ -240,7 +240,10 @@ pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
     let parts = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
     let mut queues = parts.filter(|part| part.spec.message_queue.is_some());
     let of_queues = queues.next().map(|_| crate::oracles::progress::message_backlog::KIND.property);
-    own.chain(load).chain(monitors).copied().chain(of_queues).collect()
+    let can_repeat =
+        of_queues.is_some() || super::ineffective_settings::can_repeat_writes(&scenario.protocol);
+    let repeats = can_repeat.then_some(crate::oracles::errors::repeated_work::KIND.property);
+    own.chain(load).chain(monitors).copied().chain(of_queues).chain(repeats).collect()
 }
 
 /// Lists a scenario's scheduled inputs in time order. At the same instant, switches are set before

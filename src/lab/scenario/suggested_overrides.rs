@@ -42,6 +42,42 @@ pub(crate) fn settings(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     settings
 }
 
+/// A useful timeout is this many times the mean response time, which even slow calls stay below.
+const TIMEOUT_FACTOR: f64 = 8.0;
+
+/// Lists a useful timeout for each call to a `faulty` service that waits far longer. A fraction of
+/// such a timeout can still outlast every user.
+pub(crate) fn useful_timeouts(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
+    let Some(graph) = scenario.service_graph() else { return Vec::new() };
+    let round_trip = scenario.network.longest_latency();
+    let mean = |service: usize, kind: Kind| -> f64 {
+        let each = graph.parts.iter().enumerate();
+        each.map(|(index, it)| {
+            graph.calls(service, kind, index) * (it.takes(kind) + round_trip).0 as f64
+        })
+        .sum()
+    };
+    let callers =
+        graph.parts.iter().filter(|it| !it.is_outside() && it.spec.message_queue.is_none());
+    let mut settings = Vec::new();
+    for caller in callers {
+        for (place, &index) in caller.needs.iter().enumerate() {
+            let callee = &graph.parts[index];
+            if !callee.copies().any(|it| faulty.contains(&it)) {
+                continue;
+            }
+            let slowest = (0..=graph.kinds.len() as u8)
+                .map(|kind| mean(index, Kind(kind)))
+                .fold(0.0, f64::max);
+            let useful = scaled(Span((slowest * TIMEOUT_FACTOR) as u64), 100);
+            if useful.0 < caller.need(place).timeout.0 / 10 {
+                settings.push(format!("{}.{}.timeout = {useful}", caller.name, callee.name));
+            }
+        }
+    }
+    settings
+}
+
 /// Lists overrides for the circuit breaker of a cluster's clients.
 pub(crate) fn client_breaker_settings(scenario: &Scenario) -> Vec<String> {
     let WorkloadSpec::Register(spec) = &scenario.workload else { return Vec::new() };

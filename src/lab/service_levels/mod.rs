@@ -22,6 +22,7 @@ pub(crate) use stats::{Stats, percentile};
 
 pub(crate) use crate::lab::scenario::slo::RequestGroup;
 use crate::protocols::mesh::Kind;
+use crate::sim::collections::SmallMap;
 use crate::sim::{Instant, Span};
 
 /// The state of a request at the time of the measurement.
@@ -126,6 +127,9 @@ pub(crate) struct ServiceLevels {
     requests: Vec<Request>,
 }
 
+/// Numbers of requests, by traffic source and kind.
+pub(crate) type Traffic = SmallMap<(usize, Kind), u64>;
+
 impl ServiceLevels {
     fn new(
         groups: &[(RequestGroup, String)],
@@ -174,11 +178,37 @@ impl ServiceLevels {
         self.levels.iter().filter(move |level| (1..total).contains(&level.whole_run.started()))
     }
 
+    fn started_in(&self, period: Range<Instant>) -> &[Request] {
+        let [first, end] =
+            [period.start, period.end].map(|at| self.requests.partition_point(|it| it.start < at));
+        &self.requests[first..end.max(first)]
+    }
+
+    /// Returns when the first request of `period` to follow a fault was later than `slo` or, without one,
+    /// got a partial response.
+    pub(crate) fn first_degraded(
+        &self,
+        period: Range<Instant>,
+        slo: Option<Span>,
+    ) -> Option<Instant> {
+        let mut requests = self.started_in(period).iter().filter(|it| it.phase != Phase::Before);
+        let first =
+            requests.find(|it| slo.map_or(it.state == State::Partial, |slo| it.latency > slo))?;
+        Some(first.start + slo.unwrap_or(first.latency))
+    }
+
+    /// Counts the requests that started during `period`, by traffic source and kind.
+    pub(crate) fn traffic(&self, period: Range<Instant>) -> Traffic {
+        let mut counts = SmallMap::new();
+        for request in self.started_in(period) {
+            *counts.entry((request.source, request.kind)).or_default() += 1;
+        }
+        counts
+    }
+
     /// Computes statistics for the requests in `group` that started during `period`.
     pub(crate) fn stats_between(&self, group: RequestGroup, period: Range<Instant>) -> Stats {
-        let [first, end] = [period.start, period.end]
-            .map(|at| self.requests.partition_point(|request| request.start < at));
-        let requests = self.requests[first..end.max(first)].iter();
+        let requests = self.started_in(period).iter();
         Stats::of(requests.filter(|request| group.contains(request.source, request.kind)))
     }
 

@@ -166,6 +166,15 @@ impl Session {
         self.panel().active_findings().collect()
     }
 
+    /// Returns when a finding was withdrawn, which can be at the very record that raised it.
+    pub(crate) fn end_of(&self, finding: &Finding) -> Option<Instant> {
+        let own = self
+            .signals()
+            .filter(|it| (it.property(), it.subject()) == (finding.property, finding.subject));
+        let mut later = own.skip_while(|it| it.raised().is_none_or(|it| it.event < finding.event));
+        later.find_map(|it| if let Signal::Cleared { at, .. } = it { Some(*at) } else { None })
+    }
+
     /// Returns each oracle's verdict at the session's current position.
     pub fn verdicts(&self) -> Vec<Verdict> {
         self.panel().verdicts(self.position().at)

@@ -54,6 +54,8 @@ pub(crate) struct Snapshot {
     pub oracles: OracleSet,
     pub activations: OrdMap<FaultId, EventId>,
     pub primitive_faults: OrdMap<EventId, FaultId>,
+    /// What faults have influenced in steps that wrote no record.
+    influenced: Vec<(EventId, EventId)>,
     pub milestone_dedup: MilestoneDedup,
     pub backlogs: Backlogs,
     pub silent_stalls: SilentStalls,
@@ -72,6 +74,7 @@ pub(crate) struct Timeline {
     pub trace: TraceBuffer,
     /// What the messages in `trace` carried, by the record of their sending.
     pub carried: ByRecord<Name>,
+    pub cargo: ByRecord<crate::sim::names::Cargo>,
     /// What their receivers did, by the record of their arrival.
     pub reactions: ByRecord<crate::sim::Reaction>,
     pub signals: Vector<Signal>,
@@ -126,9 +129,9 @@ impl Snapshot {
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.keep == TraceLevel::Everything);
         let stepped = self.driver.step(until, sink);
-        let notes = Register::take_notes(self.driver.world_mut());
+        self.influenced.extend(Register::take_notes(self.driver.world_mut()).influenced);
         for record in sink.records.drain(..) {
-            self.track_activation(&record, &notes.influenced_writes);
+            self.track_activation(&record);
             self.observe(&record, &mut Vec::new());
         }
         stepped
@@ -142,7 +145,7 @@ impl Snapshot {
 
     /// Marks a latent fault as activated if `record` is the first trace record caused by one of the
     /// fault's primitives (its low-level effects, such as a link cut).
-    fn track_activation(&mut self, record: &Record, influenced_writes: &[(EventId, EventId)]) {
+    fn track_activation(&mut self, record: &Record) {
         match &record.what {
             EventKind::Pulled { fault, .. } => {
                 self.primitive_faults.insert(record.id, *fault);
@@ -155,13 +158,14 @@ impl Snapshot {
             EventKind::Injected(_) | EventKind::Healed(_) => {}
             _ if self.primitive_faults.is_empty() => {}
             _ => {
-                let uncited =
-                    influenced_writes.iter().filter(|it| it.0 == record.id).map(|it| it.1);
-                for cause in record.because.iter().map(|it| it.id()).chain(uncited) {
+                let uncited = self.influenced.extract_if(.., |it| it.0 <= record.id);
+                for (effect, cause) in
+                    record.because.iter().map(|it| (record.id, it.id())).chain(uncited)
+                {
                     if let Some(fault) = self.primitive_faults.get(&cause)
                         && !self.activations.contains_key(fault)
                     {
-                        self.activations.insert(*fault, record.id);
+                        self.activations.insert(*fault, effect);
                     }
                 }
             }
@@ -187,6 +191,7 @@ impl Timeline {
             oracles,
             activations: OrdMap::new(),
             primitive_faults: OrdMap::new(),
+            influenced: Vec::new(),
             milestone_dedup: MilestoneDedup::default(),
             backlogs: Backlogs::default(),
             silent_stalls: SilentStalls::default(),
@@ -198,6 +203,7 @@ impl Timeline {
             forked_at: None,
             trace: TraceBuffer::default(),
             carried: ByRecord::default(),
+            cargo: ByRecord::default(),
             reactions: ByRecord::default(),
             signals: Vector::new(),
             milestones: Vector::new(),
@@ -265,10 +271,12 @@ impl Timeline {
         let notes = Register::take_notes(here.driver.world_mut());
         self.carried.extend(notes.sent, self.trace.first());
         self.reactions.extend(notes.reactions, self.trace.first());
+        self.cargo.extend(notes.cargo, self.trace.first());
+        here.influenced.extend(notes.influenced);
         let moves = here.position().moves;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
-            here.track_activation(&record, &notes.influenced_writes);
+            here.track_activation(&record);
             let milestone = here.observe(&record, &mut signals);
             self.faults.observe(&record, &here.activations);
             if let Some(MilestoneEvent::Leads { who, .. }) = milestone.as_ref().map(|it| &it.what) {
@@ -330,6 +338,7 @@ impl Timeline {
         branch.forked_at = Some(position);
         branch.trace.truncate(next);
         branch.carried.truncate(next);
+        branch.cargo.truncate(next);
         branch.reactions.truncate(next);
         branch.requests.truncate(next);
         branch.faults.truncate(next);

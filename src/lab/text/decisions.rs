@@ -1,6 +1,10 @@
 //! The sentence for each decision of a protocol. Stepping and explanations both use it.
 
+use std::cmp::Ordering;
+
 use super::values::ValueNames;
+use crate::oracles::finding::format_count;
+use crate::sim::OrderTally;
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Awaited, DecisionKind, Peers, Refusal, Terminology};
 
@@ -26,7 +30,11 @@ fn timeout(who: Address, awaited: Awaited, peers: Peers) -> String {
                 "{who} hears nothing from the leader {from} for an election timeout, so it seeks election"
             )
         }
-        Awaited::Votes => format!("the election of {who} times out{}", without("vote")),
+        Awaited::Votes => format!(
+            "the election of {who} times out{}, so it raises its term again",
+            without("vote")
+        ),
+        Awaited::PreVotes => format!("the election of {who} times out{}", without("vote")),
         Awaited::Promises => format!("the ballot of {who} times out{}", without("promise")),
         Awaited::Acceptances => format!("the ballot of {who} times out{}", without("acceptance")),
         Awaited::TransactionVotes if peers.named().count() == 1 => {
@@ -84,15 +92,34 @@ fn refusal(why: Refusal, who: Address, epoch: &str) -> String {
     }
 }
 
-fn retreat(who: Address, silent: Peers, opposed: Peers) -> String {
-    let opposed = opposed.named().next().map(|_| format!("\"retreat\" from {}", list(opposed)));
-    let nothing = format!("nothing from {} by the deadline, which counts as retreat", list(silent));
-    let silent = silent.named().next().map(|_| nothing);
-    let heard: Vec<String> = opposed.into_iter().chain(silent).collect();
-    match &heard[..] {
-        [] => format!("no order has a majority at {who}, so it retreats"),
-        _ => format!("{who} hears {}, so it retreats", heard.join(" and ")),
-    }
+/// Words a lieutenant's values: `1 attack and 2 retreats`.
+pub(super) fn orders(OrderTally { attacks, retreats }: OrderTally) -> String {
+    let counts = [(attacks, "attack"), (retreats, "retreat")].into_iter().filter(|it| it.0 > 0);
+    counts.map(|(count, order)| format_count(count, order)).collect::<Vec<_>>().join(" and ")
+}
+
+fn retreat(who: Address, silent: Peers, opposed: Peers, tally: OrderTally) -> String {
+    // With several rounds, a value can be retreat because of what others relay.
+    let is_whole = silent.has_more
+        || opposed.has_more
+        || silent.named().chain(opposed.named()).count() == usize::from(tally.retreats);
+    let partly = if is_whole { "" } else { "partly " };
+    let opposed = opposed.named().next().map(|_| format!("from {}", list(opposed)));
+    let silent = silent
+        .named()
+        .next()
+        .map(|_| format!("nothing from {} by the deadline, which counts as retreat", list(silent)));
+    let sources = opposed.into_iter().chain(silent).collect::<Vec<_>>().join(", and ");
+    let sources = if sources.is_empty() { sources } else { format!(" ({partly}{sources})") };
+    let rule = match tally.retreats.cmp(&tally.attacks) {
+        Ordering::Greater if tally.attacks == 0 => ", so it retreats",
+        Ordering::Greater => ", so it retreats with the majority",
+        Ordering::Equal => ": a tie, so it retreats by default",
+        Ordering::Less => {
+            ", but the attacks differ and none has a majority, so it retreats by default"
+        }
+    };
+    format!("{who} has {}{sources}{rule}", orders(tally))
 }
 
 /// Says what `who` decided and why, without a capital or a full stop.
@@ -172,13 +199,16 @@ pub(crate) fn sentence(
                 "{who} accepts the proposal of {proposer}, although it has promised a higher ballot"
             )
         }
-        D::Adopts { value, own, acceptor } => {
+        D::Adopts { value, own, acceptor, has_rival } => {
             let value = values.name(value);
             let own =
                 own.map(|own| format!(" instead of {}", values.name(own))).unwrap_or_default();
             let proposer = if acceptor == Some(who) { "it".to_owned() } else { who.to_string() };
             let acceptor = acceptor.map_or_else(|| "an acceptor".to_owned(), |it| it.to_string());
-            format!("{acceptor} has accepted {value}, so {proposer} must propose {value}{own}")
+            let rank = if has_rival { " in the highest reported ballot" } else { "" };
+            format!(
+                "{acceptor} has accepted {value}{rank}, so {proposer} must propose {value}{own}"
+            )
         }
         D::ProposesOwn { value, ignores: false } => {
             format!(
@@ -210,9 +240,9 @@ pub(crate) fn sentence(
         D::AcknowledgesEarly => {
             format!("{who} acknowledges the write before a majority has confirmed it")
         }
-        D::AcceptsStalePrimary(old) => {
-            format!("without fencing, {who} replaces its data with that of the old primary {old}")
-        }
+        D::AcceptsStalePrimary { old, theirs, own } => format!(
+            "without fencing, {who} accepts the write of {old} from epoch {theirs} over its data from epoch {own}"
+        ),
         D::SloppyAnswer { is_write } => format!(
             "{who} stops waiting, and {} with too few replies (a sloppy quorum)",
             if is_write { "acknowledges the write" } else { "answers the read" }
@@ -220,6 +250,12 @@ pub(crate) fn sentence(
         D::ReadsUnsettled => format!(
             "{who} returns a value that some of its quorum lack, and does not wait for them to get it"
         ),
+        D::PicksNewest { value, other } => {
+            let [value, other] = [value, other].map(|it| values.name(it));
+            format!(
+                "the replies to {who} have {other} and {value}, so it returns {value}, which has the higher version"
+            )
+        }
         D::KeyLocked(key) => format!("another transaction has locked k{key}, so {who} votes NO"),
         D::ReadWaitsForLock(key) => {
             format!("an undecided transaction has locked k{key}, so the read waits at {who}")
@@ -254,9 +290,20 @@ pub(crate) fn sentence(
         D::KeepsLock(proposer) => {
             format!("{who} is locked on another block, so it refuses the proposal of {proposer}")
         }
-        D::Retreats { silent, opposed } => retreat(who, silent, opposed),
+        D::Retreats { silent, opposed, tally } => retreat(who, silent, opposed, tally),
+        D::Attacks(tally) if tally.retreats == 0 => {
+            format!("{who} has {}, so it attacks", orders(tally))
+        }
+        D::Attacks(tally) => {
+            format!("{who} has {}, so it attacks with the majority", orders(tally))
+        }
+        D::AppliesAgain => {
+            format!("{who} does not recognise a write that it has applied, so it applies it again")
+        }
+        D::Delivers { message, .. } => format!("{who} delivers message {message} to a consumer"),
+        D::Processes { queue, .. } => format!("{who} finishes a message from {queue}"),
         D::SeesTwoOrders(commander) => {
-            format!("{commander} has signed two different orders, so {who} retreats")
+            format!("{commander} has signed two different orders, so {who} retreats by default")
         }
         D::PhiExceeded(peer) => format!(
             "{who} measures a gap in the heartbeats of {peer} that takes phi over the threshold, so it suspects {peer}"
@@ -285,7 +332,12 @@ pub(crate) const fn label(kind: DecisionKind) -> &'static str {
         D::RefusesVote(..) | D::SplitsVote(_) | D::KeepsLock(_) => "refuses vote",
         D::LosesQuorum | D::StepsDown(_) | D::LeaseExpires => "steps down",
         D::RejectsStaleLeader(_) | D::LowBallot { accepts: false, .. } => "rejects",
-        D::LowBallot { .. } | D::AcceptsStalePrimary(_) => "accepts",
+        D::LowBallot { .. } | D::AcceptsStalePrimary { .. } => "accepts",
+        D::Attacks(_) => "attacks",
+        D::PicksNewest { .. } => "picks newest",
+        D::AppliesAgain => "applies it again",
+        D::Delivers { .. } => "delivers",
+        D::Processes { .. } => "finishes message",
         D::Discards { .. } => "discards entries",
         D::CountsOldEntry { commits: false } => "does not commit",
         D::CountsOldEntry { .. } | D::Terminates { commit: true } => "commits",

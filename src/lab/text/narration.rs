@@ -8,6 +8,8 @@ use crate::lab::Names;
 use crate::lab::Session;
 use crate::lab::session::milestone::MilestoneEvent;
 use crate::oracles::display_names;
+use crate::protocols::message_facts::MessageFacts;
+use crate::sim::names::Name;
 
 use crate::sim::event_and_timer_text::{join_with_and, timer_title};
 use crate::sim::{
@@ -99,6 +101,31 @@ pub(super) fn effects<'a>(session: &'a Session, trigger: &Record) -> Vec<&'a Rec
     later.take_while(|it| it.at.since(trigger.at) <= SEND_DELAY_MAX).filter(is_effect).collect()
 }
 
+/// Returns a result for which neither a message's name nor the reaction to it accounts, after its reason.
+fn unseen_reason<'a>(
+    session: &Session,
+    arrival: &Record,
+    reaction: Reaction,
+    effects: &[&'a Record],
+) -> Option<(String, &'a Record)> {
+    let EventKind::Delivered { detail, .. } = &arrival.what else { return None };
+    let reason = |result: &Record| match result.what {
+        EventKind::Noted(ProtocolEvent::Decided { .. }) => match reaction {
+            Reaction::NotesMatch { .. } => Some("That makes a majority".to_owned()),
+            _ => Some(format!(
+                "The message has commit index {}",
+                MessageFacts::of(detail, None).commit_index?
+            )),
+        },
+        EventKind::Noted(ProtocolEvent::Suspects(node) | ProtocolEvent::Buries(node)) => {
+            matches!(session.cargo(cause(arrival)?)?.first, Name::Health(..))
+                .then(|| format!("The message carries news of {node}"))
+        }
+        _ => None,
+    };
+    effects.iter().rev().find_map(|it| Some((reason(it)?, *it)))
+}
+
 /// Says what the receiver of a message did with it, as its handler has reported.
 fn reacting(
     session: &Session,
@@ -120,6 +147,7 @@ fn reacting(
     let decided = effects.iter().filter_map(|it| it.decision()).next_back();
     let decided = decided
         .map(|(_, it)| as_sentence(&decisions::sentence(who, it.kind, terms, values), &names));
+
     let is_result = |it: &&&Record| match it.what {
         EventKind::Noted(ProtocolEvent::Role { role, .. }) => role.is_alone(),
         EventKind::Noted(ProtocolEvent::Decided { .. }) => {
@@ -133,12 +161,24 @@ fn reacting(
     let deeds: Vec<String> = deed(who, &results, terms).into_iter().chain(sends).collect();
     let then = |count: usize| format!("It {}.", join_with_and(&deeds[..count], "and"));
     match decided {
+        _ if matches!(reaction, Reaction::Refuses { .. }) => {
+            [own].into_iter().chain(decided).collect()
+        }
         // The count is on the screen, and the decision says its result.
         Some(decided) if matches!(reaction, Reaction::Counts { .. }) && results.is_empty() => {
             vec![decided]
         }
         Some(decided) if results.is_empty() => vec![format!("{own} {decided}"), decided, own],
         Some(decided) => vec![format!("{decided} {}", then(1)), decided],
+        None if let Some((reason, result)) = unseen_reason(session, arrival, reaction, effects)
+            && let Some(deed) = deed(who, &[result], terms) =>
+        {
+            vec![
+                format!("{own} {reason}, so it {deed}."),
+                format!("{own} It {deed}."),
+                format!("{who} {deed}."),
+            ]
+        }
         None => {
             let whole = (1..=deeds.len()).rev().map(|count| format!("{own} {}", then(count)));
             let result = deed(who, &results, terms).map(|deed| format!("{who} {deed}."));

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use super::decisions;
 use super::values::ValueNames;
 use crate::oracles::finding::format_count;
 use crate::sim::{Address, Counted, Reaction, Reason, Terminology, Until};
@@ -152,6 +153,28 @@ impl Arrival<'_> {
             R::Orders { index } => {
                 format!("puts {} at position {index} of its log", it("the request"))
             }
+            R::OrdersAgain { index, earlier, is_applied_once } => format!(
+                "has {} at position {earlier} already, and puts it at {index} too{}",
+                it("the request"),
+                if is_applied_once { ", but will apply it once" } else { "" }
+            ),
+            R::Refuses { theirs, own } => format!(
+                "has seen epoch {own}, so it refuses the \"{name}\" of {from} from epoch {theirs}"
+            ),
+            R::ComparesTimestamps { held, is_newer, is_tie } => {
+                let (held, new) = (values.name(held), it("the new value"));
+                let deed = if is_newer {
+                    format!("replaces {held} with {new}")
+                } else {
+                    format!("ignores {new} and keeps {held}")
+                };
+                let why = if is_tie {
+                    ": their timestamps tie, and the higher node number wins"
+                } else {
+                    ", which has the higher timestamp"
+                };
+                format!("{deed}{why}")
+            }
             R::ConfirmsLeadership => {
                 "checks that it still leads before it answers the read".to_owned()
             }
@@ -273,10 +296,15 @@ impl Arrival<'_> {
             R::EntersView(view) => format!("checks the proof from {from}, and enters view {view}"),
 
             R::GivesOrder => format!("turns the request of {from} into an order"),
-            R::NotesOrder { relays: true } => {
+            R::NotesOrder { relays: false, tally: Some(tally) } => format!(
+                "hears \"{}\" from {from}, and now has {}",
+                it("the order"),
+                decisions::orders(tally)
+            ),
+            R::NotesOrder { relays: true, .. } => {
                 format!("notes \"{}\" from {from}, and passes it on", it("the order"))
             }
-            R::NotesOrder { relays: false } => {
+            R::NotesOrder { relays: false, .. } => {
                 format!("notes that {from} reports \"{}\"", it("the order"))
             }
 

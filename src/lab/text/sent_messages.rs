@@ -4,7 +4,7 @@ use super::message_fields::ArrowLabel;
 use super::message_label;
 use super::values::ValueNames;
 use crate::lab::Session;
-use crate::protocols::message_facts::{MessageFacts, Payload};
+use crate::protocols::message_facts::{MessageFacts, Payload, Purpose};
 use crate::sim::client::DELETED;
 use crate::sim::names::Name;
 use crate::sim::{CausalParent, EventId, EventKind, MessageSummary, Op, Outcome};
@@ -76,7 +76,14 @@ impl Session {
         // A lesson does not explain names such as `5b`.
         let is_coded = self.is_in_lesson() && carried.is_some_and(|it| values.letter(it).is_none());
         let carried = value.map(|it| values.name(it)).or_else(|| self.carried_name(sent));
-        let label = ArrowLabel::of(message, cause, carried.as_deref().filter(|_| !is_coded));
+        let carried = self.with_cargo(sent, carried);
+        let mut label = ArrowLabel::of(message, cause, carried.as_deref().filter(|_| !is_coded));
+        let facts = MessageFacts::of(message, cause);
+        if let (Purpose::Heartbeat, Some(index @ 1..), false) =
+            (facts.purpose, facts.commit_index, self.is_in_lesson())
+        {
+            label.details = format!("{}, commit {index}", label.details);
+        }
         match (message.asks().map(Op::key), message.answers()) {
             (_, Some(_)) if is_coded && values.has_letters() => {
                 ArrowLabel::plain("other value".to_owned())
@@ -89,6 +96,23 @@ impl Session {
             }
             _ => label,
         }
+    }
+
+    /// Adds what else a message carries to the name of its subject: `A, B`, or `(n3 suspect)` on a ping.
+    /// A lesson's text points at the labels that it was written for.
+    fn with_cargo(&self, sent: EventId, subject: Option<String>) -> Option<String> {
+        // A message that is named after the write that caused it has that write among its contents.
+        let is_told = subject.is_some() && self.carried(sent).is_none();
+        let Some(cargo) = self.cargo(sent).filter(|_| !is_told && !self.is_in_lesson()) else {
+            return subject;
+        };
+        let first = self.names().text(cargo.first);
+        Some(match (subject, cargo.more) {
+            (Some(subject), 0) => format!("{subject}, {first}"),
+            (Some(subject), more) => format!("{subject} +{} more", more + 1),
+            (None, 0) => format!("({first})"),
+            (None, more) => format!("({first} +{more} more)"),
+        })
     }
 
     /// Names the value, order or block that a message carries. Of a message that a fault has

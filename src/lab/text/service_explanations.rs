@@ -3,6 +3,7 @@
 //! Each function states only what follows from the scenario file. Whether the symptom occurred, and
 //! whether it mattered, is for the caller to establish.
 
+use crate::mechanisms::circuit_breaker::Scope;
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::protocols::mesh::config_value_types::ServiceTime;
 use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
@@ -36,6 +37,12 @@ impl<'a> Edge<'a> {
         let (how, caller, callee) =
             (self.caller.need(self.dependency_index), &self.caller.name, &self.callee.name);
         match why {
+            CallFailure::BreakerOpen
+                if self.callee.spec.copies > 1
+                    && how.breaker.is_some_and(|it| it.scope == Scope::Whole) =>
+            {
+                format!("the circuit breaker is open, and all instances of {callee} share it")
+            }
             CallFailure::BreakerOpen => "the circuit breaker is open".to_owned(),
             CallFailure::NoInstance => format!("no instance of {callee} is in rotation"),
             CallFailure::Refused => "the connection is refused".to_owned(),

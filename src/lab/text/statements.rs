@@ -30,6 +30,16 @@ pub(crate) fn of_outage(harm: Harm, count: u64) -> Said {
     )
 }
 
+pub(crate) fn of_aborts(count: u64) -> Said {
+    match count {
+        1 => Said::new("Why was the write aborted?", "the write is aborted"),
+        _ => Said::new(
+            "Why were writes aborted?",
+            format!("{} requests are aborted", format_thousands(count)),
+        ),
+    }
+}
+
 pub(crate) fn of_pending(finding: &Finding) -> Said {
     let client = match finding.subject {
         Subject::Call(client, _) => client.to_string(),

@@ -2,21 +2,21 @@
 
 use crate::lab::Session;
 use crate::oracles::finding_facts::Request;
-use crate::sim::event_and_timer_text::{VALUES_PER_CLIENT, format_value};
+use crate::sim::event_and_timer_text::{VALUES_PER_CLIENT, format_value, parse_value};
 use crate::sim::names::{self, Write};
 use crate::sim::{ClientReport, EventKind, Op, Record};
 
 /// The most writes whose values are remembered besides those with letters.
 const WRITES_MAX: usize = 26;
 /// The words after which a text about a request or a finding has a value.
-const BEFORE_VALUE: [&str; 8] =
-    ["=", ":=", "read", "written", "value", "but", "order:", "precedes"];
+const BEFORE_VALUE: [&str; 6] = [":=", "read", "written", "value", "order:", "precedes"];
 
 /// The letters of a run, and the values of a few of its writes. The default names values as the
 /// trace does.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ValueNames {
     lettered: Vec<Write>,
+    numbers: names::Numbers,
     writes: Vec<(Request, u64)>,
     /// Whether the values are those of a cluster's run. A service graph's values are mere numbers.
     is_of_cluster: bool,
@@ -27,6 +27,7 @@ impl ValueNames {
         let is_graph = session.scenario().services().is_some();
         ValueNames {
             lettered: session.names().lettered.to_vec(),
+            numbers: session.names().numbers.clone(),
             writes: Vec::new(),
             is_of_cluster: !is_graph,
         }
@@ -57,7 +58,7 @@ impl ValueNames {
 
     pub fn name(&self, value: u64) -> String {
         if self.is_of_cluster {
-            names::value_name(&self.lettered, value)
+            names::value_name(&self.lettered, &self.numbers, value)
         } else {
             format_value(value)
         }
@@ -76,16 +77,19 @@ impl ValueNames {
         self.known_writes().find(|it| it.0 == write).map(|it| it.1)
     }
 
-    /// Explains the first name such as `5b` that a text has.
+    /// Returns whether the write of `one` began after that of `other`, if their names say so.
+    pub fn looks_newer(&self, one: u64, other: u64) -> bool {
+        self.numbers.get(&other).is_some_and(|other| self.numbers.get(&one) > Some(other))
+    }
+
+    /// Explains the first name such as `w7` that a text has.
     pub fn legend(&self, text: &str) -> Option<String> {
-        let unlettered = self.writes.iter().filter(|it| self.letter(it.1).is_none());
-        let named: Vec<_> =
-            unlettered.map(|(request, value)| (self.name(*value), request)).collect();
-        let mut words = text.split([' ', ',', '.']);
-        let (name, (client, _)) = words.find_map(|word| named.iter().find(|it| it.0 == word))?;
-        let number: String = name.chars().take_while(char::is_ascii_digit).collect();
-        (!number.is_empty())
-            .then(|| format!("{name} is the value that request {number} of {client} wrote."))
+        let is_named = |value: &u64| text.split([' ', ',', '.']).any(|it| it == self.name(*value));
+        let mut values = self.writes.iter().map(|it| it.1).filter(|it| self.letter(*it).is_none());
+        let number = self.numbers.get(&values.find(is_named)?)?;
+        Some(format!(
+            "w{number} is the value of write {number}. Writes are numbered in the order in which they began."
+        ))
     }
 
     /// Names a request without its id: `the write of B`, or `the request of c1`.
@@ -102,17 +106,22 @@ impl ValueNames {
     ///
     /// A value is recognised after the words in `BEFORE_VALUE`, and in a field `value=1000005`.
     pub fn rename(&self, text: &str) -> String {
-        let mut is_value_next = false;
-        let words = text.split(' ').map(|word| {
-            let is_value = std::mem::replace(&mut is_value_next, BEFORE_VALUE.contains(&word));
+        let all: Vec<&str> = text.split(' ').collect();
+        let words = all.iter().enumerate().map(|(place, &word)| {
+            let is_value = match (&all[..place], &all[place + 1..]) {
+                // A setting, such as `W = 2`.
+                ([.., name, "="], _) => name.len() > 1,
+                ([.., "but"], [next, ..]) => ["had", "precedes"].contains(next),
+                ([.., before], _) => BEFORE_VALUE.contains(before),
+                ([], _) => false,
+            };
             let field = word.strip_prefix("value=").and_then(|it| it.parse().ok());
             if let Some(value) = field.filter(|it| *it >= VALUES_PER_CLIENT) {
                 return format!("value={}", self.name(value));
             }
-            let rest = word.trim_start_matches(|c: char| c.is_ascii_alphanumeric());
+            let rest = word.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '+');
             let name = &word[..word.len() - rest.len()];
-            let mut values = self.lettered.iter().filter_map(|it| it.1).filter(|_| is_value);
-            let value = values.find(|it| format_value(*it) == name);
+            let value = is_value.then(|| parse_value(name)).flatten();
             value.map_or_else(|| word.to_owned(), |it| format!("{}{rest}", self.name(it)))
         });
         words.collect::<Vec<_>>().join(" ")

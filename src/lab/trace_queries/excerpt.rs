@@ -287,6 +287,8 @@ impl<'a> Excerpt<'a> {
         match (&start.what, self.cause(start)) {
             (EventKind::Delivered { .. } | EventKind::Withheld { .. }, Some(send)) => {
                 self.add_send(send);
+                // After a long delay, the arrival is too far from the send for the search to find it.
+                self.chosen.insert(start.id);
                 let prompt = self.cause(send).filter(|it| is_alone && is_arrival(it));
                 self.chosen.extend(prompt.map(|it| it.id));
             }

@@ -161,6 +161,17 @@ impl OpenCalls {
         Some((workers, newest.unwrap_or(ending.sent)))
     }
 
+    /// Like `pool_exhaustion`, for calls that do not end. Returns the number of workers of `node` and its
+    /// newest call, if all of them have been blocked for a second, mostly on the service of that call.
+    pub fn stuck_workers(&self, node: Address, now: Instant) -> Option<(u32, Call)> {
+        let (workers, newest) =
+            (self.blocked_workers(node)?, *self.calls_from(node).next_back()?.1);
+        let is_stuck = now.since(newest.sent) >= Span::secs(1)
+            && self.count_all(node) >= workers
+            && self.count(node, newest.callee) * 2 > workers;
+        is_stuck.then_some((workers, newest))
+    }
+
     /// Counts the open calls of `caller` to the service of `callee`.
     fn count(&self, caller: Address, callee: Address) -> u32 {
         let service = self.layout.index_of(callee);

@@ -296,8 +296,8 @@ mod tests {
         let session = steady();
         let window = Instant(634_000)..=Instant(658_000);
         let labels = labels(&session, &between(&session, &window));
-        let write =
-            labels.iter().position(|word| word == "c1→n1 write k2=5").expect("the write leaves");
+        let request = format!("c1→n1 write k2={}", session.names().value(1_000_005));
+        let write = labels.iter().position(|word| *word == request).expect("the write leaves");
         let copies = [2, 3, 4, 5].map(|node| format!("n1→n{node} AppendEntries"));
         assert_eq!(labels[write + 1..][..4], copies);
         assert!(labels[write + 5..].contains(&"n1→c1 ok".to_owned()), "{labels:?}");

@@ -34,6 +34,7 @@ pub mod one_vote_per_term;
 pub mod operators_locked_out;
 pub mod overloaded;
 pub mod proven_misbehaviour;
+pub(crate) mod repeated_work;
 pub mod stale_leader;
 pub mod stale_write;
 pub mod state_machine_safety;

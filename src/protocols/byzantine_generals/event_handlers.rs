@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::message::{Message, Order, Path, SignedOrder};
-use super::received_orders::ReceivedOrders;
+use super::received_orders::{ReceivedOrders, majority, tally};
 use super::{
     ANSWERED_MAX, DONE_MAX, Delta, Generals, HEARD_MAX, IssuedOrder, LogLine, OPEN_MAX, State,
     Timer, WAITING_MAX,
@@ -194,12 +194,13 @@ impl Step<'_> {
         if path.len() < usize::from(received.round) {
             return self.out.ignore(Reason::TooLate); // Its round is over, so treat it as absent.
         }
-        let notes =
-            Reaction::NotesOrder { relays: path.len() <= usize::from(self.generals.depth()) };
+        let relays = path.len() <= usize::from(self.generals.depth());
         match msg {
             Message::Oral { order, .. } if !self.generals.spec.signatures => {
                 if received.record_oral(path.clone(), order) {
-                    self.out.react(notes);
+                    // With more rounds, the majority is not taken over the messages themselves.
+                    let tally = (self.generals.depth() == 1).then(|| received.tally());
+                    self.out.react(Reaction::NotesOrder { relays, tally });
                     self.relay_oral(slot, order, path);
                     self.decide_if_complete(slot);
                 } else {
@@ -209,7 +210,7 @@ impl Step<'_> {
             Message::Signed { order, chain } if self.generals.spec.signatures => {
                 let same = chain.iter().all(|signed| signed.value() == order.value());
                 if same && received.record_signed(&order) {
-                    self.out.react(notes);
+                    self.out.react(Reaction::NotesOrder { relays, tally: None });
                     self.countersign(&order, &chain, &path);
                 } else {
                     self.out.ignore(if same { Reason::Known } else { Reason::Invalid });
@@ -303,9 +304,11 @@ impl Step<'_> {
         } else {
             let shape = (me, generals.nodes, generals.depth());
             let root = Path::from_slice(&[commander]);
-            let order = received.majority_order(&root, shape);
-            if order.is_none() {
-                self.explain_retreat(&received);
+            let values = received.values(&root, shape);
+            let order = majority(&values);
+            match order {
+                Some(_) => self.out.decide(DecisionKind::Attacks(tally(values.iter()))),
+                None => self.explain_retreat(&received, &values),
             }
             if received.oral_order(&root) != order {
                 self.report_outvoted(commander);
@@ -327,18 +330,18 @@ impl Step<'_> {
     }
 
     /// Records which generals sent nothing about an order, and which said retreat.
-    fn explain_retreat(&mut self, received: &ReceivedOrders) {
+    fn explain_retreat(&mut self, received: &ReceivedOrders, values: &[Option<Order>]) {
         let (commander, me) = (self.generals.commander(), self.state.me);
-        let relays = self.generals.depth() > 0;
-        let senders =
-            (1..=self.generals.nodes).filter(|it| *it == commander || relays && *it != me);
+        let others = (1..=self.generals.nodes).filter(|it| ![commander, me].contains(it));
+        let senders = std::iter::once(commander).chain(others).zip(values);
+        let retreating = senders.filter(|it| it.1.is_none()).map(|it| it.0);
         let said = |general: &u16| {
             let path = &[commander, *general][..=usize::from(*general != commander)];
             received.has_path(path).then(|| received.oral_order(path))
         };
-        let silent = Peers::of(senders.clone().filter(|it| said(it).is_none()));
-        let opposed = Peers::of(senders.filter(|it| said(it) == Some(None)));
-        self.out.decide(DecisionKind::Retreats { silent, opposed });
+        let silent = Peers::of(retreating.clone().filter(|it| said(it).is_none()));
+        let opposed = Peers::of(retreating.filter(|it| said(it) == Some(None)));
+        self.out.decide(DecisionKind::Retreats { silent, opposed, tally: tally(values.iter()) });
     }
 
     fn report_outvoted(&mut self, general: u16) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::message::{Order, Path, SignedOrder};
 use crate::sim::Address;
+use crate::sim::OrderTally;
 use crate::sim::collections::Sort;
 
 /// Maximum number of different signed orders with the same sequence number that a lieutenant keeps
@@ -62,6 +63,11 @@ impl ReceivedOrders {
         self.signed.iter().map(|order| order.value().1)
     }
 
+    /// Counts the oral messages recorded so far by what they say.
+    pub(super) fn tally(&self) -> OrderTally {
+        tally(self.oral.values())
+    }
+
     /// Returns the number of oral messages recorded.
     pub(super) fn oral_count(&self) -> usize {
         self.oral.len()
@@ -71,23 +77,29 @@ impl ReceivedOrders {
     /// computed by the recursive majority vote of the oral-message algorithm, OM(m). If `path`
     /// holds only the commander, the result is the order that `me` obeys. `depth` is the total
     /// number of relay rounds.
-    pub(super) fn majority_order(
+    pub(super) fn majority_order(&self, path: &Path, shape: (u16, u16, u16)) -> Option<Order> {
+        if path.len() > usize::from(shape.2) {
+            return self.oral_order(path); // OM(0): use the value that was received.
+        }
+        majority(&self.values(path, shape))
+    }
+
+    /// Lists the values of which `majority_order` takes the majority: the one received on `path`, and
+    /// then one for each other lieutenant.
+    pub(super) fn values(
         &self,
         path: &Path,
-        (me, nodes, depth): (u16, u16, u16),
-    ) -> Option<Order> {
-        let direct = self.oral_order(path);
-        if path.len() > usize::from(depth) {
-            return direct; // OM(0): use the value that was received.
-        }
-        let others = (1..=nodes).filter(|node| *node != me && !path.contains(node));
-        let mut values = vec![direct];
+        shape @ (me, nodes, depth): (u16, u16, u16),
+    ) -> Vec<Option<Order>> {
+        let relays = path.len() <= usize::from(depth);
+        let others = (1..=nodes).filter(|node| relays && *node != me && !path.contains(node));
+        let mut values = vec![self.oral_order(path)];
         values.extend(others.map(|other| {
             let mut path = path.clone();
             path.push(other);
-            self.majority_order(&path, (me, nodes, depth))
+            self.majority_order(&path, shape)
         }));
-        majority(&values)
+        values
     }
 
     /// Decides from signed messages (`choice` in the paper): returns the signed order if there is
@@ -120,6 +132,11 @@ impl ReceivedOrders {
         });
         oral.chain(signed).take(limit)
     }
+}
+
+pub(super) fn tally<'a>(values: impl ExactSizeIterator<Item = &'a Option<Order>>) -> OrderTally {
+    let (all, attacks) = (values.len(), values.flatten().count());
+    OrderTally { attacks: attacks as u16, retreats: (all - attacks) as u16 }
 }
 
 fn format_order(order: Option<Order>) -> String {

@@ -11,6 +11,7 @@ use std::hash::{Hash, Hasher};
 
 use imbl::OrdMap;
 
+use crate::sim::Reaction;
 use crate::sim::collections::ChunkedList;
 use crate::sim::rng::mix;
 use crate::sim::{Address, CallId, Op, Outcome, Slot};
@@ -71,6 +72,23 @@ pub struct Command {
     /// every replica uses the same value, even if the user changes the deduplication setting before
     /// all replicas have applied the entry.
     pub once: bool,
+}
+
+/// How many entries of a log are searched for an earlier attempt of a request.
+const SEARCHED_MAX: usize = 64;
+
+/// Says that a leader puts `command` at `index` of its log, whose commands `at` returns.
+pub(crate) fn ordering(
+    command: Command,
+    index: u64,
+    at: impl Fn(u64) -> Option<Command>,
+) -> Reaction {
+    let searched = if command.call.attempt > 1 && command.writes() { SEARCHED_MAX } else { 0 };
+    let is_same = |place: &u64| at(*place).is_some_and(|it| it.call.key() == command.call.key());
+    match (1..index).rev().take(searched).find(is_same) {
+        Some(earlier) => Reaction::OrdersAgain { index, earlier, is_applied_once: command.once },
+        None => Reaction::Orders { index },
+    }
 }
 
 /// Offset that a Byzantine node adds to a written value to forge it. Larger than any value that a
@@ -191,6 +209,15 @@ impl Store {
     /// for a new one.
     pub fn known(&self, call: CallId) -> Option<Applied> {
         self.sessions.get(&call.series())?.lookup(call.serial)
+    }
+
+    /// Returns whether applying `command` would make a write take effect a second time.
+    pub(crate) fn would_repeat(&self, command: &Command) -> bool {
+        !command.once && command.writes() && self.has_applied(command.call)
+    }
+
+    pub(crate) fn has_applied(&self, call: CallId) -> bool {
+        matches!(self.known(call), Some(Applied::Duplicate(_)))
     }
 
     /// Applies a command to the store. If `command.once` is set, a request that was already applied

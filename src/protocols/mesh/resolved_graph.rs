@@ -189,6 +189,35 @@ impl ServiceGraph {
         self.parts.get(*self.service_of_node.get(usize::from(node.node()?.checked_sub(1)?))?)
     }
 
+    /// Returns whether `node` takes messages from a queue.
+    pub(crate) fn is_consumer(&self, node: Address) -> bool {
+        let mut queues = self.parts.iter().filter(|it| it.spec.message_queue.is_some());
+        self.index_of(node).is_some_and(|own| queues.any(|it| it.needs.contains(&own)))
+    }
+
+    /// Returns the most calls to the service `target` that a request of `kind` to the service `from` waits
+    /// for on average: caches miss, and fallbacks are used. No request waits for what is beyond a queue.
+    pub(crate) fn calls(&self, from: usize, kind: Kind, target: usize) -> f64 {
+        let mut calls = vec![0.0; self.parts.len()];
+        calls[target] = 1.0;
+        let callers = self.parts.iter().enumerate().filter(|(index, it)| {
+            *index != target && it.reaches[target] && it.spec.message_queue.is_none()
+        });
+        for _ in callers.clone() {
+            for (index, part) in callers.clone() {
+                let through = |need: &usize| {
+                    let fallback =
+                        part.need(*need).fallback.as_ref().and_then(|it| part.spec.needs.place(it));
+                    part.times(*need, kind).mean()
+                        * (calls[part.needs[*need]]
+                            + fallback.map_or(0.0, |it| calls[part.needs[it]]))
+                };
+                calls[index] = part.call_order.iter().map(through).sum();
+            }
+        }
+        calls[from]
+    }
+
     /// Iterates over the instances of the service called `name`.
     pub(crate) fn instances(&self, name: &str) -> impl Iterator<Item = Address> + use<> {
         self.parts

@@ -243,7 +243,11 @@ impl Step<'_> {
             }); // A retry; the first attempt is still in progress.
         }
         let mut store = self.state.store.clone();
-        match store.apply(&Command { call, op, once: deduplicate }) {
+        let command = Command { call, op, once: deduplicate };
+        if store.would_repeat(&command) {
+            self.out.apply_again(call);
+        }
+        match store.apply(&command) {
             Applied::Fresh(_) => {
                 self.out.react(Reaction::Replicates);
                 self.replicate(Some(call), store);
@@ -280,7 +284,8 @@ impl Step<'_> {
         };
         let newest = lead.confirmed.entry(node).or_insert(0);
         *newest = round.max(*newest).min(lead.round);
-        self.out.react(Reaction::NotesAck);
+        let confirmed = lead.confirmed.values().filter(|it| **it >= round).count();
+        self.out.count(Counted::Acks, confirmed + 1, self.protocol.majority());
         self.answer_reads();
     }
 
@@ -299,7 +304,12 @@ impl Step<'_> {
         };
         let acked = lead.acked.entry(node).or_insert(0);
         *acked = version.number.max(*acked);
-        self.out.react(Reaction::NotesAck);
+        self.out.react(if self.protocol.spec.copy_first {
+            let acked = lead.acked.values().filter(|it| **it >= version.number).count();
+            Reaction::counts(Counted::Acks, acked, self.protocol.majority())
+        } else {
+            Reaction::NotesAck
+        });
         self.advance_commit();
     }
 

@@ -50,6 +50,7 @@ impl Step<'_> {
     fn reject_if_fenced(&mut self, from: Address, epoch: u64) -> bool {
         let closed = epoch < self.state.fence;
         if closed {
+            self.out.react(Reaction::Refuses { theirs: epoch, own: self.state.fence });
             self.out.note(ProtocolEvent::Contained { by: "fencing token", from });
             self.out.decide(DecisionKind::RejectsStaleLeader(from));
             self.out.send(from, Message::Closed { epoch: self.state.fence });
@@ -83,7 +84,8 @@ impl Step<'_> {
         self.out.react(Reaction::Stores { is_newer: newer });
         if newer {
             if version.epoch < self.state.version.epoch {
-                self.out.decide(DecisionKind::AcceptsStalePrimary(from));
+                let (theirs, own) = (version.epoch, self.state.version.epoch);
+                self.out.decide(DecisionKind::AcceptsStalePrimary { old: from, theirs, own });
             }
             self.install_snapshot(version, store);
         }

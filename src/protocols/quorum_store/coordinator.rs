@@ -93,8 +93,13 @@ impl Step<'_> {
                 self.on_query_reply(from, call, (key, versioned), made);
             }
             Message::Put { call, key, copy: versioned, repairs } => {
+                self.report_repeat(call, key, versioned);
+                let held = self.state.store.get(key).filter(|it| it.value != versioned.value);
                 let is_newer = self.store_if_newer(key, versioned);
-                self.out.react(Reaction::Stores { is_newer });
+                self.out.react(held.map_or(Reaction::Stores { is_newer }, |held| {
+                    let is_tie = held.version.stamp == versioned.version.stamp;
+                    Reaction::ComparesTimestamps { held: held.value, is_newer, is_tie }
+                }));
                 if repairs && is_newer {
                     let waits = self.store.spec.wait_for_repair;
                     let by = if waits { "write-back" } else { "read repair" };
@@ -109,6 +114,18 @@ impl Step<'_> {
                 self.on_digest(from, (first, to), &versions);
             }
             Message::Differences { copies, wanted } => self.on_differences(from, copies, &wanted),
+        }
+    }
+
+    /// Reports a write that this replica is about to store a second time, with a newer version.
+    fn report_repeat(&mut self, call: CallId, key: u64, versioned: VersionedValue) {
+        let store = &self.state.store;
+        if (call.attempt > 1 || !self.store.spec.idempotency)
+            && call.key() == versioned.call
+            && store.is_news(key, &versioned)
+            && store.version_of(versioned.call).is_some()
+        {
+            self.out.apply_again(call);
         }
     }
 
@@ -217,6 +234,7 @@ impl Step<'_> {
         let having = pending.replies.iter().filter(|(_, reported)| is_read && has(reported));
         pending.acked.extend(having.map(|(node, _)| *node));
         let kept = pending.acked.clone();
+        self.report_repeat(call, key, versioned);
         self.store_if_newer(key, versioned);
         let msg = Message::Put { call, key, copy: versioned, repairs: is_read };
         for node in self.other_replicas().filter(|node| !kept.contains(node)) {
@@ -286,6 +304,11 @@ impl Step<'_> {
         let intersect = r + w > usize::from(self.store.nodes) && !self.store.spec.sloppy;
         if intersect && pending.replies.values().any(|it| *it != newest) {
             self.out.decide_on(call, DecisionKind::ReadsUnsettled);
+        }
+        if let Some(VersionedValue { value, .. }) = newest
+            && let Some(other) = pending.replies.values().flatten().find(|it| it.value != value)
+        {
+            self.out.decide_on(call, DecisionKind::PicksNewest { value, other: other.value });
         }
         self.read_repair(call);
         self.remove_if_all_responded(call);

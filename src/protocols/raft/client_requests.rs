@@ -4,6 +4,7 @@ use super::READS_MAX;
 use super::event_handlers::Step;
 use super::log::{Entries, Entry};
 use super::state::WaitingRead;
+use crate::protocols::common::kv_store::ordering;
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::DecisionKind;
 use crate::sim::{CallId, Op, Outcome, Reaction, Reason, Role};
@@ -38,8 +39,9 @@ impl Step<'_> {
             }
             return;
         }
-        let command = Some(Command { call, op, once });
-        self.out.react(Reaction::Orders { index: self.state.log.last_index() + 1 });
+        let (command, log) = (Command { call, op, once }, &self.state.log);
+        self.out.react(ordering(command, log.last_index() + 1, |index| log.get(index)?.command));
+        let command = Some(command);
         self.append_and_replicate(Entries::one(Entry { term: self.state.term, command }));
     }
 

@@ -20,7 +20,8 @@ impl Step<'_> {
             let is_silent =
                 |node: &u16| self.should_request_vote(*node) && !self.state.voters.contains(*node);
             let silent = Peers::of((1..=self.raft.nodes).filter(is_silent));
-            self.out.decide(DecisionKind::TimesOut(Awaited::Votes, silent));
+            let awaited = if self.raft.spec.pre_vote { Awaited::PreVotes } else { Awaited::Votes };
+            self.out.decide(DecisionKind::TimesOut(awaited, silent));
         }
         if let Some(leader) = self.state.leader.take() {
             let leader = Address::Node(leader);

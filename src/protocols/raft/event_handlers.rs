@@ -258,6 +258,9 @@ impl<'a> Step<'a> {
 
     fn apply(&mut self, entry: &Entry) {
         let Some(command) = entry.command else { return };
+        if self.state.store.would_repeat(&command) {
+            self.out.apply_again(command.call);
+        }
         let applied = self.state.store.apply(&command);
         if self.state.role != Role::Leader {
             return;

@@ -92,6 +92,8 @@ fn notices(record: &Record) -> Option<Notice> {
 fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageFacts {
     let responds_to = |kind| cause.is_some_and(|cause| is(cause, kind));
     let mut facts = MessageFacts::default();
+    let commit = message.kind.fields.iter().position(|it| *it == "commit");
+    facts.commit_index = commit.map(|place| message.values[place]);
     match message.kind.name {
         "PreVote" => facts.tally = Some(Tally::Request(Phase::Query)),
         "RequestVote" => {

@@ -104,8 +104,12 @@ impl Step<'_> {
 
     fn apply_outcome(&mut self, t: CallId, commit: bool) {
         let once = self.config.spec.idempotency;
+        let is_repeat = commit && !once && self.state.records.store.has_applied(t);
         let change = Change::Settle(t, commit, once);
         let written = self.state.records.take(&change);
+        if is_repeat && written.is_some() {
+            self.out.apply_again(t);
+        }
         let write_id = self.out.save(Delta::Records(change));
         self.state
             .unsaid

@@ -129,11 +129,11 @@ impl Kernel {
         node.last_write = write_id;
         node.sync_due = node.sync_due.max(self.now + wait);
         let (at, incarnation) = (node.sync_due, node.incarnation);
+        let slowed_by = node.faults.write_faults.last().map(|it| it.applied);
         let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
         let saved = self.emit(sink, Some(me), because, EventKind::Saved { ticket: write_id.0 });
-        if let (Some(applied), Some(names)) = (self.influencing_fault, &mut self.names) {
-            names.notes.influenced_writes.push((saved, applied));
-        }
+        self.note_influence(saved, self.influencing_fault);
+        self.note_influence(saved, slowed_by);
         self.queue.push(
             at,
             PendingEvent::Synced { node: me, ticket: write_id, incarnation, identity, saved },
@@ -151,6 +151,10 @@ impl Kernel {
     ) {
         let wait = self.scale_timer(me, self.rng.span(identity, Purpose::Timer, wait));
         let (wait, delayed_by) = self.extend_work_timer(me, timer, wait);
+        if self.names.is_some() {
+            let stretched_by = self.timer_fault_causes(me).next().map(CausalParent::id);
+            self.note_influence(cause, delayed_by.or(stretched_by));
+        }
         let node = &mut self.nodes[me.index()];
         let due = self.now + node.clock.stretch(wait);
         let armed_by = CausalParent::Of(cause);

@@ -31,9 +31,10 @@ impl EventKind {
     /// Returns whether the invariant checks need this event. Other events are recorded only in a
     /// full trace.
     const fn is_needed_by_oracles(&self) -> bool {
-        use crate::sim::CallEvent::{Acknowledged, DeadLettered, Enqueued};
+        use crate::sim::CallEvent::{Acknowledged, DeadLettered, Decision, Enqueued};
         if let EventKind::Call(event) = self {
-            return matches!(event, Enqueued { .. } | Acknowledged { .. } | DeadLettered);
+            return matches!(event, Enqueued { .. } | Acknowledged { .. } | DeadLettered)
+                || matches!(event, Decision(it) if it.kind.shows_work());
         }
         !matches!(
             self,
@@ -69,6 +70,17 @@ impl TraceSink {
 }
 
 impl Kernel {
+    /// Tells a watcher that the fault which the record `applied` began has acted on `record`.
+    #[inline]
+    pub(crate) fn note_influence(&mut self, record: EventId, applied: Option<EventId>) {
+        if let (Some(applied), Some(names)) = (applied, &mut self.names)
+            && !names.influencers.contains(&applied)
+        {
+            names.influencers.insert(applied);
+            names.notes.influenced.push((record, applied));
+        }
+    }
+
     /// Emits a trace record and returns its ID. The ID is the same at every trace level, even if
     /// the sink does not keep the record.
     #[inline]

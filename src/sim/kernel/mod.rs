@@ -247,6 +247,13 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let at = self.step_context(me, cause.1);
+        if let Some(names) = &self.names
+            && let Some(setting) = self.nodes[me.index()].faults.switch_overrides.last()
+            && !names.influencers.contains(&setting.applied)
+            && self.program.depends_on_overrides(&at, event)
+        {
+            self.note_influence(cause.0, Some(setting.applied));
+        }
         let stepped = self.program.step(&at, event, &mut self.effects);
         if let (Some(names), Some(_)) = (&mut self.names, trigger) {
             names.notes.reactions.extend(self.program.reaction().map(|it| (cause.0, it)));

@@ -246,6 +246,7 @@ impl Kernel {
             }
             DeliveryOutcome::Arrives { at, duplicate_at, delayed_by } => {
                 envelope.delayed_by = delayed_by;
+                self.note_influence(envelope.sent, delayed_by);
                 if let Some(duplicate_at) = duplicate_at {
                     let (payload, identity) =
                         (self.copy_payload(envelope.payload), envelope.identity.twin());

@@ -266,6 +266,7 @@ impl Kernel {
         }
         call.delayed_in_incarnation = Some(node.incarnation);
         let applied = call.delayed_by.expect("a delayed request records its fault");
+        self.note_influence(call.sent, Some(applied));
         self.queue.push(self.now + wait, PendingEvent::Deliver(call));
         self.record_missed_message(from, applied, to);
         None

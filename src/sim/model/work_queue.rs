@@ -208,9 +208,19 @@ impl Kernel {
             return Some(pending); // Already dequeued once, then delayed by a gray fault.
         }
         let (worker, cost) = (self.queue_index(&pending), self.service_time(me, &pending));
-        let node = &mut self.nodes[me.index()];
-        let slowed_by = node.faults.slowdowns.last().map(|service| service.applied);
-        let queue = &mut node.workers[worker];
+        let slowed_by =
+            self.nodes[me.index()].faults.slowdowns.last().map(|service| service.applied);
+        if slowed_by.is_some() && cost > Span::ZERO {
+            let origin = match pending {
+                PendingEvent::Deliver(ref envelope) => Some(envelope.sent),
+                PendingEvent::Timer { timer, .. } => {
+                    self.program.armed(me.index(), timer).map(|it| it.armed_by.id())
+                }
+                _ => None,
+            };
+            origin.inspect(|it| self.note_influence(*it, slowed_by));
+        }
+        let queue = &mut self.nodes[me.index()].workers[worker];
         if queue.is_idle() && cost == Span::ZERO {
             return Some(pending);
         }

@@ -3,8 +3,9 @@
 //! | Thing | Name |
 //! |---|---|
 //! | A value that a script or the user wrote | `A`, `B` |
-//! | Any other value | `5b`, as in `format_value` |
-//! | A forged value | `A*`, `5b^` |
+//! | The value of the run's seventh write | `w7` |
+//! | Any other value, and those of a lesson after `Z` | `5b`, as in `format_value` |
+//! | A forged value | `A*`, `w7^` |
 //! | The first block at height 12, and its rivals | `b12`, `b12.2` |
 //! | A general's order, and rival orders of the same number | `retreat`, `attack`, `plan-2` |
 //! | A read that PBFT orders, and its null request | `read-7`, `null` |
@@ -46,6 +47,16 @@ pub(crate) enum Name {
     /// An altered message has become one of another kind.
     OtherKind,
 }
+
+/// What a message carries besides its subject: one item, and the number of others.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Cargo {
+    pub first: Name,
+    pub more: u32,
+}
+
+/// The number of each written value. Lessons have none, because their files refer to the older names.
+pub(crate) type Numbers = imbl::OrdMap<u64, u32>;
 
 /// Something that a message or a node holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,13 +124,18 @@ pub(crate) fn letter(lettered: &[Write], value: u64) -> Option<char> {
 }
 
 /// Names a value, given the writes that have letters.
-pub(crate) fn value_name(lettered: &[Write], value: u64) -> String {
-    match letter(lettered, value) {
-        Some(letter) => letter.to_string(),
+pub(crate) fn value_name(lettered: &[Write], numbers: &Numbers, value: u64) -> String {
+    let written = |value| {
+        letter(lettered, value)
+            .map(String::from)
+            .or_else(|| numbers.get(&value).map(|number| format!("w{number}")))
+    };
+    match written(value) {
+        Some(name) => name,
         None if value == DELETED => "deleted".to_owned(),
         // No client writes these. The mark keeps them apart from the first client's values.
         None if value < VALUES_PER_CLIENT => format!("~{value}"),
-        None => format_value_with(value, &|original| letter(lettered, original)),
+        None => format_value_with(value, &written),
     }
 }
 
@@ -128,11 +144,12 @@ pub(crate) fn value_name(lettered: &[Write], value: u64) -> String {
 pub(crate) struct RunNames<'a> {
     pub register: &'a Register,
     pub lettered: &'a [Write],
+    pub numbers: &'a Numbers,
 }
 
 impl RunNames<'_> {
     pub fn value(self, value: u64) -> String {
-        value_name(self.lettered, value)
+        value_name(self.lettered, self.numbers, value)
     }
 
     pub fn of(self, item: Item) -> String {

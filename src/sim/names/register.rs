@@ -8,7 +8,8 @@ use std::collections::VecDeque;
 
 use imbl::{OrdMap, OrdSet};
 
-use super::{Item, Name, ReadContents};
+use super::{Cargo, Item, Name, ReadContents};
+use crate::sim::client::DELETED;
 use crate::sim::kernel::Kernel;
 use crate::sim::rng::Identity;
 use crate::sim::{Address, ClientReport, EventId, MessageSummary, Op, Reaction, Sim};
@@ -36,6 +37,8 @@ pub(crate) struct Register {
     pub scripted_writes: Vec<Write>,
     /// Whether the client that is acting follows a script or the user.
     pub is_scripted: bool,
+    /// The number of each value that a client has written, in the order in which the writes began.
+    pub numbers: OrdMap<u64, u32>,
     altered_values: OrdSet<u64>,
     by_hash: OrdMap<u64, Name>,
     /// The number of blocks at each height, or of orders to attack in each slot.
@@ -44,6 +47,8 @@ pub(crate) struct Register {
     fakes: u32,
     /// What is false in each altered message that has not been sent yet.
     waiting: VecDeque<(Identity, Name)>,
+    /// The records that applied the faults whose first influence has been noted.
+    pub influencers: OrdSet<EventId>,
     pub notes: Notes,
 }
 
@@ -52,11 +57,12 @@ pub(crate) struct Register {
 pub(crate) struct Notes {
     /// What each message carried, by the record of its sending.
     pub sent: Vec<(EventId, Name)>,
+    pub cargo: Vec<(EventId, Cargo)>,
     /// What each node did with a message, by the record of its arrival.
     pub reactions: Vec<(EventId, Reaction)>,
-    /// Each disk write that a wrong clock or a software bug influenced, and the record that applied
-    /// the fault. Neither the write nor the messages that wait for it cite the fault in the trace.
-    pub influenced_writes: Vec<(EventId, EventId)>,
+    /// The first record that each fault has influenced without being cited, and the record that applied the
+    /// fault. The trace cites a delay only when it is over, and never what went into a disk write.
+    pub influenced: Vec<(EventId, EventId)>,
 }
 
 impl Default for Register {
@@ -72,12 +78,14 @@ impl Register {
             first_writes: Vec::new(),
             scripted_writes: Vec::new(),
             is_scripted: false,
+            numbers: OrdMap::new(),
             altered_values: OrdSet::new(),
             by_hash: OrdMap::new(),
             rivals: OrdMap::new(),
             reads: 0,
             fakes: 0,
             waiting: VecDeque::new(),
+            influencers: OrdSet::new(),
             notes: Notes::default(),
         }
     }
@@ -143,6 +151,10 @@ impl Register {
         if matches!(call.client, Address::Client(_)) && self.first_writes.len() < LETTERS {
             self.first_writes.push(write);
         }
+        if matches!(call.client, Address::Client(_)) && is_new && value != DELETED {
+            let next = self.numbers.len() as u32 + 1;
+            self.numbers.entry(value).or_insert(next);
+        }
         if self.is_scripted && self.scripted_writes.len() < LETTERS {
             self.scripted_writes.push(write);
         }
@@ -179,6 +191,20 @@ impl Register {
         let altered = place.and_then(|place| self.waiting.remove(place)).map(|it| it.1);
         let subject = self.name_subject(message);
         self.notes.sent.extend(altered.or(subject).map(|name| (sent, name)));
+        if altered.is_none() {
+            self.notes.cargo.extend(self.cargo(message).map(|it| (sent, it)));
+        }
+    }
+
+    fn cargo(&self, message: &dyn Any) -> Option<Cargo> {
+        let contents = (self.read_contents)(message)?;
+        let mut names =
+            contents.items.skip(contents.has_subject.into()).filter_map(|item| match item {
+                Item::Named(Name::Field(..)) => None,
+                Item::Named(name) => Some(name),
+                _ => self.by_hash.get(&hash(item)?).copied(),
+            });
+        Some(Cargo { first: names.next()?, more: names.count() as u32 })
     }
 }
 

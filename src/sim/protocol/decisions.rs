@@ -1,5 +1,6 @@
 //! The decisions that protocols record where they make them, each with its reason.
 
+use crate::sim::Instant;
 use crate::sim::address::Address;
 
 /// A decision of a node or client.  Its trace record can be described like any other.
@@ -31,12 +32,21 @@ impl Peers {
     }
 }
 
+/// The values among which a lieutenant takes the majority. Silence counts as retreat.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct OrderTally {
+    pub attacks: u16,
+    pub retreats: u16,
+}
+
 /// What a timeout was waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Awaited {
     /// Any message from the leader.
     Leader,
     Votes,
+    /// Like `Votes`, with PreVote, which keeps the node from raising its term.
+    PreVotes,
     Promises,
     Acceptances,
     /// The participants' votes on a transaction.
@@ -74,6 +84,20 @@ pub(crate) enum Refusal {
 pub(crate) enum DecisionKind {
     TimesOut(Awaited, Peers),
     IgnoresDuplicate,
+    /// A write takes effect at a node that has applied it before.
+    AppliesAgain,
+    /// A queue sends a message to a consumer in `call`. All calls of one delivery have the same `job`.
+    Delivers {
+        enqueued: Instant,
+        message: u32,
+        job: u32,
+        call: u32,
+    },
+    /// A consumer has processed what a queue sent it in `call`.
+    Processes {
+        queue: Address,
+        call: u32,
+    },
     /// A client has too few matching replies when its attempt times out.
     TooFewReplies {
         is_broadcast: bool,
@@ -114,6 +138,8 @@ pub(crate) enum DecisionKind {
         value: u64,
         own: Option<u64>,
         acceptor: Option<Address>,
+        /// Whether the promises are known to have reported another value too.
+        has_rival: bool,
     },
     /// A proposer picks its own value, although a promise may have carried another.
     ProposesOwn {
@@ -130,12 +156,21 @@ pub(crate) enum DecisionKind {
     SkipsCatchUp,
     AcknowledgesEarly,
     /// A replica takes the state of a primary that is older than its own.
-    AcceptsStalePrimary(Address),
+    AcceptsStalePrimary {
+        old: Address,
+        theirs: u64,
+        own: u64,
+    },
     SloppyAnswer {
         is_write: bool,
     },
     /// A read returns a value that some replicas of its quorum do not have yet.
     ReadsUnsettled,
+    /// A read gets different values from its quorum.
+    PicksNewest {
+        value: u64,
+        other: u64,
+    },
 
     /// A participant votes NO, because this key is locked.
     KeyLocked(u64),
@@ -158,7 +193,9 @@ pub(crate) enum DecisionKind {
     Retreats {
         silent: Peers,
         opposed: Peers,
+        tally: OrderTally,
     },
+    Attacks(OrderTally),
     SeesTwoOrders(Address),
 
     PhiExceeded(Address),
@@ -185,12 +222,17 @@ impl DecisionKind {
             | D::SplitsVote(peer)
             | D::StepsDown(peer)
             | D::Preempted(peer)
-            | D::AcceptsStalePrimary(peer)
+            | D::AcceptsStalePrimary { old: peer, .. }
             | D::StaysInDoubt(peer)
             | D::ForwardsRequest(peer)
             | D::PhiExceeded(peer) => Some(peer),
             _ => None,
         }
+    }
+
+    /// Returns whether the oracles need this decision to detect repeated work.
+    pub const fn shows_work(self) -> bool {
+        matches!(self, Self::AppliesAgain | Self::Delivers { .. } | Self::Processes { .. })
     }
 
     /// Returns whether a healthy cluster makes this decision all the time.
@@ -204,6 +246,10 @@ impl DecisionKind {
                 | D::ReadsUnsettled
                 | D::ReadWaitsForLock(_)
                 | D::Locks
+                | D::PicksNewest { .. }
+                | D::Attacks(_)
+                | D::Delivers { .. }
+                | D::Processes { .. }
                 | D::DropsRumour(_)
                 | D::CacheExpires
         )

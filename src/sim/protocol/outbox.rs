@@ -239,6 +239,11 @@ impl<P: Protocol> Outbox<P> {
         self.decide_on(call, DecisionKind::IgnoresDuplicate);
     }
 
+    /// Reports that a write takes effect a second time.
+    pub(crate) fn apply_again(&mut self, call: CallId) {
+        self.decide_on(call, DecisionKind::AppliesAgain);
+    }
+
     /// Moves the collected effects to `effects`, followed by the events that exist only for the
     /// trace. Those events must come last: an effect's random values depend on its position in the
     /// list, and tracing must not change them.

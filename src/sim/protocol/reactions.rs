@@ -4,6 +4,7 @@
 //! is kept only for a run that is watched, and changes neither the trace nor the run.
 
 use super::trace_events::Role;
+use crate::sim::OrderTally;
 
 /// `lab::text::reactions` has the sentence for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +56,12 @@ pub(crate) enum Reaction {
     Orders {
         index: u64,
     },
+    /// Like `Orders`, for a retry whose first attempt has the place `earlier`.
+    OrdersAgain {
+        index: u64,
+        earlier: u64,
+        is_applied_once: bool,
+    },
     ConfirmsLeadership,
 
     StartsBallot(u64),
@@ -102,6 +109,11 @@ pub(crate) enum Reaction {
     YieldsToBackup,
     NotesDoubt,
 
+    /// Its fencing token is newer than that of the message.
+    Refuses {
+        theirs: u64,
+        own: u64,
+    },
     GrantsLease {
         epoch: u64,
     },
@@ -121,6 +133,13 @@ pub(crate) enum Reaction {
     /// It stores what it was sent, unless it has that or something newer.
     Stores {
         is_newer: bool,
+    },
+    /// It compares the timestamp of a value with that of the different one that it has. On a tie, the
+    /// numbers of their coordinators decide.
+    ComparesTimestamps {
+        held: u64,
+        is_newer: bool,
+        is_tie: bool,
     },
     Replicates,
     ConfirmsPrimary,
@@ -153,6 +172,7 @@ pub(crate) enum Reaction {
     /// It notes an order, or the report of one.
     NotesOrder {
         relays: bool,
+        tally: Option<OrderTally>,
     },
 
     AnswersPing,
@@ -248,6 +268,7 @@ impl Reaction {
                 | R::NotesAck
                 | R::IsPastHeight
                 | R::Orders { .. }
+                | R::OrdersAgain { .. }
                 | R::StartsBallot(_)
                 | R::Learns { .. }
                 | R::BeginsTransaction

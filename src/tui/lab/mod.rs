@@ -549,6 +549,11 @@ impl Lab {
         let raised = || self.session.signals().filter_map(raised);
         let selected = raised().find(|finding| Some(finding.event) == self.event);
         let run = Assessment::with_scene(&self.session, &self.scene);
+        if selected.is_none()
+            && let Some(abort) = run.abort()
+        {
+            return Some(abort);
+        }
         selected
             .or(run.stale_leader_finding())
             .or(run.main_finding())

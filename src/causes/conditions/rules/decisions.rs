@@ -48,7 +48,8 @@ fn is_own(
     let is_named = request.is_some_and(|it| focus.requests.contains(&it));
     let is_cited = record.because.iter().any(|it| focus.handlers.contains(&it.id()));
     match kind {
-        D::IgnoresDuplicate | D::Locks => None,
+        D::IgnoresDuplicate | D::Locks | D::Attacks(_) | D::PicksNewest { .. } => None,
+        _ if kind.shows_work() => None,
         // Without a quorum, no election could succeed anyway.
         D::SplitsVote(_) | D::Preempted(_) if !cluster.has_quorum(who) => None,
         D::ReadsLocally { .. } => (is_named && cluster.leader?.0 != who).then_some(true),
@@ -91,7 +92,7 @@ impl Rule for Decisions {
                 {
                     fact.fault = seen.cluster.worst_fault_at(primary);
                 }
-                DecisionKind::TimesOut(Awaited::Votes, _) => {
+                DecisionKind::TimesOut(Awaited::Votes | Awaited::PreVotes, _) => {
                     self.split.take().inspect(|(fact, at)| log.add_event(fact.clone(), at));
                 }
                 _ => {}

@@ -8,6 +8,7 @@ mod client_requests;
 mod decisions;
 mod fault_effects;
 mod heartbeats;
+mod late_writes;
 mod leadership;
 pub(super) mod membership_change_errors;
 mod messages;
@@ -52,6 +53,9 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     rules.push(Box::<leadership::Leadership>::default());
 
     rules.push(Box::<quorum::Quorum>::default());
+    if scenario.characteristics(false).lock_service.is_some() {
+        rules.push(Box::<late_writes::LateWrites>::default());
+    }
 
     rules.push(Box::<membership_change_errors::Membership>::default());
     rules

@@ -73,6 +73,16 @@ impl Services {
         }
     }
 
+    /// Logs workers whose calls hang without a timeout, so that no end of a call reveals them.
+    fn note_stuck_workers(&self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
+        if seen.cluster.impairment(node).is_none()
+            && let Some((workers, call)) = self.calls.stuck_workers(node, seen.record.at)
+        {
+            let fact = Fact::between(node, call.callee, ConditionKind::WorkersBlocked { workers });
+            log.add_sample(fact, seen.record, call.sent, seen.record.at.since(call.sent).0);
+        }
+    }
+
     fn on_response(&mut self, seen: &Observation<'_>, response: Response, log: &mut ConditionLog) {
         let (record, call @ Call { caller, callee, .. }) = (seen.record, response.call);
         let (impairment, latency) = (seen.cluster.impairment(callee), record.at.since(call.sent));
@@ -92,12 +102,19 @@ impl Services {
         let path = (self.service_address(caller), self.service_address(callee));
         let Some(normal) = self.meters.entry(path).or_default().record_response(seen, latency)
         else {
+            // A queue keeps its consumers busy, so even a small slowdown costs them throughput.
+            if impairment == Some(Impairment::Slow) && self.layout.is_consumer(caller) {
+                self.note_blocked_workers(seen, call, log);
+            }
             return;
         };
         // Log a slow response only if the callee is impaired, or if a call between services took
         // over 12 times the normal latency. Any other slow response is either ordinary tail latency
         // or the very failure that is being explained, so it is not a cause.
-        if caller.is_node() && latency.0 > normal.0 * 12 || impairment.is_some() {
+        if caller.is_node() && latency.0 > normal.0 * 12
+            || self.layout.is_consumer(caller)
+            || impairment.is_some()
+        {
             let fact =
                 Fact::between(callee, caller, ConditionKind::SlowResponses { impairment, normal });
             log.add_sample(fact, record, call.sent, latency.0);
@@ -239,6 +256,7 @@ impl Rule for Services {
         match record.what {
             EventKind::Call(CallEvent::Failed { service, instance, why }) => {
                 self.on_call_failed(seen, (who, instance.unwrap_or(service)), why, log);
+                instance.inspect(|it| self.note_stuck_workers(seen, *it, log));
                 if why == CallFailure::Refused || !why.is_sent() {
                     self.turned_away.extend(record.because.first().map(|it| it.id()));
                 }
@@ -250,6 +268,12 @@ impl Rule for Services {
                 let has_fallback = matches!(event, CallEvent::FellBack { .. });
                 let kind = ConditionKind::DependencySkipped { has_fallback };
                 log.add_event(Fact::between(who, service, kind), record);
+            }
+            EventKind::Call(CallEvent::Enqueued { .. }) => {
+                let consumers = self.layout.of(who).into_iter().flat_map(|it| &it.needs);
+                for node in consumers.flat_map(|it| self.layout.parts[*it].copies()) {
+                    self.note_stuck_workers(seen, node, log);
+                }
             }
             EventKind::Call(CallEvent::ProbeFailed { probe: ProbeKind::Readiness, why }) => {
                 self.failed_checks.insert(who, why);

@@ -47,8 +47,13 @@ fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
     let mean = |of: fn(&Rates) -> u32| total(&seconds, of) / seconds.len() as u64;
     let arrivals = seconds.iter().map(|it| u64::from(it.arrived));
     let (least, most) = (arrivals.clone().min()?, arrivals.max()?);
+    // A queue absorbs the random variation of its arrivals, which is up to three standard deviations.
+    let is_absorbed =
+        *bottleneck == Bottleneck::Consumers && (most - least).pow(2) <= 36 * mean(|it| it.arrived);
     let load = match () {
-        () if most * 2 <= least * 3 => format!("about {}", rounded(mean(|it| it.arrived))),
+        () if most * 2 <= least * 3 || is_absorbed => {
+            format!("about {}", rounded(mean(|it| it.arrived)))
+        }
         // A range that began at the mean capacity would seem to contradict the sentence.
         () if least * 10 <= mean(|it| it.handled) * 11 => format!("up to {}", rounded(most)),
         () => format!("{} to {}", rounded(least), rounded(most)),
@@ -59,8 +64,16 @@ fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
         None if it.node_count == 1 => format!("each instance of {}", it.all_nodes),
         None => format!("each of {}", it.all_nodes),
     };
-    let work = if *bottleneck == Bottleneck::Messages { "messages" } else { "requests" };
+    let work = if matches!(bottleneck, Bottleneck::Messages | Bottleneck::Consumers) {
+        "messages"
+    } else {
+        "requests"
+    };
     let capacity = match (mean(|it| it.handled), bottleneck) {
+        (0, Bottleneck::Consumers) => "its consumers finish hardly any".to_owned(),
+        (rate, Bottleneck::Consumers) => {
+            format!("its consumers finish only about {}", rounded(rate))
+        }
         (0, _) => "completes hardly any".to_owned(),
         (rate, Bottleneck::Dependency) => format!("completes only about {}", rounded(rate)),
         (rate, _) => format!("can handle only about {}", rounded(rate)),

@@ -152,6 +152,12 @@ fn leader_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
             };
             if *is_temporary { format!("at first, {text}") } else { text }
         }
+        ConditionKind::LateWrite { epoch, is_after_pause: true } => {
+            format!("{node} resumes, and still sends a write from epoch {epoch}")
+        }
+        ConditionKind::LateWrite { epoch, .. } => {
+            format!("a write that {node} made in epoch {epoch} arrives after that epoch has ended")
+        }
         ConditionKind::DeposedLeader { role, .. } => {
             format!(
                 "{node} still answers clients as {}, although {peer} has replaced it",

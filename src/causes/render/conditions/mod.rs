@@ -242,7 +242,8 @@ impl Narrator {
     /// Converts a step into a `Finding`, whose text has its count or end time.
     pub fn to_finding(&self, step: &Step<'_>, ending: Option<Ending>) -> Finding {
         let (main, first) = (step.main(), step.first());
-        let text = main.finding().map_or_else(|| self.sentence(step), |it| it.text.clone());
+        let text =
+            main.finding().map_or_else(|| self.sentence(step), |it| self.values.rename(&it.text));
         let ending = ending.map(|it| describe_ending(&main.fact.kind, it)).unwrap_or_default();
         let rule = self.protocol_rule(&main.fact).map(|it| format!(". {it}")).unwrap_or_default();
         let text = format!("{text}{ending}{rule}");

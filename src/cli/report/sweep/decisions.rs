@@ -72,9 +72,9 @@ fn holds(
         D::RefusesVote(candidate, Refusal::VotedFor(other)) => {
             is_from(candidate) && other != candidate
         }
-        D::RefusesVote(peer, _) | D::RejectsStaleLeader(peer) | D::AcceptsStalePrimary(peer) => {
-            is_from(peer)
-        }
+        D::RefusesVote(peer, _)
+        | D::RejectsStaleLeader(peer)
+        | D::AcceptsStalePrimary { old: peer, .. } => is_from(peer),
         D::SplitsVote(rival) => {
             let term = before?.1;
             [who, rival]
@@ -93,6 +93,7 @@ fn holds(
         D::Retreats { .. } | D::SeesTwoOrders(_) => {
             notes(&|it| matches!(it, E::Decided { entry, .. } if entry.value == 0))
         }
+        D::Attacks(_) => notes(&|it| matches!(it, E::Decided { entry, .. } if entry.value != 0)),
         _ => return None,
     })
 }

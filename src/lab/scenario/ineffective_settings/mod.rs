@@ -21,6 +21,11 @@ enum Deduplication {
     Unsupported,
 }
 
+/// Returns whether a protocol applies a retry again if its idempotency keys are turned off.
+pub(super) fn can_repeat_writes(protocol: &ProtocolSpec) -> bool {
+    matches!(deduplication(protocol), Deduplication::Setting(_))
+}
+
 fn deduplication(protocol: &ProtocolSpec) -> Deduplication {
     match protocol {
         ProtocolSpec::Raft(spec) => Deduplication::Setting(spec.idempotency),

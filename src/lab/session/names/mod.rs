@@ -6,7 +6,7 @@ mod tests;
 use std::sync::LazyLock;
 
 use super::Session;
-use crate::sim::names::{Name, Register, RunNames};
+use crate::sim::names::{Cargo, Name, Register, RunNames};
 use crate::sim::{EventId, Reaction};
 
 impl Session {
@@ -25,7 +25,12 @@ impl Session {
         let has_few_values = self.is_in_lesson || self.facts().decides_once;
         let lettered =
             if has_few_values { &register.first_writes } else { &register.scripted_writes };
-        RunNames { register, lettered }
+        let numbers = if self.is_in_lesson { &EMPTY.numbers } else { &register.numbers };
+        RunNames { register, lettered, numbers }
+    }
+
+    pub(crate) fn cargo(&self, sent: EventId) -> Option<Cargo> {
+        self.current.cargo.get(sent)
     }
 
     /// Returns what the kernel saw in the message that was sent in a record.

@@ -12,7 +12,7 @@ use crate::mechanisms;
 use crate::oracles::errors::{generals_ic2, lagging_replica};
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::progress::consensus_progress;
-use crate::oracles::{Finding, Kind, Severity, Signal, Subject, display_names};
+use crate::oracles::{Finding, Kind, Severity, Subject, display_names};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent};
 
 pub(crate) struct Said {
@@ -44,18 +44,11 @@ impl Context<'_> {
         Some((record.who?, note))
     }
 
-    fn has_ended(&self) -> bool {
-        let finding = self.evidence.finding;
-        self.session.signals().any(|signal| {
-            matches!(signal, Signal::Cleared { property, subject, event, .. }
-                if (*property, *subject) == (finding.property, finding.subject) && *event > finding.event)
-        })
-    }
-
     fn fill(&self, template: &str) -> String {
         let session = self.session;
         let at = session.record(self.evidence.finding.event).and_then(|it| it.who);
-        let has_ended = template.contains("{for a while}") && self.has_ended();
+        let has_ended =
+            template.contains("{for a while}") && session.end_of(self.evidence.finding).is_some();
         let text = template
             .replace("{leader}", leader_title(session))
             .replace("{epoch}", session.scenario().protocol.entry().words.epoch)
@@ -190,6 +183,7 @@ mod tests {
     use super::*;
     use crate::lab::scenario::builtin;
     use crate::oracles::CATALOGUE;
+    use crate::oracles::Signal;
     use crate::share::share;
     use std::collections::BTreeSet;
 

@@ -56,6 +56,14 @@ fn contradicted_read(context: &Context<'_>) -> Option<Said> {
         _ => format!("{by} had already read {newer}"),
     };
     let question = format!("Why did {client} read an old value?");
+    // Of two writes that overlap, the one that began first can take effect last.
+    let is_reversed =
+        value.zip(finding_facts::value(other)).is_some_and(|it| values.looks_newer(it.0, it.1));
+    let although = if is_reversed {
+        format!("{although} ({newer} began earlier, but took effect later)")
+    } else {
+        although
+    };
     Some(Said::new(question, format!("{client} reads {}, although {although}", name(value))))
 }
 
@@ -105,6 +113,12 @@ pub(super) fn second_value(evidence: &Evidence<'_>) -> Option<String> {
     })
 }
 
+/// Names the transaction, because the nodes may long since be busy with others.
+pub(super) fn split_transaction(evidence: &Evidence<'_>) -> Option<String> {
+    let Subject::Call(client, serial) = evidence.finding.subject else { return None };
+    Some(format!("transaction {serial} of {client} both committed and aborted"))
+}
+
 pub(super) fn conflicting_successes(context: &Context<'_>, usual: Said) -> Said {
     let successes = statements::conflicting_successes(context.session);
     let sequel = successes.map(|it| (true, statements::describe_successes(it, context.values)));
@@ -151,4 +165,41 @@ pub(super) fn impairment(context: &Context<'_>, usual: Said) -> Said {
     };
     let statement = format!("{}: {}", context.fill("{who} is impaired"), note_text(by));
     Said::new(context.fill("Why is {who} impaired?"), statement)
+}
+
+pub(super) fn backlog(context: &Context<'_>, usual: Said) -> Said {
+    Said {
+        question: context.fill("Why are messages in {who} not processed in time?"),
+        ..impairment(context, usual)
+    }
+}
+
+pub(super) fn repeated_write(context: &Context<'_>, usual: Said) -> Said {
+    let Subject::Call(client, serial) = context.evidence.finding.subject else { return usual };
+    let write = context.values.request((client, serial));
+    Said::new(
+        "Why was a write applied twice?",
+        format!("{} applies {write} a second time", context.fill("{at}")),
+    )
+}
+
+pub(super) fn aborted_write(context: &Context<'_>, usual: Said) -> Said {
+    match context.last_note() {
+        Some((_, ProtocolEvent::TransactionEnded { .. })) => statements::of_aborts(1),
+        _ => usual,
+    }
+}
+
+/// Names the node whose message brought a deleted value back.
+pub(super) fn resurrection(context: &Context<'_>, usual: Said) -> Said {
+    let stored = context.session.record(context.evidence.finding.event);
+    let arrival = stored.and_then(|it| context.session.record(it.because.first()?.id()));
+    let Some(EventKind::Delivered { from, .. }) = arrival.map(|it| &it.what) else { return usual };
+    Said {
+        statement: format!(
+            "{from} still has the old value and sends it, so {}",
+            context.fill("the deleted key {who} reappears on {at}")
+        ),
+        ..usual
+    }
 }

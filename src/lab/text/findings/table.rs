@@ -19,8 +19,8 @@ use crate::oracles::errors::{
     false_suspicion, generals_ic1, generals_ic2, gray_failure, impaired_service, integrity,
     lagging_replica, leader_append_only, leader_completeness, log_matching, membership_accuracy,
     no_leader, one_vote_per_term, operators_locked_out, overloaded, proven_misbehaviour,
-    stale_leader, stale_write, state_machine_safety, two_leaders, unique_prepared_certificate,
-    validity,
+    repeated_work, stale_leader, stale_write, state_machine_safety, two_leaders,
+    unique_prepared_certificate, validity,
 };
 use crate::oracles::failures::{
     available, durable, latency_slo, linearizable, no_lost_update, no_lost_write, order_delivery,
@@ -142,13 +142,22 @@ pub(super) static TABLE: &[Wording] = &[
         "deleted key {who} reappeared",
         "Why did {who} come back?",
         "{who} was deleted, but reappears on {at}",
-    ),
+    )
+    .with_special_statement(special::resurrection),
     row(
         &stale_write::KIND,
         "{text}",
         "Why was a stale write accepted?",
         "{at} stores data of an old primary over that of a newer one",
     ),
+    row(
+        &repeated_work::KIND,
+        "{text}",
+        "Why was a message processed twice?",
+        "{at} processes a message of {who} that has been processed before",
+    )
+    .with_label("{name}")
+    .with_special_statement(special::repeated_write),
     // Agreement
     row(
         &agreement::KIND,
@@ -265,7 +274,8 @@ pub(super) static TABLE: &[Wording] = &[
         "one node committed and another aborted",
         "Why is the transaction not atomic?",
         "{both} end the same transaction differently: one commits and one aborts",
-    ),
+    )
+    .with_special_brief(special::split_transaction),
     row(
         &outcomes::AC2,
         "{text}",
@@ -358,7 +368,8 @@ pub(super) static TABLE: &[Wording] = &[
         "a request from {who} failed",
         "Why did requests fail?",
         "a request fails",
-    ),
+    )
+    .with_special_statement(special::aborted_write),
     row(
         &latency_slo::KIND,
         "slow response to {who}",
@@ -405,7 +416,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why are messages not processed?",
         "messages in {who} are processed late or not at all",
     )
-    .with_special_statement(special::impairment),
+    .with_special_statement(special::backlog),
     row(
         &operators_locked_out::KIND,
         "{who} cannot reach the system to repair it",

@@ -145,6 +145,9 @@ impl Step<'_> {
             }
             WorkOrigin::Instance(..) | WorkOrigin::IncomingProbe(..) | WorkOrigin::User(..) => {
                 self.record_user_result(origin, answer.serves());
+                if answer.serves() {
+                    self.report_processed(origin);
+                }
                 self.free_connection(origin);
                 self.respond(origin, answer);
                 self.free_worker();

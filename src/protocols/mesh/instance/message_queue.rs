@@ -11,6 +11,7 @@ use super::Step;
 use super::durable_state::{DiskContents, DiskWrite};
 use super::state::{Request, WorkOrigin};
 use crate::protocols::mesh::{Answer, Kind, ResolvedService, Timer};
+use crate::sim::DecisionKind;
 use crate::sim::event_and_timer_text::{
     BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, FAILING_MESSAGES, REDELIVERING,
 };
@@ -135,6 +136,27 @@ impl Step<'_> {
                 Timer::VisibilityTimeout(message.id),
                 spec.visibility_timeout + Span::micros(1),
             );
+        }
+    }
+
+    /// Records which message a call carries, because the call itself does not say.
+    pub(super) fn report_delivery(&mut self, id: u64, call: u32) {
+        if let Some(&Delivery { message, job, .. }) = self.state.backlog.in_flight.get(&id) {
+            self.out.decide(DecisionKind::Delivers {
+                enqueued: message.enqueued_at,
+                message: id as u32,
+                job,
+                call,
+            });
+        }
+    }
+
+    /// Records that a request has been served, if it was a queue's message.
+    pub(super) fn report_processed(&mut self, origin: WorkOrigin) {
+        if let WorkOrigin::Instance(queue, call, _) = origin
+            && self.mesh.layout.of(queue).is_some_and(|it| it.spec.message_queue.is_some())
+        {
+            self.out.decide(DecisionKind::Processes { queue, call });
         }
     }
 

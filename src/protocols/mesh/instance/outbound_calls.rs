@@ -116,6 +116,11 @@ impl Step<'_> {
             Err(why) => return self.start_timer(id, FAIL_FAST_DELAY, why),
         };
         self.out.send(to, self.attempt_message(id, attempt));
+        if self.service.spec.message_queue.is_some()
+            && let Some(WorkOrigin::QueueDelivery(message, _)) = self.attempt_origin(attempt)
+        {
+            self.report_delivery(message, id);
+        }
         if self.pool_timeout(attempt).is_some() {
             self.start_timer(id, self.attempt_timeout(attempt), CallFailure::Timeout);
         }

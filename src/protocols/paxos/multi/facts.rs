@@ -46,6 +46,9 @@ fn proposal(message: &MessageSummary) -> Option<Proposal> {
 
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     let mut facts = MessageFacts::default();
+    if message.kind.name == "Heartbeat" {
+        facts.commit_index = Some(message.values[1]);
+    }
     match message.kind.name {
         "Prepare" => facts.tally = Some(Tally::Request(Phase::Query)),
         "Promise" => facts.tally = Some(Tally::Reply { caption: "quorum of promises" }),

@@ -7,6 +7,7 @@ use super::event_handlers::Step;
 use super::message::{Entries, Entry, Message};
 use super::state::Open;
 use super::{AHEAD_MAX, OPEN_MAX, RESENT_MAX, Timer};
+use crate::protocols::common::kv_store::ordering;
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
@@ -283,8 +284,9 @@ impl Step<'_> {
         }
         let slot = self.state.next;
         self.state.next += 1;
-        self.out.react(Reaction::Orders { index: slot });
-        self.propose(slot, Some(Command { call, op, once }));
+        let command = Command { call, op, once };
+        self.out.react(ordering(command, slot, |slot| self.state.log.get(&slot)?.command));
+        self.propose(slot, Some(command));
         self.persist_proposals();
     }
 }

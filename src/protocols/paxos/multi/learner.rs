@@ -15,6 +15,13 @@ impl Step<'_> {
             self.state.chosen.insert(slot);
         }
         while self.state.chosen.first() == Some(&(self.state.decided + 1)) {
+            if !self.paxos.spec.idempotency
+                && let Some(command) =
+                    self.state.log.get(&(self.state.decided + 1)).and_then(|it| it.command)
+                && self.state.store.would_repeat(&command)
+            {
+                self.out.apply_again(command.call);
+            }
             let Some((entry, applied)) = self.state.apply_next() else { break };
             self.state.chosen.pop_first();
             self.out.note(ProtocolEvent::Decided { slot: self.state.decided, entry: entry.slot() });

@@ -206,6 +206,8 @@ impl Step<'_> {
         promises.insert(from);
         self.out.count(Counted::Promises, promises.count(), quorum);
 
+        let own = self.state.accepted.filter(|_| promises.contains(self.state.me));
+        let reported = [*highest, accepted, own];
         *highest = if self.out.follows(rules::COMPARE_BALLOTS) {
             (*highest).max(accepted)
         } else {
@@ -215,7 +217,12 @@ impl Step<'_> {
             let highest = *highest;
             let known = [(from, accepted), (self.state.me, self.state.accepted)];
             let acceptor = known.iter().find(|it| it.1 == highest).map(|it| Address::Node(it.0));
-            self.choose_value(ballot, highest, acceptor);
+            let is_beaten = |it: &Proposal| {
+                highest.is_some_and(|best| {
+                    best.value.value != it.value.value && best.ballot > it.ballot
+                })
+            };
+            self.choose_value(ballot, highest, acceptor, reported.iter().flatten().any(is_beaten));
         }
     }
 
@@ -226,6 +233,7 @@ impl Step<'_> {
         ballot: Ballot,
         highest: Option<Proposal>,
         acceptor: Option<Address>,
+        has_rival: bool,
     ) {
         let own = self.state.waiting.iter().find_map(|waiting| match waiting.op {
             Op::Write { key, value } => Some(Value { call: waiting.call, key, value }),
@@ -247,6 +255,7 @@ impl Step<'_> {
                     value,
                     own: own.filter(|own| *own != value),
                     acceptor,
+                    has_rival,
                 });
                 bound.value
             }

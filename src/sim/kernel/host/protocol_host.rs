@@ -12,6 +12,7 @@ use crate::sim::kernel::schedule::timer_map::Timers;
 use crate::sim::model::disk::{AnyDisk, Disk};
 use crate::sim::model::node_runtime_state::{ArmedTimer, CrashDurability};
 use crate::sim::protocol::outbox::Outbox;
+use crate::sim::protocol::service_events::Exit;
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::ByzantineSigner;
 use crate::sim::protocol::{
@@ -103,17 +104,9 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     ) -> StepResult {
         let instance = &mut self.instances[at.instance];
         self.outbox.reset(at, instance.disk.written());
-        let event = match *host_event {
-            HostEvent::Deliver { from, handle } => {
-                Event::Deliver { from, msg: self.outbox.messages.remove(handle.0) }
-            }
-            HostEvent::Timeout(timer) => Event::Timeout(self.outbox.timer_slab.remove(timer.0)),
-            HostEvent::Request { call, op } => {
-                self.outbox.receive_request(call, op);
-                Event::Request { call, op }
-            }
-            HostEvent::Saved(write_id) => Event::Saved(write_id),
-            HostEvent::Exit(why) => {
+        let event = match take_event(&mut self.outbox, host_event) {
+            Ok(event) => event,
+            Err(why) => {
                 self.protocol.exit(&mut instance.state, why, &mut self.outbox);
                 self.outbox.move_effects_to(effects);
                 return StepResult { state_summary: [0; 2], read_clock: false, hit_bug: false };
@@ -129,6 +122,24 @@ impl<P: Protocol> Program for ProtocolHost<P> {
             read_clock: self.outbox.has_read_clock(),
             hit_bug: self.outbox.has_hit_bug(),
         }
+    }
+
+    fn depends_on_overrides(&self, at: &StepContext, host_event: &HostEvent) -> bool {
+        let instance = &self.instances[at.instance];
+        let handle = |protocol: &P| {
+            let (mut state, mut outbox) = (instance.state.clone(), self.outbox.fork());
+            outbox.reset(at, instance.disk.written());
+            protocol.step(&mut state, take_event(&mut outbox, host_event).ok()?, &mut outbox);
+            let effects = outbox.effects.iter().map(|effect| match effect {
+                HostEffect::Send { to, handle } => Ok((*to, outbox.messages[handle.0].clone())),
+                other => Err(std::mem::discriminant(other)),
+            });
+            Some((effects.collect::<Vec<_>>(), protocol.glance(&state)))
+        };
+        instance
+            .overridden_protocol
+            .as_deref()
+            .is_some_and(|own| handle(own) != handle(&self.protocol))
     }
 
     fn clone_instance(&mut self, like: usize) {
@@ -340,4 +351,24 @@ impl<P: Protocol> Program for ProtocolHost<P> {
 
 fn switch_values(switches: Vec<(&'static str, &mut bool)>) -> Vec<(&'static str, bool)> {
     switches.into_iter().map(|(name, on)| (name, *on)).collect()
+}
+
+/// Takes an event's message or timer out of the outbox. An exit is no event of the protocol.
+#[inline]
+fn take_event<P: Protocol>(
+    outbox: &mut Outbox<P>,
+    host_event: &HostEvent,
+) -> Result<Event<P>, Exit> {
+    Ok(match *host_event {
+        HostEvent::Deliver { from, handle } => {
+            Event::Deliver { from, msg: outbox.messages.remove(handle.0) }
+        }
+        HostEvent::Timeout(timer) => Event::Timeout(outbox.timer_slab.remove(timer.0)),
+        HostEvent::Request { call, op } => {
+            outbox.receive_request(call, op);
+            Event::Request { call, op }
+        }
+        HostEvent::Saved(write_id) => Event::Saved(write_id),
+        HostEvent::Exit(why) => return Err(why),
+    })
 }

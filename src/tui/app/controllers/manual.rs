@@ -197,5 +197,8 @@ fn is_down(lab: &Lab, node: Address) -> bool {
 
 fn has_failed(lab: &Lab) -> bool {
     let run = Assessment::with_scene(lab.session(), &lab.scene);
-    run.violation().is_some() || run.failure().is_some()
+    run.violation().is_some()
+        || run.failure().is_some()
+        || run.abort().is_some()
+        || run.all_findings().any(crate::oracles::Finding::is_repeated_work)
 }

@@ -3,6 +3,7 @@
 //! A `Witness` reads the raw trace. `claims` holds the assessment to it, and `frame` holds the
 //! screens to both.
 
+mod activation_tests;
 mod claims;
 mod diagrams;
 mod following_tests;

@@ -40,6 +40,7 @@ pub struct Fault {
     pub healed: Option<Instant>,
     pub targets: BTreeSet<Address>,
     pub has_acted: bool,
+    can_be_uncited: bool,
     /// Whether a node that was not faulty blamed a target while this fault was active.
     pub is_blamed: bool,
     pub has_alert: bool,
@@ -83,6 +84,16 @@ impl Witness {
         for id in self.next..session.next_record().0 {
             self.observe(session.record(EventId(id)).expect("the session keeps each record"));
         }
+        // The trace cites a delay only when it is over, and a setting seldom. So the session may name a
+        // record of a target instead. `activation_tests` compares that with a run without the fault.
+        for (id, fault) in self.faults.iter_mut().filter(|it| it.1.can_be_uncited) {
+            let Some(record) = session.activation_of(*id).and_then(|it| session.record(it)) else {
+                continue;
+            };
+            let to = if let EventKind::Sent { to, .. } = record.what { Some(to) } else { None };
+            fault.has_acted |=
+                record.who.into_iter().chain(to).any(|it| fault.targets.contains(&it));
+        }
         (self.next, self.now) = (session.next_record().0, session.clock());
     }
 
@@ -105,6 +116,13 @@ impl Witness {
                     self.corrupting.extend(nodes.clone());
                 }
                 self.fault(*fault).targets.extend(nodes);
+                self.fault(*fault).can_be_uncited |= !matches!(
+                    **primitive,
+                    FaultPrimitive::Lie { .. }
+                        | FaultPrimitive::Corrupt { .. }
+                        | FaultPrimitive::Omit { .. }
+                        | FaultPrimitive::Power { .. }
+                );
                 self.primitives.insert(record.id, *fault);
                 return;
             }
@@ -262,7 +280,9 @@ impl Witness {
     }
 
     pub fn newest_fault(&self) -> Option<&Fault> {
-        let unhealed = self.faults.values().rfind(|fault| fault.healed.is_none());
-        unhealed.or(self.faults.values().next_back())
+        let unhealed = || self.faults.values().filter(|fault| fault.healed.is_none());
+        let acting =
+            unhealed().rfind(|it| it.has_acted || self.now.since(it.injected) <= Span::millis(500));
+        acting.or(unhealed().next_back()).or(self.faults.values().next_back())
     }
 }

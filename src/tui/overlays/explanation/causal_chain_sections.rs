@@ -157,7 +157,8 @@ fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     // The heading dates the latest violation, which need not be the one that is explained.
     let is_later = |it: &&Finding| explained.is_some_and(|chain| chain.finding.at < it.at);
     let latest = failure.finding().filter(is_later).filter(|_| !is_about_requests);
-    let latest = latest.map(|it| (Some(it.at), format!("also: {}", it.text)));
+    let latest =
+        latest.map(|it| (Some(it.at), format!("also: {}", lab.session().rename(&it.text))));
     let events = attempts.map(|text| (None, text)).into_iter().chain(example).chain(latest);
     (format!("{}{state}{size}", text.name), events.collect())
 }
@@ -178,6 +179,12 @@ fn attempts(run: &Assessment<'_>) -> Option<String> {
 
 fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     let requests = &run.current.requests;
+    if chain.is_some_and(|it| it.finding.is_repeated_work()) {
+        return (
+            "no client has noticed, but any side effect has happened twice".to_owned(),
+            Vec::new(),
+        );
+    }
     if let Some(earlier) = run.failure_lanes().first() {
         let since =
             run.fault().map_or_else(|| "lately".to_owned(), |it| format!("since {}", it.fault.id));

@@ -32,6 +32,7 @@ pub static TOLD_OTHERWISE: &[&str] = &[
     "stale leader",
     "lacks acknowledged data",
     "diverged log",
+    "repeated work",
 ];
 
 const fn count(group: HeadlineGroup) -> usize {

@@ -153,12 +153,7 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
     let notes = match blame {
         Some(blame) => marks::of_one(blame, &summary.blames, whole_run(summary)),
         None if fault.is_armed => vec!["armed".to_owned()],
-        // A delay counts as active only once a late message arrives, which can be after its harm.
-        None if summary.narration.is_some()
-            && run.faults.last().is_some_and(|it| it.fault.id == id) =>
-        {
-            Vec::new()
-        }
+
         None if fault.stage == FaultStatus::Dormant => vec!["latent".to_owned()],
         None if fault.activated.is_none() => vec!["never acted".to_owned()],
         None => Vec::new(),
