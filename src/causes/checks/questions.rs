@@ -61,6 +61,22 @@ fn the_late_write_of_a_paused_primary_is_told_and_drawn() {
 
 #[test]
 #[ignore = "slow"]
+fn a_node_that_does_not_wait_to_join_is_said_to_found_a_cluster() {
+    let case = Case(
+        r#"protocol: Raft(members: [("0s", ["n1", "n2", "n3"])], first_leader: "n2"), nodes: 5, until: "3s""#,
+        &[r#"at: "0s", fault: OwnSetting(nodes: Node("n5"), switch: "waits_to_join", on: false)"#],
+    );
+    for seed in 1..4 {
+        let found = steps(case, seed);
+        assert!(
+            found.iter().any(|it| matches!(it, K::Decided { kind: D::FoundsCluster, .. })),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_higher_term_follows_the_timeout_that_raised_it() {
     let case = Case(
         r#"protocol: Raft(first_leader: "n1"), nodes: 5, until: "12s""#,

@@ -334,7 +334,7 @@ const fn describe_decision(kind: DecisionKind) -> (&'static str, Relevance) {
         D::Adopts { .. } => ("value adopted", (Both, Key)),
         D::ProposesOwn { .. } => ("value proposed", (Safety, Deciding)),
         D::RecoversLog { .. } | D::SkipsCatchUp => ("log recovered", (Safety, Key)),
-        D::CountsOldEntry { commits: true } | D::LowBallot { accepts: true, .. }
+        D::CountsOldEntry { commits: true } | D::LowBallot { accepts: true, .. } | D::FoundsCluster
         | D::LearnsWithoutQuorum(_) | D::AcceptsStalePrimary { .. } => ("rule off", (Safety, Deciding)),
         D::ReadsLocally { .. } => ("local read", (Safety, Deciding)),
         D::AcknowledgesEarly => ("early acknowledgement", (Safety, Deciding)),

@@ -231,6 +231,9 @@ pub(crate) fn sentence(
         D::RecoversLog { last } => format!(
             "no promise in its quorum reports anything after entry {last}, so the log of {who} ends there"
         ),
+        D::FoundsCluster => {
+            format!("{who} does not wait to be added, so it counts only itself as a member")
+        }
         D::LeaseExpires => {
             format!("the lease of {who} expires before it is renewed, so it steps down")
         }
@@ -346,6 +349,7 @@ pub(crate) const fn label(kind: DecisionKind) -> &'static str {
         D::Adopts { .. } => "adopts value",
         D::ProposesOwn { .. } => "picks own value",
         D::LearnsWithoutQuorum(_) => "learns value",
+        D::FoundsCluster => "starts own cluster",
         D::RecoversLog { .. } | D::SkipsCatchUp => "starts with own data",
         D::AcknowledgesEarly | D::ReadsUnsettled => "does not wait",
         D::SloppyAnswer { .. } => "stops waiting",

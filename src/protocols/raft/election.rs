@@ -66,6 +66,9 @@ impl Step<'_> {
         self.state.voters.clear();
         self.set_term_and_vote(self.state.term + 1, Some(me));
         self.set_role(Role::Candidate);
+        if self.is_own_cluster() {
+            self.out.decide(DecisionKind::FoundsCluster);
+        }
         let request = Message::RequestVote { term: self.state.term, log: self.state.log_end() };
         // Send `RequestVote` before the new term and vote are on disk; figure 2 of the paper
         // requires persistence only before responses. This is safe because the node cannot win

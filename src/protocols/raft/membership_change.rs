@@ -48,6 +48,15 @@ impl Step<'_> {
         self.raft.members(self.state)
     }
 
+    /// Returns whether the node counts only itself as a member, because it did not wait to be added.
+    pub(super) fn is_own_cluster(&self) -> bool {
+        let spec = &self.raft.spec;
+        !spec.waits_to_join
+            && !spec.members.is_empty()
+            && !spec.members.first().contains(self.state.me)
+            && self.configuration_index() == 0
+    }
+
     /// Returns the log index of the latest configuration, or 0 if there is none.
     pub(super) fn configuration_index(&self) -> u64 {
         self.state.log.newest_list().map_or(0, |(index, _)| index)

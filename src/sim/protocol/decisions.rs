@@ -45,7 +45,7 @@ pub(crate) enum Awaited {
     /// Any message from the leader.
     Leader,
     Votes,
-    /// Like `Votes`, with PreVote, which keeps the node from raising its term.
+    /// Like `Votes`, in a pre-vote, which keeps the node from raising its term.
     PreVotes,
     Promises,
     Acceptances,
@@ -121,6 +121,8 @@ pub(crate) enum DecisionKind {
     CountsOldEntry {
         commits: bool,
     },
+    /// A node outside the initial configuration starts an election as the only member.
+    FoundsCluster,
     /// A leader serves a read without asking the others.
     ReadsLocally {
         has_lease: bool,

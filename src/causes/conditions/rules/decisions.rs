@@ -62,7 +62,7 @@ fn is_own(
             None
         }
         D::ProposesOwn { .. } if cluster.byzantine_nodes().contains(&who) => None,
-        D::Adopts { .. } | D::ProposesOwn { .. } => Some(true),
+        D::Adopts { .. } | D::ProposesOwn { .. } | D::FoundsCluster => Some(true),
         D::DropsRumour(key) => {
             let is_final = matches!(cluster.protocol.on_silence, Some(TimeoutReaction::NoRepair));
             (is_final && focus.key == Some(key)).then_some(true)
