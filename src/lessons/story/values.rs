@@ -186,7 +186,7 @@ mod tests {
             if scenario.nodes > 9 || scenario.services().is_some() {
                 continue;
             }
-            let (nodes, mut session) = (scenario.nodes, Session::new(scenario, 1));
+            let (nodes, mut session) = (scenario.nodes, Session::new(scenario, 1).in_lesson());
             let (vocabulary, tally) = (Vocabulary::new(&session, Vec::new()), Tally::default());
             for step in 1..60 {
                 session.advance_to(Instant(step * step * 2_003), u64::MAX);
