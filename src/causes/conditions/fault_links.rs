@@ -12,22 +12,21 @@ use crate::sim::{
 /// Lists the nodes that the sentence about a fact presents as being in trouble, each with its
 /// impairment if the sentence names one.
 pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> {
-    use {ConditionKind as K, DecisionKind as D};
+    use {Bottleneck as B, ConditionKind as K, DecisionKind as D};
     let named = |all: &[(Impairment, Address)]| all.iter().map(|it| (Some(it.0), it.1)).collect();
     let own = |impairment| Vec::from_iter(fact.node.map(|it| (impairment, it)));
     let plain = |nodes: &mut dyn Iterator<Item = Address>| nodes.map(|it| (None, it)).collect();
     match &fact.kind {
-        K::QuorumLost { unavailable, .. } => named(unavailable),
+        K::QuorumLost { unavailable, .. }
+        | K::OverCapacity { bottleneck: B::Dependency | B::Consumers, unavailable } => {
+            named(unavailable)
+        }
         K::ImpairedQuorum { impaired, unavailable, .. } => {
             [named(impaired), named(unavailable)].concat()
         }
         K::WeakLink { to, unavailable, .. } => {
             [plain(&mut to.iter().copied()), named(unavailable)].concat()
         }
-        K::OverCapacity {
-            bottleneck: Bottleneck::Dependency | Bottleneck::Consumers,
-            unavailable,
-        } => named(unavailable),
         K::OverCapacity { unavailable, .. } => {
             [own(Some(Impairment::Slow)), named(unavailable)].concat()
         }

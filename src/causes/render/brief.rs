@@ -437,9 +437,8 @@ impl<'a> BriefWriter<'a> {
         let room =
             SENTENCES_MAX.saturating_sub(lines.len() + closing + usize::from(breach.is_some()));
         self.errors.retain(|it| breach.as_ref().is_none_or(|breach| breach.text != it.line.text));
-        self.errors.retain(|it| {
-            !is_of_aborts || it.is_essential || !matches!(it.fact.kind, ConditionKind::Attempts(_))
-        });
+        let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
+        self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
         self.defer_to_capacity(aftermath.is_some());
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.

@@ -79,7 +79,7 @@ fn describe_acts(switch: Switch, acts: &Acts) -> String {
     } else {
         (acts.count, noun)
     };
-    let list = |all: &BTreeSet<Address>| match Vec::from_iter(all.iter().copied()) {
+    let list = |all: &BTreeSet<Address>| match all.iter().copied().collect::<Vec<_>>() {
         all if all.len() > NAMED_MAX && !all[0].is_node() => format!("{} clients", all.len()),
         all => names(&all, NAMED_MAX),
     };

@@ -187,15 +187,11 @@ impl Report {
         let details = services.iter().flat_map(|it| {
             if is_graph { it.details() } else { Vec::from_iter(it.unmet_objectives()) }
         });
+        let outage = context.outage_line(&incidents).into_iter();
         Report {
             grade,
             summary,
-            details: context
-                .outage_line(&incidents)
-                .into_iter()
-                .chain(context.unobserved_lines())
-                .chain(details)
-                .collect(),
+            details: outage.chain(context.unobserved_lines()).chain(details).collect(),
             heading: heading(source),
             requests: Requests::of(&assessment, &run),
             incident_sections: blocks.collect(),

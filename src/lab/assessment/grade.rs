@@ -76,7 +76,7 @@ impl Assessment<'_> {
 
     pub(crate) fn unobserved(&self) -> Vec<Unobserved> {
         let repeats = self.all_findings().filter(|it| it.is_repeated_work()).count() as u64;
-        let repeats = (repeats > 0).then(|| match self.flow {
+        let repeats = (repeats > 0).then_some(match self.flow {
             Some(_) => Unobserved::RepeatedMessages(repeats),
             None => Unobserved::RepeatedWrites(repeats),
         });

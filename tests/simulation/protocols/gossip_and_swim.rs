@@ -238,10 +238,10 @@ fn every_member_rejoins_after_a_fault_has_healed() {
                 |it, _| {
                     match it.what {
                         EventKind::Noted(ProtocolEvent::Buries(of)) => {
-                            _ = dead.insert((it.who, of))
+                            dead.insert((it.who, of));
                         }
                         EventKind::Noted(ProtocolEvent::Trusts(of)) => {
-                            _ = dead.remove(&(it.who, of))
+                            dead.remove(&(it.who, of));
                         }
                         _ => {}
                     }

@@ -26,7 +26,7 @@ impl Rule for LateWrites {
             EventKind::Life(ProcessState::Up)
                 if seen.cluster.leader.is_some_and(|it| it.0 == who) =>
             {
-                _ = self.paused.remove(&who)
+                self.paused.remove(&who);
             }
             EventKind::Delivered { .. } => self.arrival = Some(record.clone()),
             _ => {}

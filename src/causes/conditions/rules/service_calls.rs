@@ -232,6 +232,13 @@ impl Services {
         };
         seen.cluster.nodes.iter().copied().filter_map(misrouted).collect()
     }
+
+    fn on_enqueued(&self, seen: &Observation<'_>, queue: Address, log: &mut ConditionLog) {
+        let consumers = self.layout.of(queue).into_iter().flat_map(|it| &it.needs);
+        for node in consumers.flat_map(|it| self.layout.parts[*it].copies()) {
+            self.note_stuck_workers(seen, node, log);
+        }
+    }
 }
 
 impl Rule for Services {
@@ -269,12 +276,7 @@ impl Rule for Services {
                 let kind = ConditionKind::DependencySkipped { has_fallback };
                 log.add_event(Fact::between(who, service, kind), record);
             }
-            EventKind::Call(CallEvent::Enqueued { .. }) => {
-                let consumers = self.layout.of(who).into_iter().flat_map(|it| &it.needs);
-                for node in consumers.flat_map(|it| self.layout.parts[*it].copies()) {
-                    self.note_stuck_workers(seen, node, log);
-                }
-            }
+            EventKind::Call(CallEvent::Enqueued { .. }) => self.on_enqueued(seen, who, log),
             EventKind::Call(CallEvent::ProbeFailed { probe: ProbeKind::Readiness, why }) => {
                 self.failed_checks.insert(who, why);
             }

@@ -35,6 +35,7 @@ pub enum Fate {
 }
 
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "these facts are independent")]
 pub struct Fault {
     pub injected: Instant,
     pub healed: Option<Instant>,
