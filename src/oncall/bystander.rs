@@ -2,21 +2,26 @@
 //!
 //! Round-robin balancers in a chain can run in step, so that nearly all requests of one `web`
 //! instance end at the same `db` instance. If that is faulty, the `web` instance seems to be too.
+//! An instance also suffers from a surge, from the load of a failed peer, and from a partition.
 //! Also, a window has so few calls that one lost packet can decide an instance's p99.
 
 use std::collections::BTreeSet;
 
 use super::case::Case;
 use super::observe::probe::PROBE_TIME;
-use super::observe::telemetry::{Tally, Telemetry, WINDOW, before, tick_of};
+use super::observe::telemetry::{Tally, Telemetry, WINDOW, before, per_second, tick_of};
 use super::system::SLO;
 use super::{Class, Node, System};
 use crate::lab::Session;
 use crate::sim::trace::CallLeg;
-use crate::sim::{DropReason, EventKind, Instant, MessageClass, Record, Span};
+use crate::sim::{
+    CallEvent, CallFailure, DropReason, EventKind, Instant, MessageClass, Record, Span,
+};
 
 /// The difference between two percentages from which one stands out.
 const GAP_MIN: u32 = 15;
+/// The calls per second from which a queue builds up at a `db` instance, whose two workers need 29 ms each.
+pub(crate) const DB_CAPACITY: u32 = 65;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Symptom {
@@ -25,19 +30,31 @@ pub(crate) enum Symptom {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reason {
+    /// For it and its peer, the percentage of the traffic that went on to this troubled instance.
+    Routed(Node, [u32; 2]),
+    /// It got more calls than it can serve. These are its own and its peer's, per second.
+    Overloaded([u32; 2]),
+    /// A fault dropped its messages to or from this caller.
+    Unreachable(Node),
+    /// Its own requests depended on this troubled instance.
+    Depends(Node),
+    /// A service that it needs, of which this is an instance, had none in rotation.
+    LacksService(Node),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bystander {
     /// The healthy instance, and its peer.
     pub nodes: [Node; 2],
     pub symptom: Symptom,
-    pub faulty: Node,
-    /// For each of the two, the percentage of its traffic that went on to the faulty instance.
-    pub routed: [u32; 2],
+    pub reason: Reason,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Bystanders {
     /// The earliest is first.
-    pub of_routing: Vec<Bystander>,
+    pub of_faults: Vec<Bystander>,
     /// The instances whose p99 the network's usual packet loss raised.
     pub of_packet_loss: BTreeSet<Node>,
 }
@@ -51,34 +68,98 @@ pub(super) fn all(case: &Case, seen: &Telemetry, session: &Session) -> Bystander
     let faults = case.story.faults.iter().filter(|it| it.kind.class() != Class::FalseAlarm);
     let faulty: Vec<Node> = faults.flat_map(|it| it.nodes.clone()).collect();
     for at in (case.arrival.now.0..=seen.now.0).step_by(PROBE_TIME.0 as usize).map(Instant) {
+        let dashboard = Dashboard { seen, session, faulty: &faulty, at };
         for node in system.nodes_except(&faulty) {
             let nodes = [node, system.peers(node)[0]];
-            let [own, peer] = nodes.map(|it| Reading::of(seen, it, at));
-            let Some(symptom) = own.worse_than(peer) else { continue };
-            let is_new = found.of_routing.iter().all(|it| it.nodes != nodes);
-            let sources = faulty.iter().filter(|it| {
-                system.depth(**it) > system.depth(node)
-                    && Reading::of(seen, **it, at).explains(own, symptom)
-            });
-            let reason = sources.filter(|_| peer.calls > 0).find_map(|&faulty| {
-                let routed = nodes.map(|it| routed(session, it, faulty, at));
-                (routed[0] >= routed[1] + GAP_MIN).then_some(Bystander {
-                    nodes,
-                    symptom,
-                    faulty,
-                    routed,
-                })
-            });
-            found.of_routing.extend(reason.filter(|_| is_new));
-            if reason.is_none()
-                && symptom == Symptom::Latency
-                && has_lost_packet(session, node, own.slowest, at)
-            {
-                found.of_packet_loss.insert(node);
+            let [own, peer] = nodes.map(|it| dashboard.row(it));
+            let is_new = found.of_faults.iter().all(|it| it.nodes != nodes);
+            let Some(symptom) = own.worse_than(peer).filter(|_| is_new) else { continue };
+            let has_loss =
+                symptom == Symptom::Latency && has_lost_packet(session, node, own.slowest, at);
+            match dashboard.reason(nodes, symptom) {
+                None | Some(Reason::Depends(_)) if has_loss => {
+                    found.of_packet_loss.insert(node);
+                }
+                Some(reason) => found.of_faults.push(Bystander { nodes, symptom, reason }),
+                None => {}
             }
         }
     }
     found
+}
+
+struct Dashboard<'a> {
+    seen: &'a Telemetry,
+    session: &'a Session,
+    faulty: &'a [Node],
+    at: Instant,
+}
+
+impl Dashboard<'_> {
+    fn row(&self, node: Node) -> Reading {
+        Reading::of(self.seen, node, self.at)
+    }
+
+    fn is_overloaded(&self, node: Node) -> bool {
+        self.seen.system.has_data(node) && per_second(self.row(node).calls) >= DB_CAPACITY
+    }
+
+    /// Finds a caller whose call to `node` a fault dropped, in either direction.
+    fn lost_caller(&self, node: Node) -> Option<Node> {
+        // A call is counted when it times out, which is long after the loss.
+        window(self.session, before(self.at, self.row(node).slowest)).find_map(|record| {
+            let EventKind::Withheld { from, detail, why: DropReason::Fault(_) } = record.what
+            else {
+                return None;
+            };
+            let [caller, callee] = match detail.kind.nature {
+                MessageClass::Request => [from, record.who?],
+                MessageClass::Reply => [record.who?, from],
+                _ => return None,
+            };
+            Node::at(caller).filter(|_| callee == node.address())
+        })
+    }
+
+    /// Finds a service beyond `node` whose callers had no instance to call.
+    fn missing_service(&self, node: Node) -> Option<Node> {
+        let system = self.seen.system;
+        window(self.session, self.at).find_map(|record| match record.what {
+            EventKind::Call(CallEvent::Failed {
+                service, why: CallFailure::NoInstance, ..
+            }) => Node::at(service).filter(|it| system.depth(*it) > system.depth(node)),
+            _ => None,
+        })
+    }
+
+    fn reason(&self, nodes @ [node, peer]: [Node; 2], symptom: Symptom) -> Option<Reason> {
+        let (system, own) = (self.seen.system, self.row(node));
+        if self.is_overloaded(node) {
+            return Some(Reason::Overloaded(nodes.map(|it| per_second(self.row(it).calls))));
+        }
+        let sources = system.nodes().filter(|it| {
+            system.depth(*it) > system.depth(node)
+                && self.row(*it).explains(own, symptom)
+                && (self.faulty.contains(it) || self.is_overloaded(*it))
+        });
+        let shares = |source| (source, nodes.map(|it| routed(self.session, it, source, self.at)));
+        let sources: Vec<_> = sources.map(shares).collect();
+        let uneven = sources.iter().find(|(_, [own, other])| *own >= other + GAP_MIN);
+        // A peer without calls, or with a fault of its own, is no measure of the balancer.
+        if let Some(&(source, shares)) =
+            uneven.filter(|_| self.row(peer).calls > 0 && !self.faulty.contains(&peer))
+        {
+            return Some(Reason::Routed(source, shares));
+        }
+        // A call that ended in the window may have been sent before it.
+        let was_called = |it| routed(self.session, node, it, before(self.at, own.slowest)) > 0;
+        let source =
+            sources.iter().filter(|it| was_called(it.0)).max_by_key(|it| self.row(it.0).errors);
+        self.lost_caller(node)
+            .map(Reason::Unreachable)
+            .or(source.map(|it| Reason::Depends(it.0)))
+            .or_else(|| self.missing_service(node).map(Reason::LacksService))
+    }
 }
 
 /// An instance's row on the dashboard.
@@ -126,17 +207,19 @@ fn window(session: &Session, now: Instant) -> impl Iterator<Item = &Record> {
 /// ended in the window if it `took` that long.
 fn has_lost_packet(session: &Session, node: Node, took: Span, now: Instant) -> bool {
     let depth = |address| Node::at(address).map(|it| System::Services.depth(it));
-    window(session, before(now, took)).any(|record| {
+    // A response is lost up to a usual latency after its call began.
+    let sent = before(now, took);
+    window(session, sent).chain(window(session, sent + SLO)).any(|record| {
         let EventKind::Withheld { from, detail, why: DropReason::Network } = record.what else {
             return false;
         };
-        let callee = match detail.kind.nature {
-            MessageClass::Request => record.who,
-            MessageClass::Reply => Some(from),
-            _ => None,
+        let [caller, callee] = match detail.kind.nature {
+            MessageClass::Request => [Some(from), record.who],
+            MessageClass::Reply => [record.who, Some(from)],
+            _ => return false,
         };
         let own = Some(node.address());
-        callee == own
+        [caller, callee].contains(&own)
             || callee.and_then(depth) > own.and_then(depth) && passed(session, record, node)
     })
 }

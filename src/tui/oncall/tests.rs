@@ -256,6 +256,29 @@ fn a_link_opens_a_case_and_dealing_shows_progress() {
     assert!(state.is_busy() && screen(&mut state, (80, 24)) != before);
 }
 
+/// Compares the error rates of each pair of instances, as a learner would on the first and last dashboard.
+fn has_unexplained_standout(debrief: &Debrief, report: &Report) -> bool {
+    let system = debrief.telemetry.system;
+    let faulty: Vec<_> = debrief.case.story.faults.iter().flat_map(|it| it.nodes.clone()).collect();
+    let stands_out = |node: &Node| {
+        [&debrief.case.arrival.telemetry(), &debrief.telemetry].iter().any(|seen| {
+            let calls = [*node, system.peers(*node)[0]].map(|it| seen.node(it).calls);
+            let [own, peer] = calls.map(|it| it.missed() * 100 / it.of.max(1));
+            own >= peer + 20
+        })
+    };
+    let text = report.bystander.as_ref().map_or("", |it| &it[0]);
+    let is_cleared = |name| {
+        text.contains(&format!("{name} was healthy")) || text.contains(&format!("Healthy {name}"))
+    };
+    system == crate::oncall::System::Services
+        && system
+            .nodes_except(&faulty)
+            .into_iter()
+            .filter(stands_out)
+            .any(|it| !is_cleared(system.name(it)))
+}
+
 /// Reads the debrief as a learner would, for statements that cannot both be true.
 fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
     let report = Report::of(debrief);
@@ -272,6 +295,10 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
         it.exclusions.iter().flat_map(|it| &it.classes).any(|class| it.accepted().contains(class))
     };
     let checks = [
+        (
+            has_unexplained_standout(debrief, &report),
+            "a healthy instance looks faulty, and no reason is given",
+        ),
         (
             debrief.telemetry.system.nodes().any(undetected),
             "monitoring noticed an undetected error",
@@ -325,6 +352,26 @@ fn the_debrief_says_why_a_healthy_instance_looked_faulty() {
         );
     }
     assert!(gray_db.decoys.is_some_and(|it| it.contains("p99 of api.2")));
+    for (number, reason) in [
+        (47, "both were overloaded"),
+        (48, "were lost"),
+        (108, "143 calls/s"),
+        (120, "no instance"),
+    ] {
+        let case = deal(number);
+        let mut state = playing(case.clone());
+        let keys = if case.answers.len() == 1 { "9\n" } else { "1jjjjj8\n" };
+        keys.chars().for_each(|key| press(&mut state, key));
+        check_fit(&mut state);
+        assert!(report(case).summary().contains(reason), "{number}");
+    }
+    for (number, node) in [(334, "web.1"), (449, "web.2"), (740, "db.1")] {
+        let decoys = report(deal(number)).decoys.unwrap_or_default();
+        assert!(
+            decoys.split_once("p99 of").is_some_and(|it| it.1.contains(node)),
+            "{number}: {decoys}"
+        );
+    }
     // Both web instances call a faulty api instance equally often.
     assert_eq!(report(deal(16)).bystander, None);
 }

@@ -1,6 +1,7 @@
 //! The English for on-call cases, shared by the screen and by `faultlab oncall --answer`.
 
 mod advice;
+mod bystanders;
 mod clues;
 mod guidance;
 mod marks;

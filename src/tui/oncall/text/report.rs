@@ -2,10 +2,10 @@
 
 use super::advice::{self, Advice, Open};
 use super::marks::{self, Verdict};
-use super::{action, clues, list, response, truth};
+use super::{action, bystanders, clues, list, response, truth};
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, Error, properties};
-use crate::oncall::bystander::{Bystander, Bystanders, Symptom};
+
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, MONITOR};
 use crate::oncall::case::number::CaseNumber;
@@ -129,7 +129,7 @@ impl Report {
                 case.story.faults.iter().map(|it| truth::name(system, it)),
                 "and",
             )) + ".",
-            bystander: bystander(system, &bystanders.of_routing),
+            bystander: bystanders::of_faults(system, &bystanders.of_faults),
             recommendation: advice::recommendation(debrief),
             open: advice::open(debrief),
             findings: pairs().map(finding).collect(),
@@ -139,7 +139,7 @@ impl Report {
             evidence: evidence(debrief),
             decoys: decoys(debrief)
                 .into_iter()
-                .chain(packet_loss(system, &bystanders))
+                .chain(bystanders::of_packet_loss(system, &bystanders))
                 .reduce(|all, it| all + " " + &it),
             lookalikes: pairs()
                 .filter_map(|(fault, it)| truth::lookalikes(system, fault, it))
@@ -257,31 +257,6 @@ fn evidence(debrief: &Debrief) -> Vec<Vec<Evidence>> {
         all.push(lines.chain([decisive]).collect());
     }
     all
-}
-
-fn bystander(system: System, all: &[Bystander]) -> Option<[String; 2]> {
-    let (first, others) = all.split_first()?;
-    let ([node, peer], [own, other]) = (first.nodes.map(|it| system.name(it)), first.routed);
-    let symptom = match first.symptom {
-        Symptom::Errors => "had more errors",
-        Symptom::Latency => "was slower",
-    };
-    let sent = format!("sent {own}% of its traffic to {}", system.name(first.faulty));
-    let mut long = format!(
-        "{node} was healthy. It {symptom} than {peer} because round robin {sent}, and {other}% of {peer}'s."
-    );
-    if !others.is_empty() {
-        let others = list(others.iter().map(|it| system.name(it.nodes[0])), "and");
-        long = format!("{long} For a while, uneven routing hit {others} too.");
-    }
-    Some([long, format!("Healthy {node} {sent}.")])
-}
-
-fn packet_loss(system: System, bystanders: &Bystanders) -> Option<String> {
-    let nodes = list(bystanders.of_packet_loss.iter().map(|it| system.name(*it)), "and");
-    (!nodes.is_empty()).then(|| {
-        format!("Ordinary packet loss raised the p99 of {nodes}: with so few calls, one timeout is enough.")
-    })
 }
 
 fn decoys(debrief: &Debrief) -> Option<String> {
