@@ -36,29 +36,58 @@ impl Protection {
     }
 }
 
-/// A default, with the requests of the whole run with and without it.
-pub(super) struct ProtectiveDefault {
-    protection: Protection,
+/// The requests of a whole run, and of a clearly worse rerun without some protection.
+pub(super) struct Loss {
     with: Stats,
-    without: Stats,
+    pub without: Stats,
 }
 
-pub(super) fn find(session: &Session) -> Vec<ProtectiveDefault> {
-    let (Some(recorder), Some(layout)) =
-        (session.service_levels(), session.scenario().service_graph())
-    else {
-        return Vec::new();
-    };
-    let with = recorder.levels(session.clock()).overall().whole_run;
-    let rerun = |protection: Protection| {
-        let changed = with_settings(session.scenario(), &protection.removal()).ok()?;
+impl Loss {
+    /// Reruns `session` with the settings in `removal`.
+    pub fn of(session: &Session, removal: &str) -> Option<Loss> {
+        let with = session.service_levels()?.levels(session.clock()).overall().whole_run;
+        let changed = with_settings(session.scenario(), removal).ok()?;
         let changed = Scenario { until: Span(session.clock().0), ..changed };
         let mut trial = Trial::new(&changed, session.seed(), TraceLevel::Milestones);
         let without = Recorder::measure(&changed, &mut trial)?.overall().whole_run;
         let slow = with.p99.map(|p99| Span(p99.0 * 3).max(changed.bounds.on_time));
         let is_slower = slow.is_some() && without.p99 > slow && without.failed() >= with.failed();
         let fails_more = without.failed() >= with.failed() * 5 / 4 + FAILURES_MIN;
-        (fails_more || is_slower).then_some(ProtectiveDefault { protection, with, without })
+        (fails_more || is_slower).then_some(Loss { with, without })
+    }
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [failed, then_failed] =
+            [self.with, self.without].map(|it| format_thousands(it.failed()));
+        match self.with.p99.zip(self.without.p99) {
+            Some((p99, then)) if self.without.failed() < self.with.failed() + FAILURES_MIN => {
+                write!(
+                    f,
+                    "the p99 latency is {} instead of {}",
+                    format_rounded(then),
+                    format_rounded(p99)
+                )
+            }
+            // The rerun's own totals list these as in flight.
+            _ if self.with.overdue + self.without.overdue > 0 => {
+                write!(f, "{then_failed} requests fail or hang instead of {failed}")
+            }
+            _ => write!(f, "{then_failed} requests fail instead of {failed}"),
+        }
+    }
+}
+
+pub(super) struct ProtectiveDefault {
+    protection: Protection,
+    loss: Loss,
+}
+
+pub(super) fn find(session: &Session) -> Vec<ProtectiveDefault> {
+    let Some(layout) = session.scenario().service_graph() else { return Vec::new() };
+    let rerun = |protection: Protection| {
+        Some(ProtectiveDefault { loss: Loss::of(session, &protection.removal())?, protection })
     };
     candidates(session, &layout).into_iter().take(CANDIDATES_MAX).filter_map(rerun).collect()
 }
@@ -95,7 +124,7 @@ fn candidates(session: &Session, layout: &ServiceGraph) -> Vec<Protection> {
 
 impl ProtectiveDefault {
     pub fn to_json(&self) -> Value {
-        json!({"set": self.protection.removal(), "without": stats(&self.without)})
+        json!({"set": self.protection.removal(), "without": stats(&self.loss.without)})
     }
 }
 
@@ -111,19 +140,7 @@ impl fmt::Display for ProtectiveDefault {
             }
             Protection::CacheRefresh => "background refresh of caches".to_owned(),
         };
-        let [failed, then_failed] =
-            [self.with, self.without].map(|it| format_thousands(it.failed()));
-        let effect = match self.with.p99.zip(self.without.p99) {
-            Some((p99, then)) if self.without.failed() < self.with.failed() + FAILURES_MIN => {
-                format!(
-                    "the p99 latency is {} instead of {}",
-                    format_rounded(then),
-                    format_rounded(p99)
-                )
-            }
-            _ => format!("{then_failed} requests fail instead of {failed}"),
-        };
-        let text = format!("The default {name} limited the harm. Without it, {effect}.");
+        let text = format!("The default {name} limited the harm. Without it, {}.", self.loss);
         writeln!(
             f,
             "\n{}         --set {}",

@@ -248,6 +248,13 @@ impl HarmLog {
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts
     }
 
+    /// Like `count`, without the requests that are still open at the end of the run.
+    #[cfg(feature = "terminal")]
+    pub fn count_ended(&self, harm: Harm) -> u64 {
+        self.count(harm)
+            - self.entries.iter().filter(|it| it.harm == harm && it.is_open).count() as u64
+    }
+
     /// Returns the time span covered by the requests that suffered `harm` in `period`, from the
     /// earliest start to the latest end.
     pub fn span(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {

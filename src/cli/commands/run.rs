@@ -22,6 +22,7 @@ use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::ineffective_settings::warnings;
+use crate::lab::scenario::overrides;
 use crate::lab::service_levels::ObjectiveResult;
 use crate::lab::text::service_levels;
 use crate::lab::{
@@ -297,8 +298,7 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let short = report.short_explanation();
     let is_full = args.full || short.is_none();
     let defaults: String = defaults(args, unexplained).iter().map(ToString::to_string).collect();
-    let defences = if args.no_explain { Vec::new() } else { defences::find(session, is_full) };
-    let defences: String = defences.iter().map(ToString::to_string).collect();
+    let defences = defence_lines(args, unexplained, &report, is_full);
     let rest =
         if is_full { format!("{report}{}", Internals::of(session)) } else { report.short_ending() };
     let (short, totals) = (short.unwrap_or_default(), report.totals(is_full));
@@ -306,6 +306,23 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
         "{verdict}{short}{totals}{defences}{defaults}{rest}\n{}\n",
         format_replay_token(session, args.share)
     ))
+}
+
+fn defence_lines(args: &Args, source: &Source, report: &Report, is_full: bool) -> String {
+    if args.no_explain {
+        return String::new();
+    }
+    let settings = args.set.iter().flat_map(|it| overrides::settings(it));
+    let named: Vec<_> = settings.filter_map(|it| Some(overrides::parts(it).ok()?.0)).collect();
+    if source.session.scenario().services().is_some() && !source.is_replay {
+        return defences::services::find(source.session, &named)
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+    }
+    let mut found = defences::find(source.session, &named, is_full);
+    found.retain(|it| it.fix().is_none_or(|fix| !report.suggests_first(&fix)));
+    found.iter().map(ToString::to_string).collect()
 }
 
 /// A replay may contain the user's own actions, which a rerun of its scenario would lack.

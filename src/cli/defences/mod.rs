@@ -2,51 +2,27 @@
 //!
 //! What a mechanism did is counted in the trace. Whether that mattered is found by reruns.
 
+mod measurement;
+pub(super) mod services;
 #[cfg(test)]
 mod tests;
 mod wording;
 
-use std::collections::BTreeSet;
-use std::ops::ControlFlow;
+use measurement::{Acts, Run, Worse};
 
-use crate::lab::scenario::build_simulation::{journal, world};
+use crate::lab::parse::translate_ron_errors::same_name;
+use crate::lab::scenario::build_simulation::{self, journal, world};
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, Scenario, Session, Trial};
 use crate::mechanisms::{self, SafetyRole, rules};
-use crate::oracles::client_harm::{Harm, HarmLog};
-use crate::oracles::errors::repeated_work;
-use crate::protocols::message_facts::{MessageFacts, Payload};
-use crate::sim::collections::SmallMap;
-use crate::sim::{
-    Address, ClientReport, EventKind, Instant, ProtocolEvent, Record, TraceLevel, TraceSink,
-};
+use crate::sim::{TraceLevel, TraceSink};
 
 /// The number of other seeds with which a run that lacks a defence is tried.
 const OTHER_SEEDS: u64 = 5;
-/// Fewer additional failures than this may be chance.
-const FAILURES_MIN: u64 = 10;
 
 type Switch = &'static str;
 
 const IDEMPOTENCY: Switch = "idempotency";
-
-/// What one mechanism did from the first fault on.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Acts {
-    first: Instant,
-    count: u64,
-    /// How many of the messages that it acted on carried a write.
-    writes: u64,
-    by: BTreeSet<Address>,
-    against: BTreeSet<Address>,
-}
-
-/// How a rerun is worse than the run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Worse {
-    Violates(&'static str),
-    Requests { harm: Harm, from: u64, to: u64 },
-}
 
 /// Why a run did not suffer from a missing defence.
 #[derive(Debug)]
@@ -66,82 +42,11 @@ pub(super) enum Defence {
         acts: Option<Acts>,
         without: Option<Worse>,
     },
+    /// It is on, but has left no record, and the run does not need it.
+    Idle(Switch),
     Off(Switch, Saviour),
-    /// It is off, and with it no work is repeated. No other line offers a fix for that.
-    Lacking(Switch),
-}
-
-struct Run {
-    harm: HarmLog,
-    acts: SmallMap<Switch, Acts>,
-    has_repeats: bool,
-}
-
-impl Run {
-    fn of(scenario: &Scenario, mut trial: Trial, end: Instant) -> Run {
-        let mut run = Run { harm: scenario.harm_log(), acts: SmallMap::new(), has_repeats: false };
-        let (mut has_fault, mut arrival) = (scenario.faults.is_empty(), None);
-        trial.run(end, |record, signals| {
-            run.harm.observe(record, signals);
-            run.has_repeats |=
-                signals.iter().any(|it| it.property() == repeated_work::KIND.property);
-            match record.what {
-                EventKind::Pulled { .. } => has_fault = true,
-                EventKind::Delivered { detail, .. } => arrival = Some(detail),
-                _ => {}
-            }
-            if let Some((switch, against)) = act(record).filter(|_| has_fault) {
-                let acts = run
-                    .acts
-                    .entry(switch)
-                    .or_insert_with(|| Acts { first: record.at, ..Acts::default() });
-                acts.count += 1;
-                acts.writes +=
-                    u64::from(arrival.is_some_and(|it| {
-                        MessageFacts::of(&it, None).payload == Some(Payload::Cause)
-                    }));
-                acts.by.extend(record.who);
-                acts.against.insert(against);
-            }
-            ControlFlow::Continue(())
-        });
-        run.harm.finalize(end, &trial.oracles().verdicts(end));
-        run
-    }
-
-    /// Returns the harm that this run has and `other` lacks, as far as `switch` is meant to prevent it.
-    fn worse_than(&self, other: &Run, switch: Switch) -> Option<Worse> {
-        let known = other.harm.kinds();
-        let found = self.harm.kinds().into_iter().find_map(|harm| match harm {
-            Harm::Unsafe(property) => {
-                (!other.harm.is_unsafe()).then_some(Worse::Violates(property))
-            }
-            Harm::Stalled(property) => {
-                (!known.contains(&harm)).then_some(Worse::Violates(property))
-            }
-            _ if protects_safety(switch) => None,
-            _ => {
-                let [from, to] = [other, self].map(|it| it.harm.count(harm));
-                (to >= from * 2 + FAILURES_MIN).then_some(Worse::Requests { harm, from, to })
-            }
-        });
-        found.or((switch == IDEMPOTENCY && self.has_repeats && !other.has_repeats)
-            .then_some(Worse::Violates(repeated_work::KIND.property)))
-    }
-}
-
-/// Returns the switch of the mechanism that acts in a record, and whom it acts against.
-fn act(record: &Record) -> Option<(Switch, Address)> {
-    let (by, against) = match record.what {
-        EventKind::Noted(ProtocolEvent::Contained { by, from }) => (by, from),
-        EventKind::Client(ClientReport::Avoided { by, node, .. }) => (by, node),
-        EventKind::Client(ClientReport::Spared { by, call }) => (by, call.client),
-        EventKind::Client(ClientReport::Judged { node, healthy: false, by }) => {
-            (mechanisms::catalogue::monitoring::of_probe(by)?, node)
-        }
-        _ => return None,
-    };
-    Some((mechanisms::find(by)?.switch?, against))
+    /// It is off, and the run is worse for it. The acts are those of a rerun with it.
+    Lacking(Switch, Option<Acts>, Worse),
 }
 
 /// Returns whether a mechanism is part of the protocol, unlike the retries that every client has.
@@ -160,6 +65,8 @@ fn switches(scenario: &Scenario) -> Vec<(Switch, bool)> {
 
 struct Search<'a> {
     session: &'a Session,
+    /// The settings that the command line names.
+    named: &'a [&'a str],
     scenario: Scenario,
     run: Run,
     /// The mechanisms that are on at the end of the run, and those that are off.
@@ -179,48 +86,47 @@ impl Search<'_> {
         ))
     }
 
+    /// Returns whether the user has singled a mechanism out, and so wants to know what it did.
     fn is_set(&self, switch: Switch) -> bool {
         self.scenario.switches.iter().any(|it| it.switch == switch)
+            || self.named.iter().any(|it| same_name(switch, mechanisms::setting_id(it)))
     }
 
     /// Tells of a mechanism that has acted, or that leaves no record and was needed.
     fn of_present(&self, switch: Switch, is_full: bool) -> Option<Defence> {
+        mechanisms::of_switch(switch)?;
         let acts = self.run.acts.get(&switch).cloned();
+        let is_wanted = is_full || self.is_set(switch);
         // One that records its acts can also work without any, as a signature does by preventing a forgery.
-        let may_be_silent = self.is_set(switch)
-            || is_of_protocol(switch) && (is_full || wording::deed(switch).is_none());
-        // Idempotency keys catch a retry in nearly every outage.
-        let is_routine = switch == IDEMPOTENCY && !self.is_set(switch);
-        if acts.is_none() && !(may_be_silent && mechanisms::of_switch(switch).is_some())
-            || is_routine && !is_full
-        {
+        let may_have_worked = acts.is_some() || self.is_set(switch) || is_of_protocol(switch);
+        // What held is beside the point in the short report of a violation.
+        if !may_have_worked || !is_wanted && self.run.harm.is_unsafe() {
             return None;
         }
         let rerun = self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones);
-        let without = rerun.and_then(|it| it.worse_than(&self.run, switch));
-        (acts.is_some() && is_full || without.is_some()).then_some(Defence::On {
-            switch,
-            acts,
-            without,
-        })
+        let without = rerun.as_ref().and_then(|it| it.worse_than(&self.run, switch));
+        if acts.is_none() && without.is_none() {
+            let is_known = rerun.is_some_and(|it| !it.harm.is_unsafe());
+            return (is_known && self.is_set(switch)).then_some(Defence::Idle(switch));
+        }
+        // Idempotency keys catch a retry in nearly every outage.
+        let is_routine = switch == IDEMPOTENCY && without != Some(Worse::Unsafe);
+        let is_told = is_wanted || without.is_some() && !is_routine;
+        is_told.then_some(Defence::On { switch, acts, without })
     }
 
     fn of_missing(&self, switch: Switch) -> Option<Defence> {
-        if self.run.harm.is_unsafe() {
-            return None;
-        }
         let with = self.rerun(&[(switch, true)], self.session.seed(), TraceLevel::Everything)?;
-        match self.run.worse_than(&with, switch) {
-            Some(worse) => (worse == Worse::Violates(repeated_work::KIND.property))
-                .then_some(Defence::Lacking(switch)),
+        let Some(worse) = self.run.worse_than(&with, switch) else {
             // Nothing saved a run that has the kind of harm which the mechanism is there to reduce.
-            None if switch == IDEMPOTENCY && self.run.has_repeats
-                || !protects_safety(switch) && !self.run.harm.kinds().is_empty() =>
-            {
-                None
-            }
-            None => Some(Defence::Off(switch, self.saviour(switch, &with))),
-        }
+            let has_suffered = self.run.harm.is_unsafe()
+                || self.run.hidden_error(switch).is_some()
+                || !protects_safety(switch) && !self.run.harm.kinds().is_empty();
+            return (!has_suffered).then(|| Defence::Off(switch, self.saviour(switch, &with)));
+        };
+        // The explanation itself names a rule that is off.
+        mechanisms::of_switch(switch)?;
+        Some(Defence::Lacking(switch, with.acts.get(&switch).cloned(), worse))
     }
 
     fn saviour(&self, missing: Switch, with: &Run) -> Saviour {
@@ -263,25 +169,41 @@ impl Search<'_> {
     }
 }
 
-/// Lists the defences that are worth a line. Unless `is_full`, one that is on must have mattered.
-pub(super) fn find(session: &Session, is_full: bool) -> Vec<Defence> {
+impl Defence {
+    /// Returns the change that this line suggests, if any.
+    pub const fn fix(&self) -> Option<Change> {
+        match *self {
+            Defence::Lacking(switch, ..) => Some(Change::Switch { switch, on: true }),
+            _ => None,
+        }
+    }
+}
+
+/// Lists the defences that are worth a line. Unless `is_full`, one that is on must have mattered, or be
+/// among the settings that the command line has `named`.
+pub(super) fn find(session: &Session, named: &[&str], is_full: bool) -> Vec<Defence> {
     if session.scenario().services().is_some() {
         return Vec::new();
     }
     let scenario = as_written(session);
     let trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
     let run = Run::of(&scenario, trial, session.clock());
-    let search = Search { session, scenario, run, states: session.scene().switches };
+    let mut states = session.scene().switches;
+    // The simulator lists some switches only while a fault makes them matter.
+    for switch in build_simulation::switches(&scenario) {
+        let mut planned = scenario.switches.iter().filter(|it| it.switch == switch);
+        if states.iter().all(|it| it.0 != switch) {
+            states.extend(planned.next_back().map(|it| (switch, it.on)));
+        }
+    }
+    let search = Search { session, named, scenario, run, states };
     let is_tested = !session.faults().is_empty() || session.scenario().is_scripted();
     let mut found: Vec<_> =
         search.missing().into_iter().filter_map(|it| search.of_missing(it)).collect();
-    // What held is beside the point in the short report of a violation.
-    if !is_tested || !is_full && search.run.harm.is_unsafe() {
-        return found;
-    }
+
     let on = search.states.iter().filter(|it| it.1).map(|it| it.0);
     let others = search.run.acts.keys().copied().filter(|it| !search.states.contains(&(it, true)));
-    for switch in on.chain(others) {
+    for switch in on.chain(others).filter(|it| is_tested || search.is_set(it)) {
         let is_told = |it: &Defence| matches!(it, Defence::Off(_, Saviour::Mechanism(other, ..)) if *other == switch);
         if !found.iter().any(is_told) {
             found.extend(search.of_present(switch, is_full));

@@ -119,6 +119,7 @@ struct Note {
 /// A suggested configuration change, and its measured effect on the failures.
 #[derive(Debug)]
 struct Fix {
+    change: crate::lab::Change,
     label: &'static str,
     setting: String,
     effect: String,

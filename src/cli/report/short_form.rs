@@ -7,6 +7,7 @@ use crate::causes::Confirmed;
 use crate::causes::{Brief, Line, Stage};
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::{join_with_and, wrap_hanging};
+use crate::lab::Change;
 use crate::lab::Names;
 use crate::lab::text::narration::as_sentence;
 use crate::lab::text::statements;
@@ -90,10 +91,18 @@ impl Report {
             text.push_str(&row(label, if line.is_deciding { '►' } else { ' ' }, &line.text));
         }
         text.push_str(&row(notes[0].label, ' ', &notes[0].text));
-        let fix = self.incident_sections.first().and_then(|section| section.fixes.first());
-        text.extend(fix.map(|fix| self.fix_line(fix, LABEL)));
+        text.extend(self.best_fix().map(|fix| self.fix_line(fix, LABEL)));
         text.extend(notes[1..].iter().map(|note| row(note.label, ' ', &note.text)));
         Some(text)
+    }
+
+    /// Returns whether `change` is the fix that the short explanation shows.
+    pub fn suggests_first(&self, change: &Change) -> bool {
+        self.best_fix().is_some_and(|it| it.change == *change)
+    }
+
+    fn best_fix(&self) -> Option<&super::Fix> {
+        self.incident_sections.first()?.fixes.first()
     }
 
     /// Formats what follows the totals when the details are left out.

@@ -53,7 +53,12 @@ impl<'a> FixSelector<'a> {
         let fixes = new.map(|fix| {
             let arguments = fix.arguments(scenario).filter(|_| self.settable);
             let setting = arguments.unwrap_or_else(|| fix.change.to_string());
-            Fix { label: fix.label(), setting, effect: fix.describe_effect() }
+            Fix {
+                label: fix.label(),
+                setting,
+                effect: fix.describe_effect(),
+                change: fix.change.clone(),
+            }
         });
         (latent.map(|text| Note::new("latent", text)), fixes.collect())
     }
