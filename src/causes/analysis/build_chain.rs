@@ -9,6 +9,7 @@ use super::same_failure_criteria::FailureWindow;
 use super::{CauseAnalysis, RerunPurpose, Verdict};
 use crate::causes::chain::{Chain, Confirmed, Named};
 use crate::causes::conditions::condition_kind::ExplainedFailures;
+use crate::oracles::progress::eventual_delivery;
 
 use crate::causes::conditions::ending::Ending;
 use crate::causes::conditions::exposure::Harmed;
@@ -202,7 +203,10 @@ impl CauseAnalysis {
         let outage = harm.filter(|harm| harm.is_per_request());
         let outage = outage
             .and_then(|harm| original.measurements.harm.span(harm, self.failure_window.window));
-        let recent = (Instant(finding.at.0.saturating_sub(LOOK_BACK.0)), finding.at);
+        // An update is reported as missing long after the last node has stopped spreading it.
+        let is_overdue = finding.property == eventual_delivery::KIND.property;
+        let look_back = if is_overdue { self.scenario.bounds.progress_within } else { LOOK_BACK };
+        let recent = (Instant(finding.at.0.saturating_sub(look_back.0)), finding.at);
         let (begin, end) = outage.unwrap_or(recent);
         let is_inherent = original.onsets.is_empty() && self.scenario.services().is_some();
         let lead_up = (onset.unwrap_or(if is_inherent { Instant::ZERO } else { begin }), end);

@@ -65,7 +65,8 @@ impl Claim<'_> {
             K::RoleImpaired { role, impairment } => it.role_is_impaired(role, impairment),
             K::AwaitingDetection | K::LateCrash => it.crashes(),
             K::HeartbeatsArrive { is_temporary } => it.is_heard_and_kept(is_temporary),
-            K::HeartbeatNotDue => it.has_no_heartbeat_under_way(),
+            K::UnreadMessage => it.has_timed_out_meanwhile(),
+K::HeartbeatNotDue => it.has_no_heartbeat_under_way(),
             K::Elected { role, epoch, voters } => it.is_elected(role, epoch, &voters),
             K::DeposedLeader { role, epoch, successor_epoch } =>
                 it.serves_when_deposed((role, epoch), successor_epoch),

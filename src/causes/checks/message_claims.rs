@@ -71,6 +71,16 @@ impl Claim<'_> {
         self.is_at(self.peer) && last.is_some_and(|it| self.trace.effects(it.id).any(arrives))
     }
 
+    pub fn has_timed_out_meanwhile(&self) -> bool {
+        let start =
+            self.trace.cause(self.record).filter(|it| sent(it, self.peer, self.node).is_some());
+        start.is_some_and(|start| {
+            let mut decisions =
+                self.trace.between(start.id..self.record.id).iter().filter_map(Record::decision);
+            decisions.any(|(who, it)| who == self.node && it.kind.peer() == Some(self.peer))
+        })
+    }
+
     pub fn is_delayed(&self, normal: Span) -> bool {
         let start =
             self.trace.cause(self.record).filter(|it| sent(it, self.node, self.peer).is_some());

@@ -371,3 +371,109 @@ fn values_are_numbered_in_the_order_of_their_writes_except_in_lessons() {
         (1..9).map(|it| format!("W = {it}, but {it} s later ")).collect::<Vec<_>>().concat();
     assert_eq!(session.rename(&numbers), numbers);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_value_is_called_old_only_if_its_write_began_first() {
+    let case = Case(
+        r#"protocol: QuorumStore(read: 1, write: 1), nodes: 3, until: "1500ms",
+           workload: Register(clients: 8, rate_per_second: 400, keys: 1)"#,
+        &[],
+    );
+    let mut questions = BTreeSet::new();
+    for seed in [2, 6, 8, 15, 19, 20, 26, 29, 30] {
+        let session = case.run(seed, None);
+        let first =
+            session.signals().filter_map(crate::oracles::Signal::raised).find(|it| it.is_safety());
+        let mut analysis = CauseAnalysis::of_episode(&session, first.expect("it is unsafe"), &[]);
+        analysis.finish();
+        let brief = analysis.brief(&session);
+        let text = &brief.lines[brief.lines.len() - 1].text;
+        let numbers =
+            text.split([' ', ',', '.']).filter_map(|it| it.strip_prefix('w')?.parse().ok());
+        let numbers: Vec<usize> = numbers.collect();
+        assert!(numbers[0] < numbers[1], "{text}");
+        let is_old = brief.question.contains("old value");
+        let mut writes: Vec<_> = session
+            .requests()
+            .newest(session.next_record())
+            .filter(|it| it.is_write)
+            .map(|it| (it.began(), it.at))
+            .collect();
+        writes.sort_unstable();
+        assert!(is_old || writes[numbers[1] - 1].0 < writes[numbers[0] - 1].1, "{text}");
+        // The diagram has both writes, and does not draw overlapping ones in turn.
+        let mut excerpt = Excerpt::new(&session);
+        brief.witnesses.iter().for_each(|id| _ = excerpt.add_event(*id, false));
+        excerpt.add_rival_writes(&brief.witnesses);
+        let entries = excerpt.entries(&brief.values);
+        let [_, later] = [0, 1].map(|index| {
+            let label = format!("write w{}", numbers[index]);
+            entries.iter().position(|it| it.1.label.text == label).expect(text)
+        });
+        let follows_ack = entries[..later].iter().any(|it| it.1.label.text == "ok");
+        assert!(
+            is_old || !follows_ack || entries[later].1.passage().is_some_and(|it| it.is_delayed),
+            "{text}"
+        );
+        questions.insert(is_old);
+    }
+    assert_eq!(questions.len(), 2);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_repeated_commit_follows_its_cause_and_points_at_the_retry() {
+    let case = Case(
+        r#"protocol: MultiPaxos(idempotency: false), nodes: 3, until: "9s",
+           workload: Register(clients: 2, rate_per_second: 30)"#,
+        &[r#"at: "2s", until: "5s", fault: SendOmission(node: Leader, rate: 0.3)"#],
+    );
+    let found = steps(case, 1);
+    let [K::RequestMessageLost { request, .. }, K::AppliedTwice { write, .. }] = found[..] else {
+        panic!("{found:?}")
+    };
+    assert_eq!(request, write);
+    let (session, analysis) = case.explain(1);
+    let mark = analysis.brief(&session).lines.into_iter().find(|it| it.is_deciding);
+    let Some(Exhibit::Event(id, _)) = mark.map(|it| it.exhibit) else { panic!("it has a record") };
+    let record = session.record(id).expect("the run is short");
+    assert!(
+        matches!(record.what, EventKind::Delivered { from, .. } if from == write.0),
+        "{record:?}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_timer_that_overtakes_a_heartbeat_is_the_first_step() {
+    let case = Case(
+        r#"protocol: Raft(first_leader: "n1", pre_vote: false), nodes: 3, until: "4s",
+           switches: [(at: "0s", switch: "inbox_first", on: false)]"#,
+        &[r#"at: "1s", fault: Pause(node: Node("n3"), lasts: "1s")"#],
+    );
+    assert_eq!(steps(case, 1)[0], K::UnreadMessage);
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_update_that_went_missing_long_ago_is_still_explained() {
+    let case = Case(
+        r#"protocol: Gossip(k: 1, anti_entropy: false), nodes: 30, bounds: (progress_within: "8s"),
+           workload: Register(rate_per_second: 10, keys: 1000), until: "12s""#,
+        &[],
+    );
+    let found = steps(case, 1);
+    assert!(matches!(found[..], [K::Decided { kind: D::DropsRumour(_), .. }]), "{found:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_step_blames_a_missing_defence_only_if_it_was_off_by_then() {
+    const PAUSE: &[&str] = &[r#"at: "2s", fault: Pause(node: Node("n3"), lasts: "5s")"#];
+    let always = r#"protocol: Swim(suspicion: false), nodes: 8, workload: Silent, until: "9s""#;
+    let later = r#"protocol: Swim(), nodes: 8, workload: Silent, until: "9s",
+                   switches: [(at: "8s", switch: "suspicion", on: false)]"#;
+    let blames = [always, later].map(|it| text(Case(it, PAUSE), 1).contains("Without suspicion"));
+    assert_eq!(blames, [true, false]);
+}

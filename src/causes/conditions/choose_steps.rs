@@ -182,6 +182,11 @@ fn spreads_to(cause: &Step<'_>, effect: &Step<'_>, group: Group<'_>) -> bool {
             K::DependencySkipped { has_fallback: true },
             K::LoadRise { .. } | K::OverCapacity { .. },
         ) => cause.first().began() <= effect.first().first().at && !is_same(one.peer, other.node),
+        (K::Timeouts { impairment: Some(how), .. }, K::LoadRise { .. }) if how.is_stopped() => {
+            one.node.and_then(group).is_some()
+                && effect.faults.is_empty()
+                && cause.first().began() <= effect.first().first().at
+        }
         // A slow call is dated from its start, so an outer one seems to precede the faulty one within it.
         (
             K::SlowResponses { impairment: Some(_), .. },
@@ -206,6 +211,7 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
     let is_same_place = cause.node.is_none() || cause.node == effect.node;
     match (&cause.kind, &effect.kind) {
         (K::Attempts(_) | K::FailedWriteRead, _) => false,
+        (K::UnreadMessage, K::Decided { .. }) => cause.node == effect.node,
         (K::HeartbeatNotDue, K::Decided { .. }) => cause.node == effect.peer,
         (K::LoadRise { .. } | K::WorkersBlocked { .. }, K::OverCapacity { .. } | K::QueueFull)
         | (K::OverCapacity { .. }, K::QueueFull | K::Queueing | K::WastedWork)

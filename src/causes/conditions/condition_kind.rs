@@ -82,6 +82,8 @@ pub(crate) enum ConditionKind {
     /// The node runs, but a fault has stretched its timers. So it has sent nothing by the time that the
     /// peer stops waiting for its next heartbeat.
     HeartbeatNotDue,
+    /// The node times out on the peer, whose message is waiting in its inbox.
+    UnreadMessage,
     /// The node wins an election. The peer is its predecessor, if that is stopped or cut off.
     Elected {
         role: Role,
@@ -408,6 +410,7 @@ impl ConditionKind {
             Self::RemovedCandidate => ("old list of members", (Liveness, Deciding)),
             Self::RoleImpaired { .. } => ("impaired role", (Both, Key)),
             Self::HeartbeatsArrive { .. } => ("still heard", (Liveness, Deciding)),
+            Self::UnreadMessage => ("unread message", (Both, Deciding)),
             Self::HeartbeatNotDue => ("late heartbeat", (Both, Deciding)),
             Self::AwaitingDetection => ("detection delay", (Liveness, Deciding)),
             Self::LateCrash => ("crash", (Both, Key)),
@@ -426,8 +429,7 @@ impl ConditionKind {
                 ("over capacity", (Liveness, Deciding)),
             Self::OverCapacity { .. } => ("over capacity", OUTAGE_RELEVANCE),
             Self::QueueFull => ("overloaded", OUTAGE_RELEVANCE),
-            Self::Timeouts { impairment: None, is_cut: false, .. } =>
-                ("asked in vain", (Liveness, Supporting)),
+            Self::Timeouts { impairment: None, is_cut: false, .. } => ("asked in vain", (Liveness, Supporting)),
             Self::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
             Self::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
             Self::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),

@@ -67,6 +67,7 @@ pub(super) fn reach(condition: &Condition, is_partial: bool) -> Reach {
         | K::InstanceChange(InstanceEvent::Added { .. } | InstanceEvent::Standby)
         | K::LateCrash
         | K::HeartbeatNotDue
+        | K::UnreadMessage
         | K::DiskFull
         | K::DiskLoss
         | K::ClockJump(_)

@@ -110,10 +110,22 @@ pub(crate) fn explanation_steps<'a>(
     let mut all: Vec<Step> = groups.into_values().map(|it| failure.step(it, &exposure)).collect();
     all.retain(|it| it.count() >= it.main().fact.kind.occurrences_min());
     violation::drop_later_losses(&mut all);
+    drop_stray_unread_messages(&mut all);
     all.order_by_key(|step| failure.rank(step));
     let outcomes = failure.outcomes.iter().map(|it| failure.step(vec![it], &exposure)).collect();
     let faults: Vec<_> = failure.causes.into_iter().flat_map(|it| it.0).copied().collect();
     choose_steps::choose(outcomes, all, &faults, group)
+}
+
+/// Keeps an unread message only if another step is the timeout that overtook it.
+fn drop_stray_unread_messages(steps: &mut Vec<Step<'_>>) {
+    let ends = |step: &Step<'_>| (step.main().fact.node, step.main().fact.peer);
+    let decisions =
+        steps.iter().filter(|it| matches!(it.main().fact.kind, ConditionKind::Decided { .. }));
+    let decisions: Vec<_> = decisions.map(ends).collect();
+    steps.retain(|it| {
+        it.main().fact.kind != ConditionKind::UnreadMessage || decisions.contains(&ends(it))
+    });
 }
 
 /// Returns the key by which a condition is matched between two runs. It omits details, such as

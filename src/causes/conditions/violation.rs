@@ -24,7 +24,7 @@ pub(super) fn link(step: &Step<'_>, is_ancestor: &dyn Fn(EventId) -> bool) -> Op
 pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog, is_safety: bool) -> Importance {
     use ConditionKind as K;
     let fact = &step.main().fact;
-    let is_applied_twice = |it: &Condition| matches!(it.fact.kind, K::AppliedTwice { .. });
+
     let is_elsewhere = fact.kind.concerns_one_request() && step.link.is_none();
     let is_bystander = match fact.kind {
         // Stepping down is what the node should do.
@@ -32,9 +32,18 @@ pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog, is_safety: bool) ->
         K::Decided { .. } => is_elsewhere,
         // What clients go through is a symptom of the cluster's state, and no cause of it.
         K::SlowResponses { .. } | K::Timeouts { .. } => fact.peer.is_some_and(|it| !it.is_node()),
-        // A lost response changes no data, unless the retry does.
-        K::RequestMessageLost { .. } => {
-            fact.label == ANSWER.name && !log.conditions.iter().any(is_applied_twice)
+        K::RequestMessageLost { request, .. } => {
+            let is_repeat = |it: &&Condition| matches!(it.fact.kind, K::AppliedTwice { write, .. } if write == request);
+            match log.conditions.iter().find(is_repeat) {
+                Some(repeat) => repeat.first() < step.first().first(),
+                // A lost response changes no data, unless the retry does.
+                None if fact.label == ANSWER.name => true,
+                // A log that repeats one write has not lost the others.
+                None => log
+                    .conditions
+                    .iter()
+                    .any(|it| matches!(it.fact.kind, K::AppliedTwice { is_restamped: false, .. })),
+            }
         }
         _ => false,
     };

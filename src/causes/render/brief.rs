@@ -151,6 +151,7 @@ impl<'a> BriefWriter<'a> {
         use ConditionKind as K;
         let (main, mut importance, mut rank) = (step.main(), step.importance, 1 + step.rank);
         let rule = self.narrator.protocol_rule(&main.fact);
+        let rule = rule.or_else(|| super::missing_defence::sentence(self.session, main));
         // These only repeat the fault or the failure, unless a rule says why they matter.
         match main.fact.kind {
             K::FailedWriteRead => return,
@@ -174,7 +175,8 @@ impl<'a> BriefWriter<'a> {
         };
         let is_bare = matches!(&main.fact.kind, K::Attempts(fates)
             if !fates[0].0.has_reason() && !matches!(fates[0].0, Fate::Failed(_)));
-        let exhibit = Exhibit::of(step, &self.harmed, self.throughput);
+        let exhibit = Exhibit::of_retry(self.session, main)
+            .unwrap_or_else(|| Exhibit::of(step, &self.harmed, self.throughput));
         self.errors.push(Candidate {
             line: Line::new(Stage::Error, text, error.at, exhibit),
             importance,
@@ -229,7 +231,7 @@ impl<'a> BriefWriter<'a> {
         }
     }
 
-    /// Lowers the importance of the steps that a comparison of load and capacity says better.
+    /// Lowers the importance of the steps that a comparison of load and capacity, or a stopped node, says better.
     fn defer_to_capacity(&mut self, outlasts_fault: bool) {
         use ConditionKind as K;
         if !self
@@ -237,7 +239,7 @@ impl<'a> BriefWriter<'a> {
             .iter()
             .any(|it| it.is_on_path && matches!(it.fact.kind, K::OverCapacity { .. }))
         {
-            return;
+            return self.defer_to_stopped_node(outlasts_fault);
         }
         for error in &mut self.errors {
             error.importance = error.importance.max(match error.fact.kind {
@@ -250,6 +252,21 @@ impl<'a> BriefWriter<'a> {
                 K::InRotation(Impairment::Down) => Importance::Key,
                 _ => Importance::Deciding,
             });
+        }
+    }
+
+    /// Calls to a node that has stopped fail at any load, so retries matter only once it is back.
+    fn defer_to_stopped_node(&mut self, outlasts_fault: bool) {
+        use ConditionKind as K;
+        let is_stopped = |it: &Candidate| {
+            it.is_on_path
+                && matches!(it.fact.kind, K::Timeouts { impairment: Some(how), .. } if how.is_stopped())
+        };
+
+        if !outlasts_fault && self.errors.iter().any(is_stopped) {
+            for error in &mut self.errors {
+                error.is_on_path &= !matches!(error.fact.kind, K::Retries | K::LoadRise { .. });
+            }
         }
     }
 
@@ -440,6 +457,7 @@ impl<'a> BriefWriter<'a> {
         let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
         self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
         self.defer_to_capacity(aftermath.is_some());
+
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.
         let needs_step =

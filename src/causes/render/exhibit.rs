@@ -7,8 +7,9 @@ use crate::causes::conditions::exposure::Harmed;
 use crate::causes::conditions::fault_links::troubled_nodes;
 use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::{Rates, Throughput, most_overloaded};
+use crate::lab::Session;
 use crate::oracles::finding_facts::Request;
-use crate::sim::{Address, EventId, Instant};
+use crate::sim::{Address, ClientReport, EventId, EventKind, Instant};
 
 /// Maximum number of harmed requests in which an example is sought.
 const EXAMPLES_MAX: usize = 8;
@@ -79,6 +80,40 @@ impl Exhibit {
         let is_joint = matches!(kind, K::QuorumLost { .. }) && nodes.len() > 1;
         let together_since = is_joint.then_some(since);
         Exhibit::Trouble { requests, nodes, is_delay: is_about_slowness(kind), together_since }
+    }
+
+    /// Points at the retry of a write that is committed twice, and adds its first arrival and the commit.
+    pub(super) fn of_retry(session: &Session, step: &Condition) -> Option<Exhibit> {
+        let ConditionKind::AppliedTwice { write: (client, serial), is_restamped: false } =
+            step.fact.kind
+        else {
+            return None;
+        };
+        let commit = step.first().event;
+        let (mut arrivals, mut answered) = (Vec::new(), Vec::new());
+        for record in (0..commit.0).rev().map_while(|id| session.record(EventId(id))) {
+            match record.what {
+                EventKind::Client(ClientReport::Called { call, .. })
+                    if (call.client, call.serial) == (client, serial) =>
+                {
+                    break;
+                }
+                // An attempt that is answered on arrival was only redirected.
+                EventKind::Sent { to, .. } if to == client => {
+                    answered.extend(record.because.first().map(|it| it.id()));
+                }
+                EventKind::Delivered { from, detail }
+                    if from == client
+                        && detail.values[0] == u64::from(serial)
+                        && !answered.contains(&record.id) =>
+                {
+                    arrivals.push(record.id);
+                }
+                _ => {}
+            }
+        }
+        let [.., second, first] = arrivals[..] else { return None };
+        Some(Exhibit::Event(second, vec![first, commit]))
     }
 
     pub(super) const fn event(id: EventId) -> Exhibit {

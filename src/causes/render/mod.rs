@@ -6,6 +6,7 @@ pub(crate) mod conditions;
 pub(crate) mod confirmation;
 pub(crate) mod exhibit;
 pub(crate) mod fixes;
+mod missing_defence;
 mod outage;
 mod sharing;
 

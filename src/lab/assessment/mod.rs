@@ -201,7 +201,12 @@ impl<'a> Assessment<'a> {
             FailureKind::Slow => self.findings.last_slow,
             _ => failure.finding(),
         });
-        let of_failure = of_failure.filter(|it| it.at >= self.current.requests.since);
+        // A stall that goes on is current, however long ago it began.
+        let goes_on = |it: &Finding| {
+            it.grade == Severity::Stall && self.session.panel().stands(it.property, it.subject)
+        };
+        let of_failure =
+            of_failure.filter(|it| it.at >= self.current.requests.since || goes_on(it));
         // The retry that repeats a write is often slow too, which matters less.
         let is_mild = self.current.requests.counts.slow <= 1
             && self.current.failures.iter().all(|it| matches!(it.kind, FailureKind::Slow));

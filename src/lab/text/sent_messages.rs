@@ -5,6 +5,7 @@ use super::message_label;
 use super::values::ValueNames;
 use crate::lab::Session;
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose};
+
 use crate::sim::client::DELETED;
 use crate::sim::names::Name;
 use crate::sim::{CausalParent, EventId, EventKind, MessageSummary, Op, Outcome};
@@ -76,7 +77,8 @@ impl Session {
         // A lesson does not explain names such as `5b`.
         let is_coded = self.is_in_lesson() && carried.is_some_and(|it| values.letter(it).is_none());
         let carried = value.map(|it| values.name(it)).or_else(|| self.carried_name(sent));
-        let carried = self.with_cargo(sent, carried);
+        let is_delete = matches!(message.asks(), Some(Op::Write { value: DELETED, .. }));
+        let carried = self.with_cargo(sent, carried).filter(|_| !is_delete);
         let mut label = ArrowLabel::of(message, cause, carried.as_deref().filter(|_| !is_coded));
         let facts = MessageFacts::of(message, cause);
         if let (Purpose::Heartbeat, Some(index @ 1..), false) =

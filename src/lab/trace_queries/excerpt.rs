@@ -1,6 +1,6 @@
 //! The few records that show how one request or event came about, as the entries of a sequence diagram.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::exchanges::{self, Exchange, What};
 use crate::lab::Session;
@@ -13,7 +13,7 @@ use crate::sim::client::CALL;
 use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{
-    Address, CallEvent, CallId, ClientReport, DropReason, EventId, EventKind, Instant,
+    Address, CallEvent, CallId, ClientReport, DropReason, EventId, EventKind, Instant, Op, Outcome,
     ProtocolEvent, Record, Span,
 };
 
@@ -35,6 +35,8 @@ const SEND_DELAY_MAX: Span = Span::millis(50);
 pub(crate) struct Excerpt<'a> {
     session: &'a Session,
     chosen: BTreeSet<EventId>,
+    /// The sending of each write whose order is in question.
+    rival_writes: BTreeSet<EventId>,
     /// Whether messages are labelled with the timestamps that they carry.
     pub has_timestamps: bool,
 }
@@ -53,7 +55,12 @@ const fn is_giving_up(record: &Record) -> bool {
 
 impl<'a> Excerpt<'a> {
     pub const fn new(session: &'a Session) -> Excerpt<'a> {
-        Excerpt { session, chosen: BTreeSet::new(), has_timestamps: false }
+        Excerpt {
+            session,
+            chosen: BTreeSet::new(),
+            rival_writes: BTreeSet::new(),
+            has_timestamps: false,
+        }
     }
 
     fn after(&self, first: EventId) -> impl Iterator<Item = &'a Record> + use<'a> {
@@ -155,6 +162,31 @@ impl<'a> Excerpt<'a> {
         // A batch can carry the request, so that its own message is not on the path.
         attempts.last().inspect(|it| self.add_send(it));
         end.map_or(called.id, |it| it.id)
+    }
+
+    /// If `witnesses` has reads of different values, adds the writes of those values.
+    pub fn add_rival_writes(&mut self, witnesses: &[EventId]) {
+        let session = self.session;
+        let value_read = |id: &EventId| match session.record(*id)?.what {
+            EventKind::Client(ClientReport::Returned { outcome: Outcome::Read(value), .. }) => {
+                Some((value?, *id))
+            }
+            _ => None,
+        };
+        let reads: BTreeMap<u64, EventId> = witnesses.iter().filter_map(value_read).collect();
+        if reads.len() < 2 {
+            return;
+        }
+        for (read, id) in reads {
+            let mut earlier = (0..id.0).rev().map_while(|id| session.record(EventId(id)));
+            let called = earlier.find(|it| matches!(it.what, EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) if value == read));
+            if let Some(send) =
+                called.and_then(|it| self.attempts(it).0.into_iter().rfind(|it| it.id < id))
+            {
+                self.add_send(send);
+                self.rival_writes.insert(send.id);
+            }
+        }
     }
 
     /// Returns whether a record is at one of `nodes`, or is the arrival of a message from one.
@@ -385,7 +417,29 @@ impl<'a> Excerpt<'a> {
         let added = outlived.difference(&self.chosen).filter_map(|id| self.session.record(*id));
         all.extend(added.filter_map(|it| Some((it.id, self.row(it, values)?))));
         all.order_by_key(|(id, it)| (it.at, *id));
+        self.show_overlaps(&mut all);
         all
+    }
+
+    /// Gives a rival write a track if a response arrived while it was on its way. In a single row, it would
+    /// seem to begin after that response.
+    fn show_overlaps(&self, all: &mut [(EventId, Exchange)]) {
+        let (mut response, mut rival) = (None, None);
+        for (_, entry) in all {
+            let What::Message(passage) = &mut entry.what else { continue };
+            if !passage.to.is_node() {
+                response = Some(entry.at);
+            } else if self.rival_writes.contains(&passage.sent) {
+                let earlier =
+                    rival.replace((passage.sent, entry.at)).filter(|it| it.0 < passage.sent);
+                // The track starts below the row of a write that was sent first.
+                let start =
+                    earlier.map_or(passage.sent, |it| passage.sent.max(EventId(it.1.0 + 1)));
+                if !passage.is_delayed && response > Some(start) {
+                    (passage.sent, passage.is_delayed) = (start, true);
+                }
+            }
+        }
     }
 
     /// Returns the record at which a message's sender stopped, if the message was on its way then.

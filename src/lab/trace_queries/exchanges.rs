@@ -50,7 +50,8 @@ pub(crate) struct Passage {
     pub to: Address,
     pub end: End,
     pub sent: EventId,
-    /// Whether it was held, or took longer than the network ever does by itself.
+    /// Whether its time on the way matters: it was held, took longer than the network ever does by
+    /// itself, or is a write that overlaps another request.
     pub is_delayed: bool,
 }
 

@@ -192,13 +192,17 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         (None, None) => Default::default(),
     };
     let held = |node: u16| states.state(node).store.get(key);
-    let newest = moment.correct().filter_map(held).map(|it| it.version).max();
+    let winner = moment.correct().filter_map(held).max_by_key(|it| it.version);
+    let newest = winner.map(|it| it.version);
     let pair_values = pair.map(values).unwrap_or_default();
     let name = |value: u64| moment.names.value(value);
     let cells = |node: u16| {
         let value = held(node).map(|it| {
             let is_stale = Some(it.version) < newest;
+            let began_later =
+                winner.is_some_and(|winner| moment.names.looks_newer(it.value, winner.value));
             let (tone, age) = match pair_values {
+                _ if is_stale && began_later => (Tone::Bad, " (loses)"),
                 _ if is_stale => (Tone::Bad, " (old)"),
                 [Some(_), _] if !pair_values.contains(&Some(it.value)) => (Tone::Plain, " (newer)"),
                 _ => (Tone::Plain, ""),

@@ -152,6 +152,12 @@ impl RunNames<'_> {
         value_name(self.lettered, self.numbers, value)
     }
 
+    /// Returns whether both values are named by numbers, and `one` has the higher.
+    pub fn looks_newer(self, one: u64, other: u64) -> bool {
+        let number = |it| self.numbers.get(&it).filter(|_| letter(self.lettered, it).is_none());
+        number(other).is_some() && number(one) > number(other)
+    }
+
     pub fn of(self, item: Item) -> String {
         self.text(self.register.name(item))
     }

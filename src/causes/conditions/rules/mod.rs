@@ -19,6 +19,7 @@ mod replica_data;
 mod service_calls;
 #[cfg(test)]
 mod tests;
+mod unread_messages;
 
 use std::fmt::Debug;
 
@@ -26,6 +27,7 @@ use super::Observation;
 use super::condition_log::ConditionLog;
 use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation;
+use crate::sim::model::work_queue::INBOX_FIRST;
 use crate::sim::{TraceLevel, TraceSink};
 
 /// Detects one family of abnormal conditions in a trace. Rules are independent of each other.
@@ -57,6 +59,9 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
         rules.push(Box::<late_writes::LateWrites>::default());
     }
 
+    if scenario.switches.iter().any(|it| it.switch == INBOX_FIRST && !it.on) {
+        rules.push(Box::new(unread_messages::UnreadMessages::new(scenario)));
+    }
     rules.push(Box::<membership_change_errors::Membership>::default());
     rules
 }

@@ -192,11 +192,20 @@ fn election_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
     let (SentenceContext { node, all_nodes, .. }, terms) = (it, narrator.terms);
     Some(match &it.fact.kind {
         ConditionKind::Elected { role, epoch, voters } => {
-            let with = if voters.is_empty() { "" } else { " with the votes of " };
-            let voters = narrator.format_nodes(voters.iter().copied());
+            let with = match voters.len() {
+                0 => String::new(),
+                1 if it.fact.node.is_some_and(|own| voters.contains(&own)) => {
+                    " with its own vote".to_owned()
+                }
+                count => format!(
+                    " with the {} of {}",
+                    if count == 1 { "vote" } else { "votes" },
+                    narrator.format_nodes(voters.iter().copied())
+                ),
+            };
             let (role, within) = (terms.role(*role), terms.within(*epoch));
             let replacing = it.fact.peer.map(|it| format!(", replacing {it}")).unwrap_or_default();
-            format!("{node} becomes {role}{within}{with}{voters}{replacing}")
+            format!("{node} becomes {role}{within}{with}{replacing}")
         }
         ConditionKind::VoteAfterDiskLoss { epoch } => {
             let (voted, within) = (terms.votes[0], terms.within(*epoch));

@@ -106,6 +106,13 @@ fn network_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
         }
         ConditionKind::Dropped(reason) => format!("some {messages} are {}", describe_drop(*reason)),
         ConditionKind::Delayed { .. } => format!("{messages} are far later than usual"),
+        ConditionKind::UnreadMessage => {
+            let name = message_name(narrator, it.fact.label);
+            format!(
+                "{} handles its expired timer while the {name} from {} waits in its inbox",
+                it.node, it.peer
+            )
+        }
         ConditionKind::RequestMessageLost { request, reason } => {
             let first = &it.step.first().fact;
             let (from, to) =

@@ -24,8 +24,8 @@ fn contradicted_read(context: &Context<'_>) -> Option<Said> {
         _ => None,
     };
     let records = || evidence.records.iter().copied();
-    let reads = records().filter(|it| matches!(outcome(it), Some(Outcome::Read(_))));
-    let read = evidence.bad_read().or(reads.max_by_key(|it| it.id))?;
+    let reads = || records().filter(|it| matches!(outcome(it), Some(Outcome::Read(_))));
+    let read = evidence.bad_read().or(reads().max_by_key(|it| it.id))?;
     let (client, value) = (read.who?, finding_facts::value(read));
     if value.is_some_and(|it| !values.is_known_write(it)) && evidence.is_invented_value() {
         let question = format!("Why did {client} read a value that nobody wrote?");
@@ -55,15 +55,19 @@ fn contradicted_read(context: &Context<'_>) -> Option<Said> {
         }
         _ => format!("{by} had already read {newer}"),
     };
+    // If the read's value is from the write that began later, it is old only by another read's account.
+    let rival = finding_facts::value(other);
+    if value.zip(rival).is_some_and(|it| values.looks_newer(it.0, it.1))
+        && let Some(dissent) = reads().find(|it| finding_facts::value(it) == rival)
+    {
+        let (first, own) = (dissent.who?, name(value));
+        let second = if first == client { "then".to_owned() } else { format!("{client} reads") };
+        let statement = format!(
+            "the writes of {newer} and {own} overlapped, and the reads disagree on which came last: {first} reads {newer}, and {second} {own}"
+        );
+        return Some(Said::new("Why do two reads disagree?".to_owned(), statement));
+    }
     let question = format!("Why did {client} read an old value?");
-    // Of two writes that overlap, the one that began first can take effect last.
-    let is_reversed =
-        value.zip(finding_facts::value(other)).is_some_and(|it| values.looks_newer(it.0, it.1));
-    let although = if is_reversed {
-        format!("{although} ({newer} began earlier, but took effect later)")
-    } else {
-        although
-    };
     Some(Said::new(question, format!("{client} reads {}, although {although}", name(value))))
 }
 
