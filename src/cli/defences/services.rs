@@ -97,7 +97,7 @@ impl Place {
 }
 
 /// One kind of defence, wherever it acted most. The same defence at several layers is removed from all
-/// at once, because each could stand in for the others.
+/// at once, because each could make up for the others.
 pub(in crate::cli) struct Defence {
     pub(super) guard: Guard,
     pub(super) acts: Vec<(Place, u64)>,

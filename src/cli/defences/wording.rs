@@ -196,7 +196,7 @@ impl fmt::Display for Defence {
                 format!(
                     "{}: {}. This run is not clearly worse without it.",
                     setting_title(switch),
-                    rule(switch).unwrap_or("it never acted")
+                    rule(switch).unwrap_or("no fault made it act")
                 )
             }
             Defence::Lacking(switch, acts, worse) => {
