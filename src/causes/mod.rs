@@ -14,14 +14,14 @@
 pub mod analysis;
 pub(crate) mod attribution;
 pub mod chain;
-#[cfg(test)]
-pub(crate) mod checks;
 mod conditions;
 mod containment;
 pub mod counterfactual;
 pub mod episodes;
 pub mod explain_pending_request;
 mod render;
+#[cfg(test)]
+pub(crate) mod tests;
 pub mod trace;
 
 pub(crate) use analysis::Reruns;

@@ -17,7 +17,7 @@ mod short_form;
 mod suggest_fixes;
 mod summary_line;
 #[cfg(test)]
-mod sweep;
+mod tests;
 
 use std::collections::BTreeSet;
 

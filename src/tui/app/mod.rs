@@ -9,9 +9,9 @@ pub mod mouse_and_arrows;
 pub(crate) mod recording;
 mod stack;
 pub mod state;
-#[cfg(test)]
-pub(crate) mod sweep;
 pub mod talk_rehearsal;
+#[cfg(test)]
+pub(crate) mod tests;
 pub mod touch_buttons;
 mod unsaved;
 

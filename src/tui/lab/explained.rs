@@ -130,7 +130,7 @@ impl Explained {
 mod tests {
     use super::*;
     use crate::causes::Stage;
-    use crate::causes::checks::{Case, cases, nodes_in};
+    use crate::causes::tests::{Case, cases, nodes_in};
     use crate::lab::trace_queries::exchanges::End;
 
     #[test]

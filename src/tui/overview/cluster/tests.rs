@@ -1,4 +1,4 @@
-//! Checks the shape of partitions and the timing of messages. `app::sweep::stage` checks screens.
+//! Checks the shape of partitions and the timing of messages. `app::tests::stage` checks screens.
 
 use std::collections::{BTreeMap, BTreeSet};
 

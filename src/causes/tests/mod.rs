@@ -1,7 +1,7 @@
 //! Searches the raw trace of a run for counterexamples to what an explanation says.
 //!
 //! Each check is written from the English sentence, and reads only a [`Trace`]. None uses the
-//! cluster state or the rules that produced the claim. `cli::report::sweep` runs them.
+//! cluster state or the rules that produced the claim. `cli::report::tests` runs them.
 
 mod cluster_claims;
 mod conditions;

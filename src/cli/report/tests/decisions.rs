@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::causes::checks::{Trace, Verdicts};
+use crate::causes::tests::{Trace, Verdicts};
 use crate::protocols::message_facts::{MessageFacts, Tally};
 use crate::sim::MessageSummary;
 use crate::sim::{

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::checks::{RawRequest, Trace, Verdicts, nodes_in};
+use crate::causes::tests::{RawRequest, Trace, Verdicts, nodes_in};
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::report::collect_run_data::Measured;
 use crate::cli::report::count_impact::{Impact, ImpactUnit};

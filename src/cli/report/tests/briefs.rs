@@ -1,6 +1,6 @@
 //! Checks the form of a short explanation, and that it uses no other protocol's terms.
 
-use crate::causes::checks::{Trace, Verdicts};
+use crate::causes::tests::{Trace, Verdicts};
 use crate::causes::{Brief, Chain};
 
 /// Terms, each with the protocols that have it.

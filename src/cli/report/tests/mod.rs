@@ -1,18 +1,18 @@
 //! Explains thousands of runs, and searches each run's raw trace for a counterexample to every
-//! sentence. `causes::checks` checks the explanations, and `failure_lines` what the report adds.
+//! sentence. `causes::tests` checks the explanations, and `failure_lines` what the report adds.
 
 mod briefs;
 mod decisions;
 mod failure_lines;
 mod schedules;
 
-use crate::causes::checks::{Trace, Verdicts};
+use crate::causes::tests::{Trace, Verdicts};
 use crate::causes::{CauseAnalysis, episodes};
 use crate::cli::explain_run::ExplainedChain;
 use crate::lab::Session;
 use crate::oracles::Severity;
 use crate::share::share;
-use crate::tui::app::sweep::{all_variants, play_keys};
+use crate::tui::app::tests::{all_variants, play_keys};
 
 /// Maximum number of failures of one run that are explained.
 const EPISODES_MAX: usize = 2;

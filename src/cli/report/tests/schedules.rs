@@ -5,7 +5,7 @@ use crate::lab::scenario::builtin;
 use crate::lab::{RunCommand, Session, read_scenario};
 use crate::sim::rng::mix;
 use crate::sim::{Address, Instant, Span};
-use crate::tui::app::sweep::SCENARIOS;
+use crate::tui::app::tests::SCENARIOS;
 
 /// Small service graphs that use every mechanism for which there is a sentence.
 const GRAPHS: [&str; 4] = [
