@@ -12,9 +12,10 @@ use crate::talks::{Answer, Phase};
 use crate::tui::cast::{STAGE_INKS, motion};
 use crate::tui::lab::Lab;
 use crate::tui::page::{key_row, text};
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, key_hints};
 use crate::tui::story::figure::{Figure, Shortfall, Spans, rows};
-use crate::tui::talk::presenter::Presenter;
+use crate::tui::talk::presenter::{Presenter, TalkMode};
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
@@ -30,10 +31,12 @@ const GAP: u16 = 4;
 
 /// Returns the slide that is on the screen, if one is.
 pub(crate) fn shown<'a>(context: &Context<'a>) -> Option<(&'a Presenter, &'a Shown)> {
-    let show = context.presenter.filter(|it| context.lab.is_some_and(|lab| it.has_put(lab)))?;
+    let Front::Slide(_, show) = context.front else { return None };
     Some((
         show,
-        show.slide.as_ref().filter(|_| show.stop.phase != Phase::Opens && !show.shows_votes)?,
+        show.slide
+            .as_ref()
+            .filter(|_| show.stop.phase != Phase::Opens && show.mode == TalkMode::Slide)?,
     ))
 }
 

@@ -17,9 +17,9 @@ use crate::tui::overview::details::Details;
 use crate::tui::overview::footer::{Button, failure_class_keys};
 use crate::tui::overview::side_by_side;
 use crate::tui::page::key_row;
-use crate::tui::screen_context::common_keys::View;
 use crate::tui::screen_context::footer::Footer;
-use crate::tui::screen_context::{OpenScreen, key_hints, run_offers, with_run_view};
+use crate::tui::screen_context::front::Front;
+use crate::tui::screen_context::{Context, OpenScreen, key_hints, run_offers, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
@@ -51,87 +51,90 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         return drawn;
     }
     buf.set_style(area, state.theme.ink(StyleRole::Text));
-    let (screen, area) = (area, draw_homework(state, area, buf));
-    // Reserve one row at the bottom for the footer and one for the status message (two if the
-    // terminal is narrow). On a very short terminal, the message covers the panes' last row.
-    let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
-    let wanted = if is_narrow { 3 } else { 2 };
-    let status_rows = (area.height - HEIGHT_MIN).min(wanted);
-    let rows = status_rows.max(1);
-    let bottom = Rect { y: area.bottom() - rows, height: rows, ..area };
-    // Full-screen pages such as the home screen use every row except the footer's. A status message
-    // is drawn on top of the page.
-    let page = Rect { height: area.height - status_rows.min(1), ..area };
-    match (state.base_overlay(), state.place, &state.lab) {
-        (Some(Overlay::Board(board)), ..) => {
-            boards::draw(&state.context(), board, page, buf, &mut drawn);
-            draw_status_message(state, bottom, buf);
-            draw_footer(state, bottom, buf);
-        }
-        (_, OpenScreen::Lab, None) if state.screen().is_some() => {}
-        (_, OpenScreen::Lab, Some(lab)) => {
-            match lab.guide.as_deref().filter(|lesson| lesson.leads()) {
-                Some(lesson) => {
-                    _ = lesson::screen::draw(&state.context(), lab, lesson, area, buf, &mut drawn);
-                }
-                None if slide::shown(&state.context()).is_some() => {
-                    _ = slide::draw(&state.context(), area, buf);
-                }
-                None if lab.shows_manual() => {
-                    manual::draw(&state.context(), lab, area, buf, &mut drawn);
-                }
-                None if draw_incident(state, lab, area, buf) => {}
-                None if shows_overview(lab, area) => draw_lab(state, lab, area, buf, &mut drawn),
-                None => {
-                    let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
-                    let bar = u16::from(has_bar)
-                        * failure_class_keys::height(&state.keymap, area.width - 2);
-                    let panes = split_top(area, area.height - status_rows - bar).0;
-                    draw_lab(state, lab, panes, buf, &mut drawn);
-                    let covered = Rect { y: bottom.y - bar, height: rows + bar, ..area };
-                    clear_area(&state.theme, covered, buf);
-                    draw_status_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
-                    draw_footer(state, bottom, buf);
-                    if has_bar {
-                        add_buttons(state, draw_class_bar(state, area, buf), &mut drawn);
-                    }
-                }
-            }
-        }
-        _ => {
-            let showcase = state.app().showcase.as_ref();
-            home::draw(&state.home, showcase, &state.context(), page, buf, &mut drawn);
-            draw_status_message(state, bottom, buf);
-            draw_footer(state, bottom, buf);
-        }
-    }
-    if let Some(screen) = state.screen().filter(|_| !is_board(state)) {
-        screen.draw(&state.context(), area, buf, &mut drawn);
-    }
-    if state.context().is_explaining && !matches!(state.over, Some(Overlay::Why)) {
-        explanation::draw(&state.context(), screen, buf);
-    }
-    draw_overlay(state, screen, buf, &mut drawn);
-    state.theme.finish(screen, buf);
+    let context = state.context();
+    let rest = draw_homework(&context, area, buf);
+    draw_front(state, &context, rest, buf, &mut drawn);
+    draw_overlay(state, area, buf, &mut drawn);
+    state.theme.finish(area, buf);
     drawn
 }
 
-/// Draws the run as an incident, and returns whether it is shown as one.
-fn draw_incident(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer) -> bool {
-    let controls = || key_hints::run_controls(&state.context(), lab);
-    incident::is_shown(lab) && incident::draw(lab, &controls(), &state.theme, area, buf)
+fn draw_front(
+    state: &State,
+    context: &Context<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    // A page leaves only one row to the footer, and a status message covers its end.
+    let page = Rect { height: area.height - status_rows(area).min(1), ..area };
+    match context.front {
+        Front::Home => {
+            home::draw(&state.home, state.app().showcase.as_ref(), context, page, buf, drawn);
+            draw_status(state, 0, area, buf);
+        }
+        Front::Board(_) => {
+            if let Some(Overlay::Board(board)) = state.base_overlay() {
+                boards::draw(context, board, page, buf, drawn);
+            }
+            draw_status(state, 0, area, buf);
+        }
+        Front::Screen(screen) => {
+            // Only a dialog leaves a run open behind it.
+            if let Some(lab) = context.lab {
+                let front = Front::of_run(lab, context.presenter);
+                draw_front(state, &Context { front, ..*context }, area, buf, &mut Drawn::default());
+            }
+            screen.draw(context, area, buf, drawn);
+        }
+        Front::Explanation(lab) => explanation::draw(context, lab, area, buf),
+        Front::Exercise(lab, lesson) => {
+            _ = lesson::screen::draw(context, lab, lesson, area, buf, drawn)
+        }
+        Front::Manual(lab) => manual::draw(context, lab, area, buf, drawn),
+        Front::Slide(..) if slide::shown(context).is_some() => _ = slide::draw(context, area, buf),
+        // A title, the votes and the steps of an older talk are drawn by the run's own screen.
+        Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {
+            let controls = key_hints::run_controls(context, lab);
+            if incident::is_shown(lab) && incident::draw(lab, &controls, context.theme, area, buf) {
+                return;
+            }
+            let buttons = if !lab.details && overview::fits(area) {
+                with_run_view(context, lab, |run, options| {
+                    choose_overview::draw(lab, run, options, &controls, area, buf, &mut drawn.hits)
+                })
+            } else {
+                draw_details(state, lab, area, buf, drawn)
+            };
+            add_buttons(state, buttons, drawn);
+        }
+    }
+}
+
+/// Returns the rows for the footer and the status message.
+fn status_rows(area: Rect) -> u16 {
+    let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
+    (area.height - HEIGHT_MIN).min(if is_narrow { 3 } else { 2 })
+}
+
+/// Draws the status message and the footer, with `gap` rows between them.
+fn draw_status(state: &State, gap: u16, area: Rect, buf: &mut Buffer) {
+    let bottom = split_top(area, area.height - status_rows(area).max(1)).1;
+    draw_status_message(state, Rect { y: bottom.y - gap, ..bottom }, buf);
+    draw_footer(state, bottom, buf);
 }
 
 /// Draws the task of an exercise above its run. Returns the rest.
-fn draw_homework(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
-    let lab = state.lab.as_deref().filter(|_| state.place == OpenScreen::Lab && !is_board(state));
+fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
+    let is_covered = matches!(context.front, Front::Home | Front::Board(_) | Front::Explanation(_));
+    let lab = context.lab.filter(|_| !is_covered);
     let Some((lab, homework)) = lab.and_then(|lab| Some((lab, lab.homework.as_ref()?))) else {
         return area;
     };
     let (style, status) = if homework.shortfall(lab.session()).is_none() {
         (
             StyleRole::Contained,
-            format!("✓ SOLVED: {} hands it in.", state.keymap.key(Action::Share)),
+            format!("✓ SOLVED: {} hands it in.", context.keymap.key(Action::Share)),
         )
     } else {
         (
@@ -144,9 +147,9 @@ fn draw_homework(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
     let own = own.inner(Margin::new(1, 0));
     (0..own.height)
         .zip(&lines)
-        .for_each(|(row, line)| put(buf, own, row, line, state.theme.ink(StyleRole::Text)));
+        .for_each(|(row, line)| put(buf, own, row, line, context.theme.ink(StyleRole::Text)));
     if !own.is_empty() && status.width() <= own.width.into() {
-        put(buf, own, 0, &status, state.theme.ink(style));
+        put(buf, own, 0, &status, context.theme.ink(style));
     }
     rest
 }
@@ -158,23 +161,16 @@ fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
     views::too_small(theme, area, buf);
 }
 
-fn is_board(state: &State) -> bool {
-    matches!(state.base_overlay(), Some(Overlay::Board(_)))
-}
-
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     match &state.over {
-        None | Some(Overlay::Board(_)) => {}
+        None | Some(Overlay::Board(_) | Overlay::Why) => {}
         Some(Overlay::Help(scroll)) => help::draw(&state.context(), *scroll, area, buf),
         Some(Overlay::Palette(palette)) => {
             *drawn = Drawn::default();
             palette::draw(&state.context(), palette, area, buf, drawn);
         }
         Some(Overlay::Glossary(lookup)) => lookup.draw(&state.theme, area, buf),
-        Some(Overlay::Why) => {
-            *drawn = Drawn::default();
-            explanation::draw(&state.context(), area, buf);
-        }
+
         Some(Overlay::Share(shared)) => share_token::draw(&state.context(), shared, area, buf),
         Some(Overlay::Prompt(prompt)) => draw_prompt(state, prompt, area, buf, drawn),
     }
@@ -183,39 +179,36 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
 /// Minimum height at which a narrow screen, such as a phone's, shows the diagram of a run.
 const PORTRAIT_HEIGHT_MIN: u16 = 30;
 
-/// Returns whether the run is shown as the single-diagram overview rather than as detail panes.
-fn shows_overview(lab: &Lab, area: Rect) -> bool {
-    !lab.details && overview::fits(area)
-}
-
-fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let (hits, mut buttons) = (&mut drawn.hits, Vec::new());
+/// Draws the detail panes, or what a screen shows that is too small for the overview.
+fn draw_details(
+    state: &State,
+    lab: &Lab,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) -> Vec<Button> {
+    let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
+    let bar = u16::from(has_bar) * failure_class_keys::height(&state.keymap, area.width - 2);
+    let (panes, hits) = (split_top(area, area.height - status_rows(area) - bar).0, &mut drawn.hits);
     with_run_view(&state.context(), lab, |moment, options| {
-        if shows_overview(lab, area) {
-            buttons = choose_overview::draw(
-                lab,
-                moment,
-                options,
-                &key_hints::run_controls(&state.context(), lab),
-                area,
-                buf,
-                hits,
-            );
-        } else if !lab.zoomed && !lab.details && area.height >= PORTRAIT_HEIGHT_MIN {
-            side_by_side::alone(&moment, options, lab.picture, area, buf, hits);
-        } else {
-            // Without a selection, the inspector shows the leader, unless another node is the target.
-            let default = lab.aimed().filter(|it| Some(*it) != lab.leader() && lab.event.is_none());
-            let target = match (options.target, default) {
-                (Selection::Nothing, Some(node)) => Selection::Member(node),
-                (target, _) => target,
-            };
-            let zoomed = lab.zoomed.then_some(lab.focus);
-            let details = Details { run: &moment, blames: lab.attribution.blames(), zoomed };
-            details.draw(&ViewOptions { target, ..options.clone() }, area, buf, hits);
+        if !lab.zoomed && !lab.details && panes.height >= PORTRAIT_HEIGHT_MIN {
+            return side_by_side::alone(&moment, options, lab.picture, panes, buf, hits);
         }
+        // Without a selection, the inspector shows the leader, unless another node is the target.
+        let default = lab.aimed().filter(|it| Some(*it) != lab.leader() && lab.event.is_none());
+        let target = match (options.target, default) {
+            (Selection::Nothing, Some(node)) => Selection::Member(node),
+            (target, _) => target,
+        };
+        let zoomed = lab.zoomed.then_some(lab.focus);
+        let details = Details { run: &moment, blames: lab.attribution.blames(), zoomed };
+        details.draw(&ViewOptions { target, ..options.clone() }, panes, buf, hits);
     });
-    add_buttons(state, buttons, drawn);
+    // On a very short terminal, the message covers the panes' last row.
+    clear_area(&state.theme, split_top(area, panes.height.min(area.height - 1)).1, buf);
+    draw_status(state, bar, area, buf);
+    let at = Rect::new(area.x + 1, area.bottom() - 1 - bar, area.width - 2, bar);
+    failure_class_keys::draw(&state.keymap, &lab.faults, &state.theme, at, buf)
 }
 
 /// Makes keys clickable, unless a menu or a screen in front has its own rows to click.
@@ -226,25 +219,12 @@ fn add_buttons(state: &State, buttons: Vec<Button>, drawn: &mut Drawn) {
     }
 }
 
-/// Draws the bar that lists the nine failure classes and their keys, leaving the last row of `area`
-/// free.
-fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Vec<Button> {
-    let height = failure_class_keys::height(&state.keymap, area.width - 2);
-    let below = split_top(area, area.height.saturating_sub(height + 1)).1;
-    let bar = split_top(below, height).0;
-    clear_area(&state.theme, bar, buf);
-    let faults = state.lab.as_ref().map_or(&[][..], |lab| &lab.faults);
-    // Use the same one-column margin as the overview screen, so that the bar of failure classes
-    // does not shift when the user switches views.
-    failure_class_keys::draw(&state.keymap, faults, &state.theme, bar.inner(Margin::new(1, 0)), buf)
-}
-
 /// Draws the toast or the run's latest status message. Leaves the last row to the footer if the
 /// area has more than one.
 fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     let rows = area.height.saturating_sub(1).max(1);
-    let is_page = state.place == OpenScreen::Home || is_board(state);
+    let is_page = matches!(state.front(), Front::Home | Front::Board(_));
     let message = match (&state.toast, &state.lab) {
         (Some(toast), _) => Some((toast.text.as_str(), StyleRole::Accent)),
         // The events have the same news, so it can be left out instead of being cut.
@@ -290,12 +270,12 @@ const NEEDED_KEYS: usize = 2;
 /// Returns the footer of the home screen, a full-screen page or the detail panes.
 pub(crate) fn whole_footer(state: &State) -> Footer<&'static str> {
     let context = state.context();
-    let mut offers = match (context.view(), context.lab) {
-        (View::Home, _) => home::offers(&state.home, &context),
-        (View::Screen(_), _) | (_, None) => context.own_offers(),
+    let mut offers = match (context.front, context.lab) {
+        (Front::Home, _) => home::offers(&state.home, &context),
+        (Front::Board(_) | Front::Screen(_), _) | (_, None) => context.own_offers(),
         (_, Some(lab)) => run_offers::of_details(lab),
     };
-    let needed = if matches!(context.view(), View::Home) { offers.len() } else { NEEDED_KEYS };
+    let needed = if matches!(context.front, Front::Home) { offers.len() } else { NEEDED_KEYS };
     offers.retain(|it| context.refusal(it.commands[0]).is_none());
     let (needed, optional) = offers.split_at(offers.len().min(needed));
     Footer::new(&context, context.key_hints(needed), context.key_hints(optional))
@@ -306,11 +286,12 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
     let mut prose = Prose::new(theme, area.width);
     match prompt {
         Prompt::Variant(digit) => {
-            fault_variant_menu::draw(&state.context(), *digit, area, buf, drawn);
+            let menu = (*digit, state.app().variant_index);
+            fault_variant_menu::draw(&state.context(), menu, area, buf, drawn);
         }
         Prompt::Text { ask, input, wrong } => {
             let style = if wrong.is_some() { StyleRole::Error } else { StyleRole::Accent };
-            let incident = state.lab.as_ref().and_then(|lab| lab.incident.as_ref());
+            let incident = state.lab.as_ref().and_then(|lab| lab.incident.shown());
             let period = incident
                 .filter(|_| *ask == Ask::Time)
                 .map(|player| player.incident.describe_period());
@@ -376,26 +357,23 @@ fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer)
     prose.draw(place, buf);
 }
 
-/// Returns text for screen readers: the current toast, the selected home screen entry, the lesson
-/// page or the status line.
+/// Returns text for screen readers: the current toast, or the main statement of the screen in front.
 pub fn aloud(state: &State) -> String {
-    let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
-    let text = match (&state.toast, &state.lab) {
-        (Some(toast), _) => toast.text.clone(),
-        _ if let Some(screen) = state.screen() => screen.aloud(),
-        _ if let Some((_, slide)) = slide::shown(&state.context()) => {
+    let context = state.context();
+    let text = match context.front {
+        _ if let Some(toast) = context.toast => toast.to_owned(),
+        Front::Board(_) if let Some(lab) = context.lab => lab.news.text.clone(),
+        Front::Home | Front::Board(_) => home::selected_description(&state.home, &context),
+        Front::Screen(screen) => screen.aloud(),
+        Front::Exercise(_, lesson) => lesson.page.plain(),
+        Front::Manual(lab) => manual::caption(lab),
+        Front::Slide(..) if let Some((_, slide)) = slide::shown(&context) => {
             let texts = [&slide.sentence].into_iter().chain(&slide.question).map(Phrase::plain);
             texts.chain([slide.picture().describe()]).collect::<Vec<_>>().join(" ")
         }
-        (None, Some(_)) if state.place == OpenScreen::Home => {
-            home::selected_description(&state.home, &state.context())
+        Front::Explanation(lab) | Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {
+            lab.news.text.clone()
         }
-        (None, Some(lab)) => match lesson.filter(|lesson| lesson.leads()) {
-            Some(lesson) => lesson.page.plain(),
-            None if lab.shows_manual() => manual::caption(lab),
-            None => lab.news.text.clone(),
-        },
-        (None, None) => home::selected_description(&state.home, &state.context()),
     };
     state.theme.tell(text).into_owned()
 }

@@ -7,6 +7,7 @@ use super::{controllers, perform};
 use crate::tui::home::showcase::Showcase;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, Modifiers};
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Screen;
 use crate::tui::views::pane_layout::too_small;
 
@@ -47,7 +48,7 @@ fn route(state: &mut State, key: Key) {
     if state.over.is_none() && controllers::drive_lesson::key(state, key) {
         return;
     }
-    let scope = state.context().scope();
+    let scope = state.front().scope();
     let command = match &state.over {
         Some(Overlay::Palette(_)) => return controllers::palette_keys::handle_key(state, key),
         Some(Overlay::Prompt(_)) => return controllers::prompt_keys::handle_key(state, key),
@@ -62,7 +63,7 @@ fn route(state: &mut State, key: Key) {
         }
         Some(Overlay::Board(_)) | None => state.keymap.command(scope, key),
     };
-    let is_on_page = matches!(state.base_overlay(), Some(Overlay::Board(_)));
+    let is_on_page = matches!(state.front(), Front::Board(_));
     match command {
         // The quit key only closes a full-screen page, or the help over it.
         Some(Command::QUIT) if is_on_page && matches!(state.over, Some(Overlay::Help(_))) => {

@@ -36,6 +36,8 @@ use super::screen_context::screen::{PAGE_ROWS, Request};
 use super::screen_context::startup_options::Shared;
 use super::views::view_inputs::{Pane, Selection};
 use super::widgets::theme::THEMES;
+use crate::tui::incident;
+use crate::tui::screen_context::front::Front;
 
 #[doc(hidden)]
 pub use crate::compat::modules::tui_app::*;
@@ -80,15 +82,19 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         return controllers::common_keys::perform(state, command);
     }
     controllers::navigate_talk::experiment_with(state, command);
-    let is_taken = match state.over {
-        Some(Overlay::Help(scroll)) => return update_help(state, scroll, command),
-        Some(Overlay::Board(_)) => controllers::open_full_screen_pages::perform(state, command),
-        None => {
-            offer_to_screen(state, command)
-                || controllers::manual::perform(state, command)
-                || offer_to_incident(state, command)
+    let is_taken = match (&state.over, state.front()) {
+        (Some(Overlay::Help(scroll)), _) => return update_help(state, *scroll, command),
+        (Some(Overlay::Share(_)), _) => offer_to_share_dialog(state, command),
+        (Some(Overlay::Palette(_) | Overlay::Prompt(_) | Overlay::Glossary(_)), _) => false,
+        (_, Front::Home) => home::perform(state, command),
+        (_, Front::Board(_)) => controllers::open_full_screen_pages::perform(state, command),
+        (_, Front::Screen(_)) => offer_to_screen(state, command),
+        (_, Front::Explanation(_)) => controllers::open_explanation::perform(state, command),
+        (_, Front::Manual(_)) => controllers::manual::perform(state, command),
+        // An exercise or an older talk may show an incident too.
+        (_, Front::Incident(_) | Front::Exercise(..) | Front::Slide(..) | Front::Lab(_)) => {
+            offer_to_incident(state, command)
         }
-        Some(_) => offer_to_overlay(state, command),
     };
     if is_taken {
         return;
@@ -134,47 +140,32 @@ fn offer_to_screen(state: &mut State, command: Command) -> bool {
 }
 
 fn offer_to_incident(state: &mut State, command: Command) -> bool {
-    let Command::Action(action) = command else { return false };
-    controllers::forward_incident_actions::handle_action(state, action)
-        || controllers::open_explanation::jump_to_steepest_rise(state, action)
+    let (Command::Action(action), Some(lab)) = (command, &mut state.lab) else { return false };
+    match incident::handle_action(lab, &state.theme, state.size, action) {
+        incident::Handled::No => {
+            return controllers::open_explanation::jump_to_steepest_rise(state, action);
+        }
+        incident::Handled::Yes(Some(message)) => state.say(message),
+        incident::Handled::Yes(None) => {}
+    }
+    true
 }
 
-/// Returns whether the explanation or the share dialog has dealt with the command. Any command that
-/// they have no use for closes them.
-fn offer_to_overlay(state: &mut State, command: Command) -> bool {
-    let opened_by = match state.over {
-        Some(Overlay::Why) => Action::Why,
-        Some(Overlay::Share(_)) => Action::Share,
-        _ => return false,
-    };
-    if opened_by == Action::Why && matches!(command, Command::HELP | Command::PALETTE) {
-        return false;
-    }
-    if let (Action::Why, Command::Action(action)) = (opened_by, command)
-        && (controllers::open_explanation::select_step(state, action)
-            || controllers::open_explanation::jump_to_steepest_rise(state, action))
-    {
-        return true;
-    }
-    if opened_by == Action::Why && (command == Command::BACK || command == opened_by.into()) {
-        controllers::open_explanation::close(state);
-    }
+/// Any command closes the dialog. Returns whether that is all that it does.
+fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
     state.over = None;
-    if opened_by == Action::Share
+    if let Some(lab) = &state.lab
         && command == Command::PAGE_DOWN
         && state.context().can_present_run()
     {
-        let token =
-            state.lab.as_ref().map(|lab| Replay::of(lab.session()).to_token()).unwrap_or_default();
-        state.open_or_report(builtin_content::open_talk(&token));
+        state.open_or_report(builtin_content::open_talk(&Replay::of(lab.session()).to_token()));
         return true;
     }
-    matches!(command, Command::BACK | Command::OPEN) || command == opened_by.into()
+    matches!(command, Command::BACK | Command::OPEN | Command::Action(Action::Share))
 }
 
 /// Carries out an action that is available, and that no overlay has taken.
 fn dispatch(state: &mut State, action: Action) {
-    let is_home = state.place == OpenScreen::Home;
     match action {
         Action::Palette => state.cover(Overlay::Palette(Palette::new(state))),
         Action::Help => state.cover(Overlay::Help(0)),
@@ -201,12 +192,7 @@ fn dispatch(state: &mut State, action: Action) {
         }
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
-        Action::Back => back(state),
-        Action::Open if is_home => home::choose_selected(state),
-        Action::Move(way) if is_home => move_home_selection(state, way, 1),
-        Action::Page(way) if is_home => move_home_selection(state, way, PAGE_ROWS),
-        Action::Beginning if is_home => home::move_selection(state, isize::MIN),
-        Action::Frontier if is_home => home::move_selection(state, isize::MAX),
+        Action::Back => controllers::common_keys::leave(state),
         Action::Listed(place) => open_home_entry(state, place),
         _ => update_run_screen(state, action),
     }
@@ -283,15 +269,6 @@ fn share_run(state: &mut State) {
     state.over = Some(Overlay::Share(shared));
 }
 
-fn move_home_selection(state: &mut State, direction: Arrow, by: isize) {
-    match direction {
-        Arrow::Up => home::move_selection(state, -by),
-        Arrow::Down => home::move_selection(state, by),
-        Arrow::Left => _ = home::back(state),
-        Arrow::Right => home::go_deeper(state),
-    }
-}
-
 fn update_help(state: &mut State, scroll: usize, command: Command) {
     let most = controllers::help_text::scroll_max(state);
     let scroll = scroll.min(most);
@@ -322,58 +299,6 @@ fn next_theme(state: &mut State) {
     let (name, _) = THEMES[(here + 1) % THEMES.len()];
     state.take_theme(name);
     state.say(format!("Theme: {name}"));
-}
-
-/// Goes back one level: from a zoomed pane to all panes, from a selection to none, or from the run
-/// to the home screen. During a talk, it returns to the talk's current step instead of the home
-/// screen.
-fn back(state: &mut State) {
-    let Some(lab) = state.shown_lab() else {
-        if home::back(state) {
-            return;
-        }
-        if state.lab.is_some() || state.app().top().is_some() {
-            state.place = OpenScreen::Lab;
-        } else if state.show.is_some() {
-            controllers::navigate_talk::resume(state);
-        } else {
-            state.say("This is the home screen. Press q to quit.");
-        }
-        return;
-    };
-    if lab.close_comparison() || lab.watcher.take().is_some() {
-        return;
-    }
-    if std::mem::take(&mut lab.is_inspecting) && lab.zoomed {
-        (lab.details, lab.zoomed, lab.focus) = (false, false, Pane::Grid);
-    } else if lab.zoomed {
-        lab.zoomed = false;
-    } else if lab.details && lab.event.is_none() && lab.focus == Pane::Grid {
-        lab.details = false;
-    } else if lab.picture == Picture::ServiceLevels {
-        lab.picture = Picture::Cluster;
-    } else if lab.event.is_some() {
-        lab.event = None;
-    } else if lab.aim != Selection::Nothing {
-        (lab.aim, lab.mark) = (Selection::Nothing, None);
-        let key = state.keymap.key(Action::Back);
-        state.say(format!("The target is reset. Press {key} again to leave."));
-    } else if lab.focus != Pane::Grid {
-        lab.focus = Pane::Grid;
-    } else if state.show.is_some() {
-        controllers::navigate_talk::resume(state);
-    } else if state.lab.as_ref().is_some_and(|lab| lab.parked_incident.is_some()) {
-        controllers::common_keys::return_to_incident(state);
-    } else if state.app().top().is_some() {
-        state.discard_run(State::reveal_screen);
-    } else {
-        state.serve(vec![Request::Home]);
-        state.say(if state.home.is_in_list() {
-            "The run is paused. The home screen offers to resume it."
-        } else {
-            "The run is paused. Press Esc or Enter to return to it."
-        });
-    }
 }
 
 fn is_timeline_focused(state: &State) -> bool {
@@ -565,7 +490,7 @@ fn begin_fault(state: &mut State, digit: char) {
         (None, _) => {}
         (Some(only), None) => update(state, Action::Inject(digit, only.letter)),
         _ => {
-            state.lab.iter_mut().for_each(|lab| lab.variant_index = 0);
+            state.app_mut().variant_index = 0;
             state.over = Some(Overlay::Prompt(Prompt::Variant(digit)));
         }
     }
@@ -605,7 +530,9 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }
         lab.tick(real_us, out_of_time);
-        lab.incident.iter_mut().filter(|_| is_still).for_each(|player| player.trip_us = None);
+        if let Some(player) = lab.incident.shown_mut().filter(|_| is_still) {
+            player.trip_us = None;
+        }
 
         controllers::navigate_talk::pause_if_reached(state);
     }

@@ -13,6 +13,7 @@ use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
 use crate::tui::screen_context::OpenScreen;
+use crate::tui::screen_context::front::Front;
 use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 
@@ -51,20 +52,23 @@ fn handle_click(state: &mut State, at: Position) {
     {
         return state.serve(requests);
     }
-    let has_page =
-        state.shown_lab().and_then(|lab| lab.guide.as_ref()).is_some_and(|it| it.leads());
+
     match (&state.over, row) {
         (Some(Overlay::Palette(_)), Some(row)) => controllers::palette_keys::choose(state, row),
         (Some(Overlay::Prompt(_)), Some(row)) => controllers::prompt_keys::choose(state, row),
         (Some(Overlay::Board(_)), row) => controllers::open_full_screen_pages::click(state, row),
         (Some(Overlay::Why), _) => controllers::open_explanation::close(state),
         (Some(_), _) => state.close_overlay(),
-        (None, Some(row)) if state.place == OpenScreen::Home => {
+        (None, Some(row)) if matches!(state.front(), Front::Home) => {
             state.home.selected = row;
             controllers::open_home_selection::choose(state, row);
         }
-        (None, Some(row)) if state.shows_manual() => controllers::manual::click(state, row),
-        (None, Some(row)) if has_page => controllers::drive_lesson::choose(state, row),
+        (None, Some(row)) if matches!(state.front(), Front::Manual(_)) => {
+            controllers::manual::click(state, row)
+        }
+        (None, Some(row)) if matches!(state.front(), Front::Exercise(..)) => {
+            controllers::drive_lesson::choose(state, row)
+        }
         (None, Some(_)) => click_keys(state, at),
         (None, None) => click_run_screen(state, at),
     }
@@ -188,7 +192,7 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     let is_horizontal = matches!(direction, Arrow::Left | Arrow::Right);
     let by_number = |lab: &&mut Lab| {
         let is_cluster = lab.session().scenario().services().is_none() && !lab.shows_rows();
-        let in_lesson = lab.guide.as_ref().is_some_and(|it| it.leads());
+        let in_lesson = lab.leading_lesson().is_some();
         !lab.details && (in_lesson || is_cluster && is_horizontal)
     };
     if let Some(lab) = state.shown_lab().filter(by_number) {

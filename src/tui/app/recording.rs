@@ -100,12 +100,12 @@ impl Camera {
         let is_slow = !is_story && timed.fill(to.since(from));
         // A short recording of the overview plays as the lab does, one topic at a time.
         if is_slow && !self.is_picture_only && lab.follows_topic() {
-            lab.recording_end = Some(to);
+            lab.limits.end = Some(to);
         } else {
             lab.pace = timed;
         }
         let frame_us = if is_slow { SMOOTH_FRAME_US } else { FRAME_US };
-        (lab.running, lab.attribution_events) = (from < to, EXPORT_EVENTS_MAX);
+        (lab.running, lab.limits.attribution_events) = (from < to, EXPORT_EVENTS_MAX);
         let has_ended = |state: &State| {
             let Some(lab) = state.lab.as_deref() else { return true };
             let is_there = if is_story {
@@ -121,7 +121,7 @@ impl Camera {
             sink(&frame, frame_us);
             // Full speed goes on until the frame is due, and here it never is.
             if let Some(lab) = &mut state.lab {
-                lab.horizon = Some(to.min(lab.session().clock() + stride));
+                lab.limits.horizon = Some(to.min(lab.session().clock() + stride));
             }
             app::tick(state, frame_us, &mut || false);
             if !is_story || !has_ended(state) {

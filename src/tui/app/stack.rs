@@ -26,6 +26,8 @@ pub(crate) struct App {
     /// The cluster that runs on the home screen.
     pub(super) showcase: Option<Showcase>,
     pub(super) practice: Practice,
+    /// The selected item in the menu of fault variants.
+    pub(super) variant_index: usize,
 }
 
 #[derive(Debug)]
@@ -61,6 +63,7 @@ impl State {
             overlays: Vec::new(),
             pending: None,
             showcase: None,
+            variant_index: 0,
             practice: Practice { cases: 0, briefs: Vec::new() },
         };
         self.keymap.attachment.get().unwrap_or(&EMPTY)

@@ -16,12 +16,12 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::{Keymap, KeysError};
 use crate::tui::lab::Lab;
-use crate::tui::manual;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::palette::Palette;
 use crate::tui::screen_context::Context;
 pub use crate::tui::screen_context::OpenScreen;
-use crate::tui::screen_context::screen::{Commands, Screen};
+use crate::tui::screen_context::front::Front;
+use crate::tui::screen_context::screen::Screen;
 use crate::tui::screen_context::startup_options::{FIRST_RUN, Options, Shared, Start, first_run};
 use crate::tui::talk::presenter::Presenter;
 pub use crate::tui::views::view_inputs::Drawn;
@@ -337,17 +337,24 @@ impl State {
         }
     }
 
+    /// Decides which screen is in front.
+    pub(crate) fn front(&self) -> Front<'_> {
+        let lab = self.lab.as_deref().filter(|_| self.place == OpenScreen::Lab);
+        match (self.base_overlay(), self.screen(), lab) {
+            (Some(Overlay::Board(board)), ..) => Front::Board(board),
+            (Some(Overlay::Why), _, Some(lab)) => Front::Explanation(lab),
+            (_, Some(screen), _) => Front::Screen(screen),
+            (_, None, Some(lab)) => Front::of_run(lab, self.show.as_deref()),
+            (_, None, None) => Front::Home,
+        }
+    }
+
     /// Returns the read-only view of the application state that is passed to each screen.
     pub(crate) fn context(&self) -> Context<'_> {
-        let front = match self.base_overlay() {
-            Some(Overlay::Board(board)) => Some(board as &dyn Commands),
-            _ if self.shows_manual() => Some(&manual::Keys as &dyn Commands),
-            _ => self.screen().map(|screen| screen as &dyn Commands),
-        };
         Context {
-            front,
+            front: self.front(),
             stacked: self.app().top().filter(|screen| !screen.is_dialog()).map(Screen::name),
-            is_explaining: matches!(self.base_overlay(), Some(Overlay::Why)),
+
             is_in_home_list: self.home.is_in_list(),
             practice: &self.app().practice,
             open_screen: self.place,

@@ -12,7 +12,7 @@ use crate::tui::input::{Key, action};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::screen_context::common_keys::View;
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, key_hints, run_offers, screen};
 
 /// An on-screen button that presses a key, for devices without a keyboard.
@@ -97,7 +97,7 @@ fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Butto
         for command in offer.commands.iter().copied() {
             let class = match command {
                 // In a lesson, a digit is the number of a choice.
-                Command::Action(Action::Class(digit)) if context.scope() != Scope::Story => {
+                Command::Action(Action::Class(digit)) if context.front.scope() != Scope::Story => {
                     action::classes(digit).next()
                 }
                 _ => None,
@@ -113,11 +113,15 @@ fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Butto
 fn screen_buttons(state: &State) -> Vec<Button> {
     let context = state.context();
     let offered = |offers: Vec<screen::Offer>| offered_buttons(&context, &offers);
-    let mut buttons = match context.view() {
-        View::Home => offered(home::offers(&state.home, &context)),
-        View::Screen(_) | View::Explanation(_) => offered(context.own_offers()),
-        View::Incident(lab) if context.presenter.is_none() => offered(run_offers::of_incident(lab)),
-        View::Exercise(lab, lesson) => {
+    let mut buttons = match context.front {
+        Front::Home => offered(home::offers(&state.home, &context)),
+        Front::Board(_) | Front::Screen(_) | Front::Manual(_) | Front::Explanation(_) => {
+            offered(context.own_offers())
+        }
+        Front::Incident(lab) if context.presenter.is_none() => {
+            offered(run_offers::of_incident(lab))
+        }
+        Front::Exercise(lab, lesson) => {
             let offers = lesson.page.offers.iter();
             let mut buttons: Vec<Button> =
                 offers.flat_map(|offer| buttons_for_offer(&state.keymap, offer)).collect();
@@ -127,10 +131,10 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             buttons.extend(if lesson.waits() { Vec::new() } else { run_buttons(state, lab) });
             buttons
         }
-        View::Lab(lab) if lab.details => {
+        Front::Lab(lab) if lab.details => {
             injectable_classes(state).chain(offered(run_offers::of_details(lab))).collect()
         }
-        View::Talk(lab, _) | View::Incident(lab) | View::Lab(lab) => run_buttons(state, lab),
+        Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => run_buttons(state, lab),
     };
     for button in offered(context.common_offers()) {
         if buttons.iter().all(|known| Button::pressed(&known.key) != Button::pressed(&button.key)) {
@@ -151,7 +155,7 @@ fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
             buttons.extend(buttons_for_keys(&keys, &label));
         }
     }
-    let is_talk = matches!(context.view(), View::Talk(..));
+    let is_talk = matches!(context.front, Front::Slide(..));
     for (command, label) in LAB_BUTTONS.into_iter().filter(|_| !is_talk) {
         let key = context.hints().name(command);
         if context.refusal(command).is_none() && buttons.iter().all(|known| known.key != key) {

@@ -40,17 +40,17 @@ pub(in crate::tui) fn handle_action(
     size: (u16, u16),
     action: Action,
 ) -> Handled {
-    let Some(player) = lab.incident.as_deref().filter(|_| super::is_shown(lab)) else {
+    let Some(player) = lab.incident.shown().filter(|_| super::is_shown(lab)) else {
         return Handled::No;
     };
     let view = View::of(player, lab);
     let (steps, selected) = (view.visible_events(), view.selected());
     let rows = text_pages::rows(&view, theme, size.0.saturating_sub(2)).len();
     let scroll_max = rows.saturating_sub(usize::from(size.1.saturating_sub(4)));
-    let is_led = lab.guide.as_ref().is_some_and(|lesson| lesson.leads());
+    let is_led = lab.leading_lesson().is_some();
     let is_free = lab.user_controls_time();
     let is_over = view.measurements.is_over();
-    let Some(player) = lab.incident.as_deref_mut() else { return Handled::No };
+    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     let mut message = None;
     match action {
         _ if player.page == Page::WhatIfs && handle_menu_action(player, action, &mut message) => {
@@ -116,7 +116,7 @@ pub(in crate::tui) fn handle_action(
 /// talks, any page but the chart pauses the replay.
 fn toggle_page(lab: &mut Lab, page: Page) {
     let is_free = lab.user_controls_time();
-    let Some(player) = &mut lab.incident else { return };
+    let Some(player) = lab.incident.shown_mut() else { return };
     player.open(if player.page == page { Page::Cascade } else { page });
     lab.running &= !is_free || page == Page::Chart;
 }
@@ -189,7 +189,7 @@ fn cycle_target(lab: &mut Lab, forwards: bool) -> Option<String> {
 /// Handles an action that moves through the incident's timeline, such as jumping to its next event.
 /// Returns whether the action was handled.
 fn seek(lab: &mut Lab, action: Action) -> bool {
-    let Some(player) = &lab.incident else { return false };
+    let Some(player) = lab.incident.shown() else { return false };
     let (now, last) = (lab.shown_sample(), player.incident.last_sample());
     let goal = match action {
         Action::NextMilestone | Action::Move(Arrow::Right) => SeekTarget::NextStep,
@@ -206,13 +206,15 @@ fn seek(lab: &mut Lab, action: Action) -> bool {
 
 fn start_seek(lab: &mut Lab, goal: SeekTarget) {
     lab.running = false;
-    lab.incident.iter_mut().for_each(|player| player.pending_seek = Some(goal));
+    if let Some(player) = lab.incident.shown_mut() {
+        player.pending_seek = Some(goal);
+    }
     lab.complete_seek();
 }
 
 /// Jumps to a typed UTC time. A duration since the start, such as `320s`, works too.
 pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
-    let Some(incident) = lab.incident.as_ref().map(|player| player.incident) else { return Ok(()) };
+    let Some(incident) = lab.incident.shown().map(|player| player.incident) else { return Ok(()) };
     let simulated = Span::parse(typed).map(|span| Instant(span.0).min(incident.end()));
     let at = incident.parse_instant(typed).or_else(|wrong| simulated.map_err(|_| wrong))?;
     if lab.guide.is_some() && at > lab.session().frontier().at {

@@ -127,13 +127,13 @@ pub(super) const fn tone_style(tone: Tone) -> StyleRole {
 pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
     let compares = lab.guide.as_ref().is_some_and(|lesson| lesson.beside().is_some());
     let fits = |player: &Player| player.incident.can_measure(lab.session().scenario());
-    !compares && lab.incident.as_deref().is_some_and(fits)
+    !compares && lab.incident.shown().is_some_and(fits)
 }
 
 /// Returns the incident's current status headline, or `None` if the run is not shown in the
 /// incident view.
 pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
-    let day = View::of(lab.incident.as_ref().filter(|_| is_shown(lab))?, lab).measurements;
+    let day = View::of(lab.incident.shown().filter(|_| is_shown(lab))?, lab).measurements;
     Some(day.fill_template(&day.case(&day.incident.headlines)?.says))
 }
 
@@ -157,7 +157,7 @@ pub(crate) fn draw_still(
 /// Draws only the incident's system diagram, at the top of the buffer.
 #[cfg(feature = "terminal")]
 pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
-    let Some(player) = lab.incident.as_deref() else { return };
+    let Some(player) = lab.incident.shown() else { return };
     let trip = player.trip_us.filter(|_| lab.user_controls_time());
     let day = View::of(player, lab).measurements;
     Map { trip_us: trip, ..Map::of(&day) }.draw(theme, buf.area, buf);
@@ -174,7 +174,7 @@ pub(in crate::tui) fn draw(
 ) -> bool {
     let talk_page = controls.card.as_ref().and_then(|card| card.page.as_ref());
     let has_own_page = talk_page.is_some_and(|page| *page != TalkPage::Asks);
-    let Some(player) = lab.incident.as_deref().filter(|_| !has_own_page) else { return false };
+    let Some(player) = lab.incident.shown().filter(|_| !has_own_page) else { return false };
     let view = View { hides_status: talk_page.is_some() && !lab.running, ..View::of(player, lab) };
     let area = area.inner(Margin::new(1, 0));
     let (header, rest) = split_top(area, 1);

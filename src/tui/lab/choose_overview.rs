@@ -50,8 +50,11 @@ impl Lab {
     /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
     /// needs the plain overview of one run: no incident, comparison, point of view or lesson.
     pub(crate) fn can_show_service_levels(&self) -> bool {
-        let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
-        self.incident.is_none() && self.other.is_none() && self.watcher.is_none() && !in_lesson
+        let in_lesson = self.leading_lesson().is_some();
+        self.incident.shown().is_none()
+            && self.other.is_none()
+            && self.watcher.is_none()
+            && !in_lesson
     }
 
     /// Returns whether the lab's first picture is shown, with nothing in its place.
@@ -124,13 +127,14 @@ pub(crate) fn draw(
             );
         }
         (None, Some(who)) => observer_view::whole(run, who, options, controls, area, buf, hits),
-        _ if controls.card.as_ref().is_some_and(shows_run) && !lab.variants.is_empty() => {
+        _ if controls.card.as_ref().is_some_and(shows_run) && !lab.beside.others.is_empty() => {
             let variants: Vec<RunSnapshot<'_>> = lab
-                .variants
+                .beside
+                .others
                 .iter()
                 .map(|(name, session)| RunSnapshot::new(name, session))
                 .collect();
-            let own = std::iter::once(Lane { name: &lab.label, moment: run });
+            let own = std::iter::once(Lane { name: &lab.beside.own_label, moment: run });
             let lanes: Vec<Lane<'_>> = own.chain(variants.iter().map(RunSnapshot::lane)).collect();
             side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);
         }
@@ -140,7 +144,7 @@ pub(crate) fn draw(
         _ => {
             let mut summary = lab.summary(&run).with_blames(lab.blames());
             summary.tour_step = lab.tour_step(&summary.assessment);
-            summary.playback = Some(&lab.playback);
+            summary.playback = Some(&lab.pacing.playback);
             summary.selected_faults = lab.selected_faults();
             return overview::draw_summary(&summary, options, controls, area, buf, hits);
         }

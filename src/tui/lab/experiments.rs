@@ -19,7 +19,7 @@ const REPAIR_US: u64 = 4_000_000;
 
 /// What the run's faults do not tell about the user's progress.
 #[derive(Debug, Default)]
-pub(super) struct Progress {
+pub(super) struct TourProgress {
     /// The faults that have had a walkthrough, each with the experiment whose events it showed.
     pub shown: Vec<(Fault, &'static Experiment)>,
     /// Whether the user has opened a comparison since the second experiment.
@@ -28,7 +28,7 @@ pub(super) struct Progress {
 
 impl Lab {
     fn tour(&self) -> Option<&'static Tour> {
-        Tour::offered(&self.session).filter(|_| self.guide.is_none() && self.cue.is_none())
+        Tour::offered(&self.session).filter(|_| self.user_controls_time())
     }
 
     /// Returns whether a fault is the experiment's, or one of its variant that has shown the same.
@@ -140,11 +140,12 @@ impl Lab {
 
     /// Returns what the hint has to say about the experiments, if anything.
     pub(super) fn tour_step(&self, run: &Assessment<'_>) -> Option<TourStep> {
-        let (latest, told) = (run.faults.last(), self.narrator.narration.as_ref());
+        let (latest, told) = (run.faults.last(), self.pacing.narrator.narration.as_ref());
         let experiments = || self.tour().into_iter().flat_map(Tour::experiments);
         let experiment =
             latest.and_then(|fault| experiments().find(|it| self.counts_as(run, fault, it)));
-        if self.narrator.is_searching() && self.running || told.is_some_and(|it| !it.has_verdict())
+        if self.pacing.narrator.is_searching() && self.running
+            || told.is_some_and(|it| !it.has_verdict())
         {
             // A question may name the experiment's own target.
             return Some(TourStep::Watch(
@@ -158,7 +159,8 @@ impl Lab {
         }
         // The wait begins only with the first tick after the repair.
         let is_settling = latest.and_then(|it| it.healed).is_some_and(|at| {
-            at == run.now || run.now < tour::settled_at(run) && self.wait.is_shorter_than(REPAIR_US)
+            at == run.now
+                || run.now < tour::settled_at(run) && self.pacing.wait.is_shorter_than(REPAIR_US)
         });
         match (run.active_fault(), self.untried_experiment(run)) {
             (Some(fault), _) => {

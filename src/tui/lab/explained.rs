@@ -10,7 +10,7 @@ use crate::lab::trace_queries::node_states::StateHistory;
 use crate::lab::trace_queries::standing::Standing;
 use crate::lab::{Seek, Session};
 use crate::oracles::Finding;
-use crate::sim::{Address, EventId};
+use crate::sim::{Address, EventId, Instant};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Diagram {
@@ -28,6 +28,21 @@ pub(crate) struct Explained {
     pub brief: Brief,
     /// One for each sentence. `None` if it has other evidence, or its records are gone.
     pub diagrams: Vec<Option<Diagram>>,
+}
+
+/// The state of the explanation screen, apart from the released `Lab::chains`.
+#[derive(Debug, Default)]
+pub(crate) struct Explanations {
+    pub cursor: Cursor,
+    /// The short explanation of each of `chains`.
+    pub briefs: Vec<Explained>,
+    /// Whether the run was playing when the explanation was opened.
+    pub resumes: bool,
+    /// The moment that `chains` are about: its time, and the digest of the run up to it.
+    pub moment: Option<(Instant, u64)>,
+    /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
+    /// Holds (destination, origin), both as simulation step counts.
+    pub jump_origin: Option<(u64, u64)>,
 }
 
 /// The user's place on the explanation screen.

@@ -180,7 +180,7 @@ impl Lab {
     /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
         let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
-        let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
+        let in_lesson = self.leading_lesson().is_some();
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
 

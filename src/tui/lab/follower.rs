@@ -94,7 +94,7 @@ impl Follower {
 impl Lab {
     /// Returns whether the screen follows one topic. Lessons, talks and the other views show all.
     pub(in crate::tui) fn follows_topic(&self) -> bool {
-        let is_led = self.guide.is_some() || self.cue.is_some() || self.pace.is_timed();
+        let is_led = !self.user_controls_time() || self.pace.is_timed();
         let is_cluster = self.session.scenario().services().is_none();
         !is_led && is_cluster && self.shows_only_overview() && !self.is_stopped()
     }
@@ -104,8 +104,8 @@ impl Lab {
         if self.follows_topic() {
             let event = self.event.filter(|_| !self.running);
             RunSummary {
-                narration: self.narrator.narration.as_ref(),
-                ..RunSummary::focused(run, &self.follower.focus, event, self.running)
+                narration: self.pacing.narrator.narration.as_ref(),
+                ..RunSummary::focused(run, &self.pacing.follower.focus, event, self.running)
             }
         } else {
             RunSummary::read(run)
@@ -125,58 +125,61 @@ impl Lab {
 
     /// Drops the plans if anything but playback has changed the run.
     pub(super) fn check_plans(&mut self) {
-        let (here, left_at) = (self.place(), self.follower.left_at);
+        let (here, left_at) = (self.place(), self.pacing.follower.left_at);
         if here.0 == left_at.0 && here.2 != left_at.2 {
             // The user's own action is shown at once.
-            (self.follower.forecast, self.follower.focus.headline) = (None, None);
-            self.follower.sentence_us = READING_US;
+            (self.pacing.follower.forecast, self.pacing.follower.focus.headline) = (None, None);
+            self.pacing.follower.sentence_us = READING_US;
             self.interrupt_shot();
         } else if here != left_at || !self.follows_topic() {
-            self.follower = Follower::default();
-            self.narrator.jump_to(here.0);
+            self.pacing.follower = Follower::default();
+            self.pacing.narrator.jump_to(here.0);
         }
-        self.follower.left_at = here;
+        self.pacing.follower.left_at = here;
     }
 
     /// Ends the shot, because a fault, a repair or a request has changed what is coming.
     pub(super) fn interrupt_shot(&mut self) {
-        let focus = &mut self.follower.focus;
+        let focus = &mut self.pacing.follower.focus;
         focus.shot.take_if(|_| focus.is_hurrying);
         if let Some(shot) = &mut focus.shot {
             shot.cut(self.session.clock(), self.session.next_record());
             shot.reports.truncate(focus.told);
         }
         focus.is_hurrying = false;
-        (self.follower.next, self.follower.is_outdated, self.follower.forecast_us) =
-            (None, true, 0);
+        (
+            self.pacing.follower.next,
+            self.pacing.follower.is_outdated,
+            self.pacing.follower.forecast_us,
+        ) = (None, true, 0);
     }
 
     /// Refreshes the run after a tick of playback, and then what the headline says.
     pub(super) fn refresh_played(&mut self, real_us: u64) {
-        self.follower.left_at = self.place();
+        self.pacing.follower.left_at = self.place();
         self.refresh();
         if !self.follows_topic() {
             return;
         }
-        self.follower.narrate(self.scene.now, real_us);
+        self.pacing.follower.narrate(self.scene.now, real_us);
         self.keep_diagram();
-        if self.narrator.advance(self.scene.now, real_us) {
-            self.follower.focus.headline = None;
+        if self.pacing.narrator.advance(self.scene.now, real_us) {
+            self.pacing.follower.focus.headline = None;
         }
-        let stage = self.narrator.narration.as_ref().map(|it| it.stage);
+        let stage = self.pacing.narrator.narration.as_ref().map(|it| it.stage);
         if stage == Some(Stage::Verdict) {
             // The topic's sentence is hidden, so its time has not begun.
-            self.follower.sentence_us = 0;
+            self.pacing.follower.sentence_us = 0;
         }
-        self.follower.headline_us += real_us;
+        self.pacing.follower.headline_us += real_us;
         let has_sentence =
-            self.follower.focus.headline.as_ref().is_some_and(|it| !it.says[0].is_empty());
+            self.pacing.follower.focus.headline.as_ref().is_some_and(|it| !it.says[0].is_empty());
         // A sentence that came just before a shot's result would have to stay beside it, out of date.
-        let (now, shot) = (self.scene.now, self.follower.focus.shot.as_ref());
+        let (now, shot) = (self.scene.now, self.pacing.follower.focus.shot.as_ref());
         let is_result_near = shot
-            .filter(|it| !it.reports.is_empty() && !self.follower.focus.is_hurrying)
+            .filter(|it| !it.reports.is_empty() && !self.pacing.follower.focus.is_hurrying)
             .is_some_and(|it| now < it.ends && it.timing.advance(now, READING_US) >= it.ends);
-        let shown_us = self.follower.headline_us;
+        let shown_us = self.pacing.follower.headline_us;
         let is_due = match stage {
             // The first event would cut a second sentence about the fault short.
             Some(Stage::Events(0)) if !self.pace.is_by_hand() => false,
@@ -186,8 +189,9 @@ impl Lab {
         };
         if !has_sentence || is_due {
             let headline = Some(self.read_headline());
-            if headline != self.follower.focus.headline {
-                (self.follower.focus.headline, self.follower.headline_us) = (headline, 0);
+            if headline != self.pacing.follower.focus.headline {
+                (self.pacing.follower.focus.headline, self.pacing.follower.headline_us) =
+                    (headline, 0);
             }
         }
     }
@@ -195,19 +199,19 @@ impl Lab {
     /// Lets the clock hurry on. A request or instance that the nodes leave behind is dropped,
     /// because its result would contradict their cards.
     pub(super) fn leave_shots(&mut self) {
-        if let Some(topic) = self.follower.focus.shot.as_ref().map(Shot::topic)
+        if let Some(topic) = self.pacing.follower.focus.shot.as_ref().map(Shot::topic)
             && topic.is_passing()
-            && self.follower.sentence_us >= READING_US
+            && self.pacing.follower.sentence_us >= READING_US
             && self.session.diagram(&self.scene, None).and_then(|it| it.topic) != Some(topic)
         {
-            self.follower.focus.shot = None;
+            self.pacing.follower.focus.shot = None;
         }
-        (self.follower.next, self.follower.focus.is_hurrying) = (None, true);
+        (self.pacing.follower.next, self.pacing.follower.focus.is_hurrying) = (None, true);
     }
 
     /// Keeps the diagram of a request or instance, which the nodes may forget at any time.
     fn keep_diagram(&mut self) {
-        let focus = &mut self.follower.focus;
+        let focus = &mut self.pacing.follower.focus;
         let shot = focus.shot.as_ref().filter(|it| it.topic().is_passing());
         if let Some(shot) = shot
             && let Some(diagram) = self.session.diagram_of(&self.scene, None, &shot.followed)
@@ -225,11 +229,11 @@ impl Lab {
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Option<Instant> {
         let (now, is_known) = (self.session.clock(), self.look_ahead(out_of_time));
-        if self.follower.next.is_none() && self.follower.is_finished(now) {
-            self.follower.forecast_us += real_us;
-            if is_known || self.follower.forecast_us >= FORECAST_US {
-                self.follower.next = Some(self.plan_shot(limits)?);
-                self.follower.forecast_us = 0;
+        if self.pacing.follower.next.is_none() && self.pacing.follower.is_finished(now) {
+            self.pacing.follower.forecast_us += real_us;
+            if is_known || self.pacing.follower.forecast_us >= FORECAST_US {
+                self.pacing.follower.next = Some(self.plan_shot(limits)?);
+                self.pacing.follower.forecast_us = 0;
             }
         }
         Some(self.pace_shots(real_us))
@@ -237,14 +241,17 @@ impl Lab {
 
     /// Plays a shot that was planned elsewhere, or stays with the last one. Returns the time reached.
     pub(super) fn play_shot(&mut self, shot: Option<Shot>, real_us: u64) -> Instant {
-        let shown = self.follower.focus.shot.as_ref().filter(|_| !self.follower.is_outdated);
-        self.follower.next = shot.filter(|it| shown.is_none_or(|shown| shown.ends != it.ends));
-        self.follower.focus.is_hurrying = false;
+        let shown =
+            self.pacing.follower.focus.shot.as_ref().filter(|_| !self.pacing.follower.is_outdated);
+        self.pacing.follower.next =
+            shot.filter(|it| shown.is_none_or(|shown| shown.ends != it.ends));
+        self.pacing.follower.focus.is_hurrying = false;
         self.pace_shots(real_us)
     }
 
     fn pace_shots(&mut self, real_us: u64) -> Instant {
-        let (follower, hop, now) = (&self.follower, self.session.hop(), self.session.clock());
+        let (follower, hop, now) =
+            (&self.pacing.follower, self.session.hop(), self.session.clock());
         let shown = follower.focus.shot.as_ref().filter(|_| !follower.is_outdated);
 
         let reason = shown
@@ -285,8 +292,9 @@ impl Lab {
         let steps = self.session.position().moves
             + STEPS_AHEAD.0
             + STEPS_AHEAD.1 * self.scene.nodes.len() as u64;
-        self.follower.forecast.take_if(|it| it.end() < now);
-        let forecast = self.follower.forecast.get_or_insert_with(|| Forecast::of(&self.session));
+        self.pacing.follower.forecast.take_if(|it| it.end() < now);
+        let forecast =
+            self.pacing.follower.forecast.get_or_insert_with(|| Forecast::of(&self.session));
         loop {
             if forecast.end() >= now + horizon || forecast.steps() >= steps {
                 return true;
@@ -299,10 +307,10 @@ impl Lab {
     }
 
     fn plan_shot(&mut self, limits: Limits) -> Option<Shot> {
-        let (now, is_outdated) = (self.session.clock(), self.follower.is_outdated);
+        let (now, is_outdated) = (self.session.clock(), self.pacing.follower.is_outdated);
         let real_us =
             limits.left_us.map_or(SHOT_US.1, |it| it.saturating_sub(READING_US).min(SHOT_US.1));
-        self.follower.forecast.as_mut()?.forget_before(now);
+        self.pacing.follower.forecast.as_mut()?.forget_before(now);
         let is_involved = |stage: FaultStatus| stage != FaultStatus::Healed || is_outdated;
         let faults = self.faults.iter().rev().filter(|it| is_involved(it.1));
         let involved: Vec<Address> =
@@ -322,9 +330,9 @@ impl Lab {
             }
             (own, _) => own,
         };
-        let previous = self.follower.focus.shot.as_ref().filter(|_| !is_outdated);
+        let previous = self.pacing.follower.focus.shot.as_ref().filter(|_| !is_outdated);
         let before = limits.before.unwrap_or(Instant(u64::MAX));
-        let is_first = previous.is_none() && !self.follower.focus.is_hurrying;
+        let is_first = previous.is_none() && !self.pacing.follower.focus.is_hurrying;
         let brief = Brief {
             is_first,
             now,
@@ -335,7 +343,7 @@ impl Lab {
             is_current_unsafe,
             real_us,
         };
-        let shot = self.follower.forecast.as_ref()?.plan(&brief)?;
+        let shot = self.pacing.follower.forecast.as_ref()?.plan(&brief)?;
         // After the deciding event, only a still more telling one holds up the verdict.
         let seen = previous.map(|it| it.interest).filter(|it| *it >= Interest::Timeout);
         let is_telling =

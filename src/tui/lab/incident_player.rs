@@ -79,6 +79,39 @@ pub(crate) struct Player {
     pub is_brief: bool,
 }
 
+/// Whether a run is shown as the incident that it models.
+#[derive(Debug, Default)]
+pub(crate) enum IncidentView {
+    #[default]
+    None,
+    Shown(Box<Player>),
+    /// The user has left it for the lab, and Esc returns to it.
+    Parked(Box<Player>),
+}
+
+impl IncidentView {
+    pub fn shown(&self) -> Option<&Player> {
+        if let IncidentView::Shown(player) = self { Some(player) } else { None }
+    }
+
+    pub fn shown_mut(&mut self) -> Option<&mut Player> {
+        if let IncidentView::Shown(player) = self { Some(player) } else { None }
+    }
+
+    pub const fn is_parked(&self) -> bool {
+        matches!(self, IncidentView::Parked(_))
+    }
+
+    /// Goes from the incident to the lab, or back.
+    pub fn swap(&mut self) {
+        *self = match std::mem::take(self) {
+            IncidentView::None => IncidentView::None,
+            IncidentView::Shown(player) => IncidentView::Parked(player),
+            IncidentView::Parked(player) => IncidentView::Shown(player),
+        };
+    }
+}
+
 const fn sample_at(at: Instant) -> usize {
     (at.0 / PERIOD.0) as usize
 }
@@ -223,32 +256,29 @@ impl Player {
 }
 
 impl Lab {
-    /// Returns whether the user controls time, rather than a lesson or a talk.
-    pub(in crate::tui) fn user_controls_time(&self) -> bool {
-        self.guide.is_none() && self.cue.is_none()
-    }
-
     #[cfg(feature = "terminal")]
     pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
-        self.incident.iter_mut().for_each(|player| player.is_brief = is_brief);
+        if let Some(player) = self.incident.shown_mut() {
+            player.is_brief = is_brief;
+        }
     }
 
     /// Returns the sample that the incident view shows.
     pub(in crate::tui) fn shown_sample(&self) -> usize {
-        let player = self.incident.as_ref().filter(|_| self.user_controls_time());
+        let player = self.incident.shown().filter(|_| self.user_controls_time());
         player.map_or(sample_at(self.session.clock()), |it| it.playhead.at)
     }
 
     /// Moves the story to a sample, which the session then follows.
     pub(in crate::tui) fn show_sample(&mut self, at: usize) {
-        if let Some(player) = &mut self.incident {
+        if let Some(player) = self.incident.shown_mut() {
             player.playhead = Playhead::at(&player.known(&self.session), at);
         }
     }
 
     /// Returns whether the session must be simulated ahead to learn what the story tells next.
     fn looks_ahead(&self) -> bool {
-        self.incident.as_ref().is_some_and(|player| {
+        self.incident.shown().is_some_and(|player| {
             let is_stored = player.stored.is_some() && self.session.commands().is_empty();
             let is_wanted = self.user_controls_time() && !is_stored;
             is_wanted && self.session.frontier().at <= player.incident.end()
@@ -267,7 +297,7 @@ impl Lab {
         };
         self.looks_ahead()
             || self.is_apart_from_story()
-            || self.incident.as_deref().is_some_and(has_work)
+            || self.incident.shown().is_some_and(has_work)
     }
 
     /// Moves the session a little towards the story. Returns whether it had anywhere to go.
@@ -282,7 +312,9 @@ impl Lab {
         }
         self.session.advance_to(target.max(self.session.clock()), STEPS_PER_SLICE);
         let at = sample_at(self.session.clock());
-        self.incident.iter_mut().for_each(|player| player.followed = at);
+        if let Some(player) = self.incident.shown_mut() {
+            player.followed = at;
+        }
         true
     }
 
@@ -299,7 +331,7 @@ impl Lab {
         let before = self.session.position();
         loop {
             let looks_ahead = self.looks_ahead();
-            let Some(player) = &mut self.incident else { return };
+            let Some(player) = self.incident.shown_mut() else { return };
             let has_worked = player.advance_rerun()
                 || looks_ahead && !self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE)
                 || self.follow_story();
@@ -316,7 +348,7 @@ impl Lab {
     /// Completes a pending seek, once the simulation has got that far.
     pub(in crate::tui) fn complete_seek(&mut self) {
         let is_free = self.user_controls_time();
-        let Some(player) = &mut self.incident else { return };
+        let Some(player) = self.incident.shown_mut() else { return };
         let Some(target) = player.pending_seek else { return };
         let (run, now) = (player.known(&self.session), sample_at(self.session.clock()));
         let is_whole = is_free && player.is_whole(&self.session);
@@ -358,7 +390,7 @@ impl Lab {
     /// Plays the story and the request on the map. Returns `false` if this run has no story to play.
     pub(super) fn play_story(&mut self, real_us: u64) -> bool {
         let is_free = self.user_controls_time() && !self.is_stopped();
-        let Some(player) = self.incident.as_mut().filter(|_| is_free) else { return false };
+        let Some(player) = self.incident.shown_mut().filter(|_| is_free) else { return false };
         let trip = player.trip_us.map(|it| it + real_us).filter(|it| *it < TRIP_US);
         player.trip_us = trip.or(self.running.then_some(0));
         if self.running && player.pending_seek.is_none() {
@@ -372,7 +404,7 @@ impl Lab {
     /// Stops playback at the end of the incident, and shows the summary.
     pub(super) fn stop_at_end(&mut self) {
         let is_free = self.user_controls_time();
-        let Some(player) = &mut self.incident else { return };
+        let Some(player) = self.incident.shown_mut() else { return };
         if !is_free {
             self.running &= self.session.clock() < player.incident.end();
         } else if player

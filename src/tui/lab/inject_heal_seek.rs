@@ -34,11 +34,11 @@ impl Lab {
     /// created one.
     pub(in crate::tui) fn apply(&mut self, command: RunCommand) -> Option<String> {
         self.take_over_from_talk(&command);
-        let is_free = self.guide.is_none() && self.cue.is_none() && self.incident.is_none();
+        let is_free = self.user_controls_time() && self.incident.shown().is_none();
         if self.is_stopped() || command.sentence().is_some() {
             self.mark_action();
         } else if is_free && matches!(command, RunCommand::Inject { .. }) {
-            self.last_injection = Some(self.session.clock());
+            self.pacing.last_injection = Some(self.session.clock());
         }
         let from = self.session.next_record();
         let in_past = self.session.in_past();
@@ -61,7 +61,7 @@ impl Lab {
             self.inquiry = None;
             self.chains.retain(|chain| chain.finding.event < from);
         }
-        (in_past && self.cue.is_none() && self.incident.is_none())
+        (in_past && self.cue.is_none() && self.incident.shown().is_none())
             .then(|| self.session.branch().to_owned())
     }
 
@@ -147,9 +147,9 @@ impl Lab {
     pub fn seek(&mut self, to: Seek) -> bool {
         self.running = false;
         // A user who rewinds wants to see the slow motion again.
-        self.last_injection = None;
+        self.pacing.last_injection = None;
         let moved = self.session.seek(to);
-        self.wait = super::Wait::from(self.session.next_record());
+        self.pacing.wait = super::Wait::from(self.session.next_record());
         self.select_newest();
         moved
     }

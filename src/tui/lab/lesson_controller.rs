@@ -305,6 +305,16 @@ impl LessonController {
 }
 
 impl Lab {
+    /// Returns the lesson that controls the run, unless the learner has left it for the lab.
+    pub(in crate::tui) fn leading_lesson(&self) -> Option<&LessonController> {
+        self.guide.as_deref().filter(|lesson| lesson.leads())
+    }
+
+    /// Returns whether the user controls time, rather than a lesson or a talk.
+    pub(in crate::tui) fn user_controls_time(&self) -> bool {
+        self.guide.is_none() && self.cue.is_none()
+    }
+
     /// Passes the learner's input to the tutor, which may change the run. Returns the tutor's
     /// reason if it refuses the input, or its notice.
     pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {

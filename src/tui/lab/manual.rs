@@ -36,11 +36,13 @@ pub(super) struct Before {
 impl Lab {
     /// Returns whether the run moves only when the user says so.
     pub(in crate::tui) fn is_stopped(&self) -> bool {
-        self.session.is_directed() && self.guide.is_none() && self.cue.is_none()
+        self.session.is_directed() && self.user_controls_time()
     }
 
-    pub(in crate::tui) fn shows_manual(&self) -> bool {
-        self.is_stopped() && !self.details && self.other.is_none()
+    /// Returns whether the main key plays the script, and does not deliver a message.
+    pub(in crate::tui) fn follows_script(&self) -> bool {
+        self.manual.selected.is_none()
+            && (self.has_next_line() || self.session.director().is_some_and(|it| !it.is_manual))
     }
 
     /// Returns whether a script is in control, and has lines left.
@@ -61,8 +63,7 @@ impl Lab {
     pub(in crate::tui) fn cue_script(&mut self) {
         if self.session.position().moves > 0
             || !self.session.scenario().is_scripted()
-            || self.guide.is_some()
-            || self.cue.is_some()
+            || !self.user_controls_time()
         {
             return;
         }
@@ -179,7 +180,7 @@ impl Lab {
 
     /// Plays until nothing is in flight, so that thinking time is never simulated.
     pub(super) fn play_messages(&mut self, real_us: u64) {
-        self.last_injection = None;
+        self.pacing.last_injection = None;
         if let Some(Clock::RunningUntil(end)) = self.session.director().map(|it| it.clock) {
             self.session.advance_to(end, STEPS_PER_SLICE);
         } else {

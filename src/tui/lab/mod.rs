@@ -50,9 +50,10 @@ use crate::oracles::{Finding, Signal};
 use crate::sim::script::directive::Cue;
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
 use crate::talks::format::Homework;
-use crate::tui::lab::incident_player::Player;
+use crate::tui::lab::explained::Explanations;
+use crate::tui::lab::incident_player::{IncidentView, Player};
 use crate::tui::lab::lesson_controller::LessonController;
-use explained::{Cursor, Explained};
+use explained::Explained;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 256;
@@ -107,19 +108,8 @@ pub struct Lab {
     /// The explanations (causal chains from fault to failure) that the user has requested, newest
     /// first.
     pub chains: Vec<Chain>,
-    /// The short explanation of each of `chains`.
-    pub(crate) explained: Vec<Explained>,
     /// The reruns that mark the causes on the overview.
     pub(super) attribution: Attribution,
-    /// How many more events those reruns may simulate.
-    pub(super) attribution_events: u64,
-    /// The simulated time of the user's latest injection.
-    last_injection: Option<Instant>,
-    wait: Wait,
-    follower: Follower,
-    narrator: narrator::Narrator,
-    tour_progress: experiments::Progress,
-    playback: Playback,
     /// The cause analysis in progress.
     pub inquiry: Option<CauseAnalysis>,
     /// The search for a fix, which starts once the cause analysis has finished.
@@ -144,39 +134,53 @@ pub struct Lab {
     pub guide: Option<Box<LessonController>>,
     /// The times between which a talk plays this run, if a talk opened it.
     pub cue: Option<PlaybackBounds>,
-    /// The runs that a talk shows side by side with this one, each with its label.
-    pub(super) variants: Vec<(String, Session)>,
-    /// The label of this run when a talk shows it side by side with other runs.
-    pub(super) label: String,
     /// The state of the incident view, if the run models a real-world incident.
-    pub(super) incident: Option<Box<Player>>,
-    /// The incident view that the user has left for the lab, and to which Esc returns.
-    pub(super) parked_incident: Option<Box<Player>>,
+    pub(super) incident: IncidentView,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
-    pub(super) why: Cursor,
-    /// Whether the run was playing when the explanation was opened.
-    pub(super) resumes_after_why: bool,
-    /// The moment that `chains` are about: its time, and the digest of the run up to it.
-    explained_at: Option<(Instant, u64)>,
-    /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
-    /// Holds (destination, origin), both as simulation step counts.
-    pub(super) jump_origin: Option<(u64, u64)>,
-    /// The digit keys of the fault classes that the user injected in earlier runs.
-    pub(super) earlier_classes: BTreeSet<char>,
+    pub(super) why: Explanations,
+    pacing: Pacing,
+    tour_progress: experiments::TourProgress,
     /// The time that a jump into the future has yet to reach.
     pub(super) jump: Option<Instant>,
-    /// The time that playback does not pass.
-    pub(super) horizon: Option<Instant>,
-    /// The time at which a recording ends.
-    pub(super) recording_end: Option<Instant>,
+    pub(super) limits: RecordingLimits,
+    pub(super) beside: TalkRuns,
+    /// The digit keys of the fault classes that the user injected in earlier runs.
+    pub(super) earlier_classes: BTreeSet<char>,
     /// Whether the inspector was opened from the overview, to which Esc then returns.
     pub(super) is_inspecting: bool,
-    /// The selected item in the menu of fault variants.
-    pub(super) variant_index: usize,
     pub(super) manual: manual::Manual,
     /// The exercise that the user is working on.
     pub(super) homework: Option<Homework>,
+}
+
+/// What automatic playback has shown, and plans to show.
+#[derive(Debug, Default)]
+struct Pacing {
+    /// The simulated time of the user's latest injection.
+    last_injection: Option<Instant>,
+    wait: Wait,
+    follower: Follower,
+    narrator: narrator::Narrator,
+    playback: Playback,
+}
+
+/// What bounds playback in a recording, where no frame is ever due.
+#[derive(Debug)]
+pub(super) struct RecordingLimits {
+    /// How many more events the reruns that mark the causes may simulate.
+    pub attribution_events: u64,
+    /// The time that playback does not pass.
+    pub horizon: Option<Instant>,
+    /// The time at which a recording ends.
+    pub end: Option<Instant>,
+}
+
+/// The runs that an older talk shows beside this one.
+#[derive(Debug, Default)]
+pub(super) struct TalkRuns {
+    pub own_label: String,
+    pub others: Vec<(String, Session)>,
 }
 
 impl Lab {
@@ -187,10 +191,12 @@ impl Lab {
             scene: session.scene(),
             faults: session.faults(),
             first_unlogged: session.next_record(),
-            why: Cursor::default(),
-            resumes_after_why: false,
-            explained_at: None,
-            jump_origin: None,
+            why: Explanations::default(),
+            pacing: Pacing::default(),
+            tour_progress: experiments::TourProgress::default(),
+            jump: None,
+            limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
+            beside: TalkRuns::default(),
             kept: session.commands().len(),
             kept_moves: session.frontier().moves,
             session,
@@ -206,15 +212,7 @@ impl Lab {
             event: None,
             scroll: 0,
             chains: Vec::new(),
-            explained: Vec::new(),
             attribution: Attribution::default(),
-            attribution_events: u64::MAX,
-            last_injection: None,
-            wait: Wait::default(),
-            follower: Follower::default(),
-            narrator: narrator::Narrator::default(),
-            tour_progress: experiments::Progress::default(),
-            playback: Playback::default(),
             inquiry: None,
             helps: None,
             healed_just_now: false,
@@ -224,16 +222,9 @@ impl Lab {
             asked: Vec::new(),
             guide: None,
             cue: None,
-            variants: Vec::new(),
-            label: String::new(),
-            incident: None,
-            parked_incident: None,
+            incident: IncidentView::None,
             earlier_classes: BTreeSet::new(),
-            jump: None,
-            horizon: None,
-            recording_end: None,
             is_inspecting: false,
-            variant_index: 0,
             manual: manual::Manual::default(),
             homework: None,
         };
@@ -251,7 +242,7 @@ impl Lab {
 
     /// Shows the run in the incident view.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
-        self.incident = Some(Box::new(Player::new(incident, &self.session)));
+        self.incident = IncidentView::Shown(Box::new(Player::new(incident, &self.session)));
     }
 
     /// Refreshes the cached data used for drawing. Call this after each change.
@@ -261,7 +252,7 @@ impl Lab {
         self.check_narration();
         self.check_plans();
         if self.cue.is_some_and(|cue| cue.until.is_some()) {
-            for (_, variant) in &mut self.variants {
+            for (_, variant) in &mut self.beside.others {
                 variant.advance_to(self.session.clock().max(variant.clock()), u64::MAX);
             }
         }
@@ -272,7 +263,7 @@ impl Lab {
         }
         self.log_new_milestones();
         self.news = status_line::newest(self);
-        if let Some(player) = &mut self.incident {
+        if let Some(player) = self.incident.shown_mut() {
             player.sync(&self.session);
         }
         if let Some(lesson) = &mut self.guide {
@@ -283,15 +274,15 @@ impl Lab {
     /// Returns whether there are faults to mark. Lessons and slides name the causes themselves, and
     /// an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
-        let is_led = self.cue.is_some() || self.guide.as_ref().is_some_and(|lesson| lesson.leads());
-        !self.faults.is_empty() && !is_led && self.incident.is_none()
+        let is_led = self.cue.is_some() || self.leading_lesson().is_some();
+        !self.faults.is_empty() && !is_led && self.incident.shown().is_none()
     }
 
     /// Returns whether there is work to do without user input.
     pub fn is_busy(&self) -> bool {
         self.running
             || self.jump.is_some()
-            || self.narrator.is_searching()
+            || self.pacing.narrator.is_searching()
             || self.inquiry.is_some()
             || self.attribution.is_busy()
             || self.seeks_help()
@@ -329,8 +320,8 @@ impl Lab {
         self.search_walkthrough(out_of_time);
         self.play(real_us, out_of_time);
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
-        while self.attribution.is_busy() && self.attribution_events >= ATTRIBUTION_SLICE {
-            self.attribution_events -= ATTRIBUTION_SLICE;
+        while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
+            self.limits.attribution_events -= ATTRIBUTION_SLICE;
             self.attribution.work(&self.session, ATTRIBUTION_SLICE);
             if out_of_time() {
                 break;
@@ -356,21 +347,25 @@ impl Lab {
             return self.play_messages(real_us);
         }
         let from = self.session.clock();
-        let is_led = self.guide.is_some() || self.cue.is_some() || self.pace.is_timed();
+        let is_led = !self.user_controls_time() || self.pace.is_timed();
         let (mut planned, mut awaited) = (None, None);
-        match &self.incident {
+        match self.incident.shown() {
             Some(player) => self.pace.follow_incident(player.event_proximity(&self.session)),
             None if is_led => self.pace.follow(auto_speed::read(self)),
             None => (planned, awaited) = self.pace_freely(real_us, out_of_time),
         }
-        let end = self.incident.as_ref().map(|player| player.incident.end().max(from));
+        let end = self.incident.shown().map(|player| player.incident.end().max(from));
         let due = planned.unwrap_or_else(|| from + self.pace.due(real_us));
         let mut target = due.min(end.unwrap_or(Instant(u64::MAX)));
         if let Some(lesson) = self.guide.as_mut().filter(|_| !self.pace.is_by_hand()) {
             target = lesson.hurry(from, target, real_us);
         }
-        let limits =
-            self.cue.and_then(|cue| cue.until).into_iter().chain(self.horizon).chain(awaited);
+        let limits = self
+            .cue
+            .and_then(|cue| cue.until)
+            .into_iter()
+            .chain(self.limits.horizon)
+            .chain(awaited);
         let target = limits.fold(target, Instant::min);
         // Do not run past a sentence, which stops the clock.
         let cue = self.session.next_input().filter(|it| Cue::of(&it.input).is_some());
@@ -382,7 +377,7 @@ impl Lab {
         if self.held_by_lesson() {
             self.running = false;
         }
-        self.playback.record((from, self.session.clock()), real_us);
+        self.pacing.playback.record((from, self.session.clock()), real_us);
         self.pace.made(self.session.clock().since(from), real_us, !reached);
         if self.is_over() {
             self.running = false;
@@ -434,12 +429,12 @@ impl Lab {
         self.chains.retain(|known| !is_superseded(known));
         self.chains.insert(0, chain);
         self.chains.truncate(CACHED_CHAINS_MAX);
-        let is_known = self.explained.iter().any(|it| it.finding == asked);
+        let is_known = self.why.briefs.iter().any(|it| it.finding == asked);
         if done || !is_known || analysis.progress().done != before {
             let is_cached =
                 |finding: &Finding| self.chains[1..].iter().any(|it| it.finding == *finding);
-            self.explained.retain(|it| is_cached(&it.finding));
-            self.explained.push(Explained::new(
+            self.why.briefs.retain(|it| is_cached(&it.finding));
+            self.why.briefs.push(Explained::new(
                 &self.session,
                 asked.clone(),
                 analysis.brief(&self.session),
@@ -471,8 +466,8 @@ impl Lab {
     /// changed since.
     pub(super) fn forget_outdated_explanations(&mut self) {
         let here = Some((self.session.clock(), self.session.digest()));
-        if std::mem::replace(&mut self.explained_at, here) != here {
-            (self.chains, self.explained) = (Vec::new(), Vec::new());
+        if std::mem::replace(&mut self.why.moment, here) != here {
+            (self.chains, self.why.briefs) = (Vec::new(), Vec::new());
             (self.inquiry, self.helps) = (None, None);
         }
     }
@@ -480,7 +475,7 @@ impl Lab {
     /// Returns the short explanation of the chain that the user asked about last.
     pub(crate) fn explanation(&self) -> Option<&Explained> {
         let chain = self.chains.first()?;
-        self.explained.iter().rfind(|it| it.finding == chain.finding)
+        self.why.briefs.iter().rfind(|it| it.finding == chain.finding)
     }
 
     /// Returns the least simulated time for which a message is on screen, so that the eye can

@@ -76,7 +76,7 @@ impl Lab {
             (Tour::of(&self.session)?, self.faults.iter().find(|it| it.0.id == id)?);
         // A scenario with other settings has a point of its own, and a recording has little time.
         let is_plain = fault.origin == Origin::Hand || tour.has_default_settings(&self.session);
-        let has_time = self.recording_end.is_none() || self.session.journal().len() == 1;
+        let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
         let has_pattern = tour.experiments().iter().any(|it| it.pattern.follows(&fault.spec));
         (is_plain && has_time && has_pattern).then_some(fault)
     }
@@ -85,23 +85,24 @@ impl Lab {
     pub(super) fn check_narration(&mut self) {
         let current =
             self.fault_to_narrate().map(|it| (it.clone(), self.session.branch().to_owned()));
-        if current == self.narrator.examined {
+        if current == self.pacing.narrator.examined {
             return;
         }
-        self.narrator = Narrator::default();
+        self.pacing.narrator = Narrator::default();
         let Some((fault, _)) = current.as_ref().filter(|_| self.follows_topic()) else { return };
         let horizon = fault.at + Walkthrough::horizon(&self.session);
         if self.session.clock() <= horizon {
             let input = self.session.next_input().map(|it| Instant(it.at.0.saturating_sub(1)));
             let forecast =
                 Forecast::since(&self.session, self.session.fault_history(fault.id).injected);
-            self.narrator.search = Some((forecast, input.map_or(horizon, |at| at.min(horizon))));
-            self.narrator.examined = current;
+            self.pacing.narrator.search =
+                Some((forecast, input.map_or(horizon, |at| at.min(horizon))));
+            self.pacing.narrator.examined = current;
         }
     }
 
     pub(super) fn search_walkthrough(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let narrator = &mut self.narrator;
+        let narrator = &mut self.pacing.narrator;
         let (Some((forecast, end)), Some((fault, _))) = (&mut narrator.search, &narrator.examined)
         else {
             return;
@@ -126,7 +127,8 @@ impl Lab {
     /// because the harm may be yet to come.
     pub(super) fn blames(&self) -> Blames {
         let mut blames = self.attribution.blames();
-        if let (Some(told), Some((fault, _))) = (&self.narrator.narration, &self.narrator.examined)
+        if let (Some(told), Some((fault, _))) =
+            (&self.pacing.narrator.narration, &self.pacing.narrator.examined)
             && !told.has_verdict()
         {
             blames.retain(|id, blame| *id != fault.id || matches!(blame, Blame::Caused(_)));
@@ -137,19 +139,19 @@ impl Lab {
     /// Returns the time to which this tick plays, or `None` if no walkthrough leads the clock.
     pub(super) fn play_walkthrough(&mut self, real_us: u64) -> Option<Instant> {
         let now = self.session.clock();
-        if self.narrator.is_searching() {
+        if self.pacing.narrator.is_searching() {
             self.play_shot(None, 0);
             return Some(now);
         }
-        let Narration { walkthrough, stage } = self.narrator.narration.as_ref()?;
+        let Narration { walkthrough, stage } = self.pacing.narrator.narration.as_ref()?;
         let (stage, verdict_at, last) =
-            (*stage, walkthrough.verdict_at, self.narrator.shots.last()?);
+            (*stage, walkthrough.verdict_at, self.pacing.narrator.shots.last()?);
         // Participants remember how a transaction ended, so its picture never goes out of date.
         let is_lasting = self.session.facts().runs_transactions;
         let is_pinned = is_lasting && walkthrough.is_unsafe && self.session.next_input().is_none();
-        let shot = self.narrator.shots.iter().find(|it| now < it.ends);
+        let shot = self.pacing.narrator.shots.iter().find(|it| now < it.ends);
         let is_read = stage == Stage::Events(walkthrough.events.len())
-            && self.narrator.shown_us >= LAST_EVENT_US;
+            && self.pacing.narrator.shown_us >= LAST_EVENT_US;
         if stage == Stage::Past && !is_pinned {
             return None;
         }

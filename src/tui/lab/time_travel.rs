@@ -16,7 +16,7 @@ const PLAY_OUT: Span = Span::secs(1);
 impl Lab {
     /// Skips ahead if the run is playing a fault that is too new to have had its effect.
     pub(crate) fn play_out_injection(&mut self) {
-        let end = self.last_injection.map(|at| at + PLAY_OUT);
+        let end = self.pacing.last_injection.map(|at| at + PLAY_OUT);
         if let Some(end) = end.filter(|end| self.running && *end > self.session.clock()) {
             self.go_to(end);
         }
@@ -67,7 +67,7 @@ impl Lab {
     pub(crate) fn go_to(&mut self, at: Instant) {
         self.seek(Seek::Time(at));
         self.event = None;
-        let is_free = self.guide.is_none() && self.cue.is_none();
+        let is_free = self.user_controls_time();
         self.jump =
             Some(at.min(Instant(RUN_MAX.0))).filter(|at| is_free && *at > self.session.clock());
         self.continue_jump(&mut || true);

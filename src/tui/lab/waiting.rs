@@ -89,7 +89,7 @@ fn verdict(lab: &Lab, at: Instant) -> Instant {
 fn is_silent(lab: &Lab) -> bool {
     let mut records = lab.session.newest_records().take(SEARCH_MAX);
     let last = records.find(|it| matches!(it.what, EventKind::Sent { .. }));
-    let clock = lab.playback.clock(lab.scene.now, lab.glow());
+    let clock = lab.pacing.playback.clock(lab.scene.now, lab.glow());
     let since = |at: Instant| clock.real_us(lab.scene.now) - clock.real_us(at);
     lab.scene.flights.is_empty() && last.is_none_or(|it| since(it.at) > 2 * CROSSING_US as i64)
 }
@@ -99,24 +99,29 @@ impl Lab {
     fn awaited_verdict(&mut self) -> Option<Instant> {
         let (now, next) = (self.scene.now, self.session.next_record());
         let new = self.session.milestones().rev().skip_while(|it| it.record >= next);
-        let change = new.take_while(|it| it.record >= self.wait.unseen).find(|it| match it.what {
-            MilestoneEvent::Injected(_) => true,
-            // The end of a timed fault was part of what the user waited for.
-            MilestoneEvent::Healed(_) => self.wait.change.is_none() || self.is_input_at(it.at),
-            _ => false,
-        });
+        let change =
+            new.take_while(|it| it.record >= self.pacing.wait.unseen).find(|it| match it.what {
+                MilestoneEvent::Injected(_) => true,
+                // The end of a timed fault was part of what the user waited for.
+                MilestoneEvent::Healed(_) => {
+                    self.pacing.wait.change.is_none() || self.is_input_at(it.at)
+                }
+                _ => false,
+            });
         if let Some(at) = change.map(|it| it.at) {
             // A recording has a limited length, however many faults it has.
-            let goes_on = self.recording_end.is_some() && self.wait.change.is_some();
-            self.wait =
-                Wait { change: Some(at), ..if goes_on { self.wait } else { Wait::default() } };
+            let goes_on = self.limits.end.is_some() && self.pacing.wait.change.is_some();
+            self.pacing.wait = Wait {
+                change: Some(at),
+                ..if goes_on { self.pacing.wait } else { Wait::default() }
+            };
             self.interrupt_shot();
         }
-        let verdict = self.wait.change.map(|at| verdict(self, at)).filter(|at| *at > now);
-        if verdict.is_none() && self.wait.change.is_some() {
-            self.wait = Wait::default();
+        let verdict = self.pacing.wait.change.map(|at| verdict(self, at)).filter(|at| *at > now);
+        if verdict.is_none() && self.pacing.wait.change.is_some() {
+            self.pacing.wait = Wait::default();
         }
-        self.wait.unseen = next;
+        self.pacing.wait.unseen = next;
         verdict
     }
 
@@ -130,12 +135,13 @@ impl Lab {
         self.check_plans();
         let (now, verdict) = (self.scene.now, self.awaited_verdict());
         let input = self.session.next_input().map(|it| it.at).filter(|at| *at > now);
-        let before = input.into_iter().chain(self.recording_end).min();
+        let before = input.into_iter().chain(self.limits.end).min();
         let is_automatic = !self.pace.is_by_hand();
         let awaited = verdict.into_iter().chain(before).min().filter(|_| is_automatic);
-        self.wait.played_us = if awaited.is_some() { self.wait.played_us + real_us } else { 0 };
-        self.wait.deadline_us = self.wait.deadline_us.filter(|_| awaited.is_some());
-        let (played_us, limit) = (self.wait.played_us, input.filter(|_| is_automatic));
+        self.pacing.wait.played_us =
+            if awaited.is_some() { self.pacing.wait.played_us + real_us } else { 0 };
+        self.pacing.wait.deadline_us = self.pacing.wait.deadline_us.filter(|_| awaited.is_some());
+        let (played_us, limit) = (self.pacing.wait.played_us, input.filter(|_| is_automatic));
 
         // The only decision of a write-once register is made while the cluster starts.
         let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
@@ -144,9 +150,9 @@ impl Lab {
             && !self.pace.is_racing()
             && let Some(target) = self.play_walkthrough(real_us.min(TICK_MAX_US))
         {
-            if self.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
+            if self.pacing.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
                 // A walkthrough brings its own verdict.
-                self.wait = Wait::from(self.session.next_record());
+                self.pacing.wait = Wait::from(self.session.next_record());
             }
             return (is_automatic.then_some(target), limit);
         }
@@ -159,8 +165,9 @@ impl Lab {
         if is_following {
             let limits =
                 Limits { before, left_us: awaited.map(|_| planned_us.saturating_sub(played_us)) };
-            let has_time =
-                self.wait.deadline_us.is_none() && played_us <= most_us && !self.pace.is_racing();
+            let has_time = self.pacing.wait.deadline_us.is_none()
+                && played_us <= most_us
+                && !self.pace.is_racing();
             if has_time
                 && let Some(target) =
                     self.follow_topic(real_us.min(TICK_MAX_US), limits, out_of_time)
@@ -171,8 +178,11 @@ impl Lab {
         }
         match awaited.filter(|_| is_following || played_us > most_us) {
             Some(at) => {
-                let due_us =
-                    *self.wait.deadline_us.get_or_insert(deadline_us.min(played_us + HURRY_US));
+                let due_us = *self
+                    .pacing
+                    .wait
+                    .deadline_us
+                    .get_or_insert(deadline_us.min(played_us + HURRY_US));
                 self.pace.catch_up(at.since(now), due_us.saturating_sub(played_us));
             }
             None => self.pace_without_topic(played_us),

@@ -43,8 +43,7 @@ impl Messages {
             Sentence::Request { client, .. } => Some(client),
             _ => None,
         });
-        let own =
-            (!super::follows_script(lab) && lab.scene.clients > 0).then_some(Address::Client(1));
+        let own = (!lab.follows_script() && lab.scene.clients > 0).then_some(Address::Client(1));
         let nodes = lab.scene.nodes.iter().map(|it| it.address);
         let all =
             [super::member(lab)].into_iter().chain(involved).chain(nodes).chain(clients).chain(own);
@@ -94,8 +93,7 @@ impl Messages {
             {
                 (it.role, it.role_ink) = ("Byzantine".to_owned(), StyleRole::Active);
             }
-            let is_in_control =
-                !super::follows_script(lab) || matches!(lab.aim, Selection::Member(_));
+            let is_in_control = !lab.follows_script() || matches!(lab.aim, Selection::Member(_));
             Lifeline {
                 ink: if is_in_control && who == super::member(lab) {
                     StyleRole::Selection

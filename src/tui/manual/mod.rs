@@ -15,7 +15,7 @@ use ratatui::layout::{
 };
 
 pub(super) use self::caption::caption;
-pub(super) use self::keys::{Clicked, Keys, clicked};
+pub(super) use self::keys::{Clicked, clicked};
 use crate::lab::Names;
 use crate::lab::session::diagram::Diagram;
 use crate::lab::text::narration::as_sentence;
@@ -42,15 +42,9 @@ pub(super) fn member(lab: &Lab) -> Address {
     }
 }
 
-/// Returns whether the main key plays the script, and does not deliver a message.
-pub(super) fn follows_script(lab: &Lab) -> bool {
-    lab.manual.selected.is_none()
-        && (lab.has_next_line() || lab.session().director().is_some_and(|it| !it.is_manual))
-}
-
 /// Returns the index in `Session::waiting` of the message that the keys act on.
 fn selected(lab: &Lab) -> Option<usize> {
-    lab.selected_message().filter(|_| !follows_script(lab)).map(|(index, ..)| index)
+    lab.selected_message().filter(|_| !lab.follows_script()).map(|(index, ..)| index)
 }
 
 fn put_wrapped(text: &str, style: StyleRole, area: Rect, canvas: &mut Canvas<'_>) {

@@ -225,12 +225,4 @@ impl Commands for OnCall {
         offers.push(Offer::new(&[Command::BACK], "leave", leaves));
         offers
     }
-
-    fn allows_lab(&self) -> bool {
-        !self.is_exam
-    }
-
-    fn terms(&self) -> Vec<(&'static str, String)> {
-        text::terms(self.number.system())
-    }
 }

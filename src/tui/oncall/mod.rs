@@ -107,6 +107,14 @@ impl Screen for OnCall {
         &self.name
     }
 
+    fn allows_lab(&self) -> bool {
+        !self.is_exam
+    }
+
+    fn terms(&self) -> Vec<(&'static str, String)> {
+        text::terms(self.number.system())
+    }
+
     fn unsaved_work(&self) -> Option<&'static str> {
         let Phase::Investigating(it) = &self.phase else { return None };
         it.dashboard.is_begun().then_some("The on-call case isn't finished, and will be lost.")

@@ -33,14 +33,14 @@ type Item = (&'static Class, &'static Variant);
 /// Draws the menu over a whole screen.
 pub(crate) fn draw(
     context: &Context<'_>,
-    digit: char,
+    (digit, selected): (char, usize),
     area: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
     let offered = action::menu_variants(digit, context.lab.map(|lab| lab.session().scenario()));
     let offered: Vec<Item> = offered.collect();
-    let selected = context.lab.map_or(0, |lab| lab.variant_index);
+
     let Some(&(class, chosen)) = offered.get(selected).or(offered.first()) else { return };
     let width = usize::from(area.width.min(WIDTH_MAX).saturating_sub(4));
     let item = offered.iter().map(|(_, it)| it.title().width()).max().unwrap_or(0) + ITEM_MARGIN;

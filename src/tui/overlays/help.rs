@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::screen_keys::{self, Item, Section};
 use crate::tui::input::action::Group;
 use crate::tui::input::command::{self, Definition, Scope};
-use crate::tui::screen_context::common_keys::View;
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::draw_centred_box;
@@ -63,16 +63,16 @@ fn rows(context: &Context<'_>, width: usize) -> Vec<Spans> {
     let (sections, page) =
         (screen_keys::of(context), usize::from(context.size.1.saturating_sub(2)));
     let described = with_headings(&sections, page, |items| descriptions(items, width));
-    let is_lab = matches!(context.view(), View::Lab(_));
+    let is_lab = matches!(context.front, Front::Lab(_));
     let mut rows = described.clone();
     if is_lab || described.len() > page {
         rows = with_headings(&sections, page, |items| grid(items, width));
         rows.resize(page.max(rows.len() + 1), Spans::new());
         rows.extend(if is_lab { lab_reference(context, width) } else { described });
     }
-    let terms = match context.view() {
-        View::Screen(screen) => screen.terms(),
-        View::Incident(_) => run_offers::INCIDENT_TERMS.map(|it| (it.0, it.1.to_owned())).into(),
+    let terms = match context.front {
+        Front::Screen(screen) => screen.terms(),
+        Front::Incident(_) => run_offers::INCIDENT_TERMS.map(|it| (it.0, it.1.to_owned())).into(),
         _ => Vec::new(),
     };
     if !terms.is_empty() {

@@ -73,7 +73,8 @@ impl Palette {
         let text = self.input.value();
         let has_address =
             text.split_whitespace().any(|word| word.parse::<crate::sim::Address>().is_ok());
-        let is_attempt = context.scope() == Scope::Manual && (self.found.is_empty() || has_address);
+        let is_attempt =
+            context.front.scope() == Scope::Manual && (self.found.is_empty() || has_address);
         (is_attempt || Sentence::parse(text).is_some())
             && Command::Manual.unavailable_reason(context).is_none()
     }
@@ -164,7 +165,7 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
     let actions = command::advertised().filter_map(|definition| {
         let (command, reason) = (definition.command, context.refusal(definition.command));
         // The lab also lists those of its own commands that do not work now, with the reason.
-        let is_in_lab = context.front.is_none() && command.applies_in(Scope::Lab);
+        let is_in_lab = context.front.scope() == Scope::Lab && command.applies_in(Scope::Lab);
         let is_listed = is_in_lab || reason.is_none() && !command.applies_in(Scope::Talk);
         is_listed.then(|| Item {
             action: command.as_released().unwrap_or(Action::Palette),
@@ -174,7 +175,7 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         })
     });
     let scenario = context.lab.map(|lab| lab.session().scenario());
-    let variants = ('1'..='9').filter(|_| context.front.is_none()).flat_map(|digit| {
+    let variants = ('1'..='9').filter(|_| context.front.scope() == Scope::Lab).flat_map(|digit| {
         action::menu_variants(digit, scenario).map(|(class, variant)| {
             let action = Action::Inject(class.digit, variant.letter);
             let digit = context.keymap.key(Action::Class(class.digit));
@@ -279,7 +280,7 @@ pub(crate) fn draw(
     let line = Rect { x: inner.x + 2, width: inner.width - 2, ..inner };
     put(buf, line, 0, &typed, theme.ink(StyleRole::Text));
     if typed.is_empty() {
-        let hint = if context.scope() == Scope::Manual {
+        let hint = if context.front.scope() == Scope::Manual {
             "type a sentence, such as: n2 times out"
         } else {
             "type a lesson, outage, scenario, term or action"
@@ -393,7 +394,7 @@ fn summary(context: &Context<'_>, item: &Item) -> String {
         Action::Themed(_) => "Switches to this colour theme.",
         _ => {
             let command = item.command();
-            let offers = context.front.map(|front| front.offers(context)).unwrap_or_default();
+            let offers = context.offers();
             let own =
                 offers.iter().find(|it| it.commands.contains(&command) && !command.is_global());
             own.map(|offer| offer.says).or(command.definition().map(|it| it.says)).unwrap_or("")

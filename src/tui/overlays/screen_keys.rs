@@ -1,8 +1,8 @@
 //! Lists the keys of the screen in front, for the help.
 
 use crate::tui::input::action::{Action, TALK_ACTIONS, TalkAction};
-use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
-use crate::tui::screen_context::common_keys::View;
+use crate::tui::input::command::{ARROWS, CLASSES, Command};
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::styled_row::capitalised;
@@ -53,14 +53,16 @@ pub(super) fn of(context: &Context<'_>) -> Vec<Section> {
         title,
         items: offers.iter().map(|it| item(context, it)).collect(),
     };
-    let mut sections = match context.view() {
-        View::Home => vec![section(OWN, &home::help_offers())],
-        View::Screen(_) => vec![section(OWN, &context.own_offers())],
-        View::Explanation(lab) => vec![section(OWN, &run_offers::of_explanation(lab))],
-        View::Incident(lab) => vec![section(OWN, &run_offers::of_incident(lab))],
-        View::Talk(..) => vec![Section { title: OWN, items: talk_items(context) }],
-        View::Lab(lab) => run_offers::of_lab(lab).iter().map(|it| section(it.0, &it.1)).collect(),
-        View::Exercise(lab, lesson) => {
+    let mut sections = match context.front {
+        Front::Home => vec![section(OWN, &home::help_offers())],
+        Front::Board(_)
+        | Front::Screen(_)
+        | Front::Manual(_)
+        | Front::Explanation(_)
+        | Front::Incident(_) => vec![section(OWN, &context.own_offers())],
+        Front::Slide(..) => vec![Section { title: OWN, items: talk_items(context) }],
+        Front::Lab(lab) => run_offers::of_lab(lab).iter().map(|it| section(it.0, &it.1)).collect(),
+        Front::Exercise(lab, lesson) => {
             let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
             let mut own = section(OWN, lesson.locked().is_none().then_some(inject).as_slice());
             let (needed, optional) = lesson::screen::step_key_hints(context, lab, lesson);
@@ -76,7 +78,7 @@ pub(super) fn of(context: &Context<'_>) -> Vec<Section> {
     let mut common = context.common_offers();
     common.retain(|it| it.commands != [Command::QUIT]);
     // On these pages, the key only closes the page, as it always has.
-    if !matches!(context.scope(), Scope::Taxonomy | Scope::Table) {
+    if !matches!(context.front, Front::Board(_)) {
         common.push(Offer::of(Command::QUIT, "quit"));
     }
     sections.push(section("On every screen", &common));

@@ -2,7 +2,7 @@
 
 use super::{Context, OpenScreen};
 use crate::tui::input::action::{Action, classes};
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::views::view_inputs::{Pane, Selection};
@@ -187,10 +187,12 @@ impl Context<'_> {
 
     /// Returns why a command does not work on the screen in front, or `None` if it does.
     pub(crate) fn refusal(&self, command: Command) -> Option<&'static str> {
-        let Some(front) = self.front else { return command.unavailable_reason(self) };
+        let front = self.front;
+        if front.scope() == Scope::Lab {
+            return command.unavailable_reason(self);
+        }
         let is_offered = || {
-            command.is_contextual()
-                || front.offers(self).iter().any(|it| it.commands.contains(&command))
+            command.is_contextual() || self.offers().iter().any(|it| it.commands.contains(&command))
         };
         let works = command.applies_in(front.scope()) && (command.is_global() || is_offered());
         (!works).then_some(NOT_HERE)

@@ -1,12 +1,11 @@
 //! Chooses the key hints and status text shown with a run.
 
 use crate::faults::Target;
+use crate::tui::screen_context::front::Front;
 
-use super::common_keys::View;
 use super::footer::{Footer, KeyHint};
 use super::screen::Offer;
 use super::{Context, run_offers};
-use crate::tui::incident;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
@@ -15,7 +14,7 @@ use crate::tui::overview::{Controls, Picture};
 use crate::tui::talk::presenter::Presenter;
 
 fn playback_status(lab: &Lab) -> String {
-    match &lab.incident {
+    match lab.incident.shown() {
         _ if !lab.running => "paused".to_owned(),
         Some(_) if lab.user_controls_time() && lab.pace.is_by_hand() => {
             format!("playing at {}%", lab.pace.within(100).0)
@@ -56,11 +55,11 @@ fn target(lab: &Lab) -> Target {
 
 /// Returns the footer of the open run, or of the talk that shows it.
 pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
-    if let View::Talk(lab, show) = context.view() {
+    if let Front::Slide(lab, show) = context.front {
         return Footer::new(context, show.hints(lab, context.keymap), Vec::new());
     }
-    let mut keys = if incident::is_shown(lab) {
-        let offers = run_offers::of_incident(lab);
+    let mut keys = if matches!(context.front, Front::Incident(_)) {
+        let offers = context.offers();
         let named =
             |it: &Offer| key_hint(it.commands.iter().map(|it| context.hints().name(*it)), it.label);
         offers.iter().take(run_offers::INCIDENT_MAIN).filter_map(named).collect()
@@ -88,11 +87,7 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     let taken = 2 + counter.as_ref().map_or(0, |it| it.len() + 3);
     let mut keys = footer(context, lab).row(usize::from(context.size.0).saturating_sub(taken));
     keys.extend(counter.map(|it| (it, String::new())));
-    // While a lesson waits for an answer, hide the run's key hints, so that the learner has one
-    // thing to do at a time.
-    if lab.guide.as_ref().is_some_and(|lesson| lesson.leads() && lesson.waits()) {
-        keys.clear();
-    }
+
     let mut time = playback_status(lab);
     if context.presenter.is_some() && card.is_none() {
         time = format!("experiment   {time}");

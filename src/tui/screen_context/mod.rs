@@ -6,7 +6,9 @@ pub mod builtin_content;
 pub(crate) mod common_keys;
 pub(crate) mod footer;
 pub(crate) mod frame;
+pub(crate) mod front;
 pub(crate) mod key_hints;
+pub(crate) mod manual_offers;
 pub(crate) mod run_offers;
 pub(crate) mod screen;
 pub mod startup_options;
@@ -17,9 +19,9 @@ use startup_options::{HomeEntry, Options};
 use crate::causes::Chain;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_screen::*;
-use crate::tui::input::command::Scope;
 use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::lab::Lab;
+use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::views::view_inputs::{PlaybackState, RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
@@ -83,12 +85,10 @@ pub(crate) struct Context<'a> {
     pub open_screen: OpenScreen,
     /// The open run. It stays open while the home screen is shown.
     pub lab: Option<&'a Lab>,
-    /// The full-screen page or the screen of the stack that gets the keys, if any.
-    pub front: Option<&'a dyn Commands>,
+    pub front: Front<'a>,
     /// The name of the screen behind the open run. Without a run, the home screen resumes that.
     pub stacked: Option<&'a str>,
-    /// Whether the explanation covers the run.
-    pub is_explaining: bool,
+
     /// Whether the home screen shows one of its lists.
     pub is_in_home_list: bool,
     pub practice: &'a Practice,
@@ -106,12 +106,7 @@ pub(crate) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// Returns the scope of the screen in front.
-    pub fn scope(&self) -> Scope {
-        self.front.map_or(Scope::Lab, Commands::scope)
-    }
-
     pub fn hints(&self) -> Hints<'a> {
-        self.keymap.hints(self.scope())
+        self.keymap.hints(self.front.scope())
     }
 }

@@ -80,7 +80,7 @@ pub(crate) const INCIDENT_MAIN: usize = 5;
 
 /// Lists the keys of an incident's open page, most useful first.
 pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
-    let Some(player) = &lab.incident else { return Vec::new() };
+    let Some(player) = lab.incident.shown() else { return Vec::new() };
     let arrows = |label, says| Offer::new(&UP_DOWN, label, says);
     let one = |action: Action, label, says| Offer::new(&[action.into()], label, says);
     match player.page {
@@ -131,7 +131,7 @@ pub(crate) const INCIDENT_TERMS: [(&str, &str); 4] = [
 ];
 
 pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
-    match (lab.explanation(), lab.why.details) {
+    match (lab.explanation(), lab.why.cursor.details) {
         (None, _) => Vec::new(),
         (_, Some(_)) => vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")],
         (_, None) => {

@@ -11,6 +11,7 @@ use super::startup_options::Start;
 use crate::lessons::progress::Answer;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
+use crate::tui::screen_context::front::Front;
 use crate::tui::views::view_inputs::Drawn;
 
 /// Number of rows that Page Up and Page Down scroll.
@@ -44,6 +45,12 @@ pub(crate) trait Commands {
 
     /// Lists the screen's own commands that work now, the most useful first.
     fn offers(&self, context: &Context<'_>) -> Vec<Offer>;
+}
+
+/// A screen reads the `Context` and changes only its own state.
+pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
+    /// Returns the name under which the home screen offers to resume it.
+    fn name(&self) -> &str;
 
     /// Returns whether the user may open the lab from here.
     fn allows_lab(&self) -> bool {
@@ -54,12 +61,6 @@ pub(crate) trait Commands {
     fn terms(&self) -> Vec<(&'static str, String)> {
         Vec::new()
     }
-}
-
-/// A screen reads the `Context` and changes only its own state.
-pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
-    /// Returns the name under which the home screen offers to resume it.
-    fn name(&self) -> &str;
 
     /// Returns whether the screen is a box over the open run, which it leaves running.
     fn is_dialog(&self) -> bool {
@@ -112,7 +113,7 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
         Self: Sized,
     {
         let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
-        let context = Context { toast: None, front: Some(self), ..*context };
+        let context = Context { toast: None, front: Front::Screen(self), ..*context };
         let hidden = self.draw(&context, buf.area, &mut buf, &mut Drawn::default());
         first.min(hidden).saturating_add_signed(rows).min(hidden)
     }

@@ -42,6 +42,15 @@ const CHAIN_DEFINITIONS: [(&str, &str); 3] = [
 /// a talk file, but a script or a saved run can have thousands of steps.
 const CACHED_STEPS: usize = 60;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TalkMode {
+    Slide,
+    /// The votes on the current question fill the screen.
+    Votes,
+    /// The speaker has left the slide for its run, even if that has not changed yet.
+    Experiment,
+}
+
 /// The state of a talk being presented.
 #[derive(Debug)]
 pub struct Presenter {
@@ -52,11 +61,7 @@ pub struct Presenter {
     pub stop: TalkPosition,
     /// Whether the speaker has blanked the screen.
     pub is_blank: bool,
-    /// Whether the speaker has left the talk's script to experiment with the run, even if the run
-    /// has not changed yet.
-    pub(crate) is_experimenting: bool,
-    /// Whether the votes on the current question fill the screen.
-    pub(crate) shows_votes: bool,
+    pub(crate) mode: TalkMode,
     pub(crate) votes: BTreeMap<String, Votes>,
     /// Cached state of the scripted run at the nearby positions that have been reached so far.
     session_cache: SmallMap<TalkPosition, Session>,
@@ -84,8 +89,7 @@ impl Presenter {
             talk,
             stop,
             is_blank: false,
-            is_experimenting: false,
-            shows_votes: false,
+            mode: TalkMode::Slide,
             votes,
             session_cache,
             comparison_rows,
@@ -156,9 +160,10 @@ impl Presenter {
         session: Session,
         cue: PlaybackBounds,
     ) -> Lab {
-        (self.stop, self.is_experimenting) = (stop, false);
-        self.shows_votes =
-            stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in);
+        (self.stop, self.mode) = (stop, TalkMode::Slide);
+        self.show_votes(
+            stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in),
+        );
         self.compare(stop);
         let mut lab = Lab::new(session, self.talk.title.clone());
         let run = self.talk.run(&self.talk.beats[stop.beat].run);
@@ -169,8 +174,8 @@ impl Presenter {
         }
         (self.slide, self.played_us) = (self.deck.as_mut().map(|it| it.show(stop)), None);
         self.slide.as_ref().and_then(|it| it.picture().sample()).inspect(|at| lab.show_sample(*at));
-        lab.variants = self.variants.at(&self.talk, stop, cue.until.is_some());
-        lab.label.clone_from(&self.talk.beats[stop.beat].run);
+        lab.beside.others = self.variants.at(&self.talk, stop, cue.until.is_some());
+        lab.beside.own_label.clone_from(&self.talk.beats[stop.beat].run);
         lab.running = cue.until.is_some();
         if let Some(until) = cue.until {
             lab.pace.take_at_most(until.since(cue.from));
@@ -220,12 +225,18 @@ impl Presenter {
         self.votes.get(&self.talk.beats[self.stop.beat].name).filter(|_| self.answer_count() > 0)
     }
 
+    pub(crate) fn show_votes(&mut self, are_shown: bool) {
+        if self.mode != TalkMode::Experiment {
+            self.mode = if are_shown { TalkMode::Votes } else { TalkMode::Slide };
+        }
+    }
+
     /// Records one round of audience votes, parsed from `text`. The audience votes twice on a
     /// question, and the results of both rounds are shown after the second.
     pub(crate) fn count_votes(&mut self, text: &str) -> Result<(), String> {
         let mut votes = self.votes().cloned().unwrap_or_default();
         votes.count(text, self.answer_count())?;
-        self.shows_votes = votes.are_both_in();
+        self.show_votes(votes.are_both_in());
         self.votes.insert(self.talk.beats[self.stop.beat].name.clone(), votes);
         Ok(())
     }
@@ -237,7 +248,7 @@ impl Presenter {
         let stands = |run: &Session| place(run) == place(lab.session());
         let is_playing_to_stop = lab.cue.is_some_and(|cue| cue.until.is_some());
         let is_there = lab.cue.is_some() && self.session_cache.get(&self.stop).is_some_and(stands);
-        !self.is_experimenting && (is_playing_to_stop || is_there)
+        self.mode != TalkMode::Experiment && (is_playing_to_stop || is_there)
     }
 
     /// Returns the caption for the talk's current position, or `None` while the speaker has taken
@@ -261,7 +272,7 @@ impl Presenter {
             _ if is_shown => &step.says,
             _ => &step.meanwhile,
         };
-        let votes = self.votes().filter(|_| is_shown || self.shows_votes);
+        let votes = self.votes().filter(|_| is_shown || self.mode == TalkMode::Votes);
         let answers = question.into_iter().flat_map(|question| &question.answers).enumerate();
         let answers = answers.map(|(k, answer)| AnswerOption {
             text: answer.text().to_owned(),
@@ -269,7 +280,9 @@ impl Presenter {
             right: is_shown.then(|| answer.misconception().is_none()),
             behind: if is_shown { answer.why().to_owned() } else { String::new() },
         });
-        if let Some((question, votes)) = question.zip(votes).filter(|_| self.shows_votes) {
+        if let Some((question, votes)) =
+            question.zip(votes).filter(|_| self.mode == TalkMode::Votes)
+        {
             let (says, page) = (question.question.clone(), Some(Page::Votes(votes.clone())));
             return Card { run: String::new(), says, answers: answers.collect(), page };
         }
@@ -353,7 +366,7 @@ impl Presenter {
             (TalkAction::Vote, "count votes", is_asking),
             (
                 TalkAction::Results,
-                if self.shows_votes { "diagram" } else { "votes" },
+                if self.mode == TalkMode::Votes { "diagram" } else { "votes" },
                 self.votes().is_some(),
             ),
         ];

@@ -1,4 +1,4 @@
-//! Carries out the three common commands whose effect depends on the screen in front.
+//! Carries out the common commands whose effect depends on the screen in front.
 
 use super::{drive_lesson, navigate_talk, open_explanation, open_home_selection};
 use crate::tui::app::state::{Overlay, State};
@@ -7,8 +7,11 @@ use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::lesson::GlossaryOverlay;
-use crate::tui::screen_context::common_keys::View;
+use crate::tui::overview::Picture;
+use crate::tui::screen_context::OpenScreen;
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Request;
+use crate::tui::views::view_inputs::{Pane, Selection};
 use crate::tui::{app, slide};
 
 pub(crate) fn perform(state: &mut State, command: Command) {
@@ -36,60 +39,126 @@ pub(crate) fn perform(state: &mut State, command: Command) {
     }
 }
 
+/// Goes back one level. A board, a screen of the stack and the explanation close themselves.
+pub(crate) fn leave(state: &mut State) {
+    match state.front() {
+        Front::Home => leave_home(state),
+        Front::Exercise(..)
+        | Front::Slide(..)
+        | Front::Manual(_)
+        | Front::Incident(_)
+        | Front::Lab(_) => leave_view(state),
+        Front::Board(_) | Front::Screen(_) | Front::Explanation(_) => {}
+    }
+}
+
+fn leave_home(state: &mut State) {
+    if open_home_selection::back(state) {
+        return;
+    }
+    if state.lab.is_some() || state.app().top().is_some() {
+        state.place = OpenScreen::Lab;
+    } else if state.show.is_some() {
+        navigate_talk::resume(state);
+    } else {
+        state.say("This is the home screen. Press q to quit.");
+    }
+}
+
+/// Closes the innermost view or selection of the run, or else leaves the run.
+fn leave_view(state: &mut State) {
+    let Some(lab) = state.shown_lab() else { return };
+    if lab.close_comparison() || lab.watcher.take().is_some() {
+        return;
+    }
+    if std::mem::take(&mut lab.is_inspecting) && lab.zoomed {
+        (lab.details, lab.zoomed, lab.focus) = (false, false, Pane::Grid);
+    } else if lab.zoomed {
+        lab.zoomed = false;
+    } else if lab.details && lab.event.is_none() && lab.focus == Pane::Grid {
+        lab.details = false;
+    } else if lab.picture == Picture::ServiceLevels {
+        lab.picture = Picture::Cluster;
+    } else if lab.event.is_some() {
+        lab.event = None;
+    } else if lab.aim != Selection::Nothing {
+        (lab.aim, lab.mark) = (Selection::Nothing, None);
+        let key = state.keymap.key(Action::Back);
+        state.say(format!("The target is reset. Press {key} again to leave."));
+    } else if lab.focus != Pane::Grid {
+        lab.focus = Pane::Grid;
+    } else {
+        leave_run(state);
+    }
+}
+
+/// Returns to where the run was opened from.
+fn leave_run(state: &mut State) {
+    if state.show.is_some() {
+        navigate_talk::resume(state);
+    } else if state.lab.as_ref().is_some_and(|lab| lab.incident.is_parked()) {
+        return_to_incident(state);
+    } else if state.app().top().is_some() {
+        state.discard_run(State::reveal_screen);
+    } else {
+        state.serve(vec![Request::Home]);
+        state.say(if state.home.is_in_list() {
+            "The run is paused. The home screen offers to resume it."
+        } else {
+            "The run is paused. Press Esc or Enter to return to it."
+        });
+    }
+}
+
 fn step_back(state: &mut State) {
     if state.over.is_none()
         && open_explanation::jump_to_steepest_rise(state, Action::PreviousMilestone)
     {
         return;
     }
-    let action = match state.context().view() {
+    let action = match state.front() {
         _ if state.over.is_some() => Action::Back,
-        _ if state.shows_manual() => Action::Previous,
-        View::Home if !state.context().is_in_home_list => {
+
+        Front::Home if !state.context().is_in_home_list => {
             return state.say("This is the home screen.");
         }
-        View::Exercise(..) => return state.say("There is no way back from this step."),
-        View::Talk(..) => Action::Talk(TalkAction::Previous),
-        View::Incident(lab) => match lab.incident.as_ref().map(|player| player.page) {
+        Front::Exercise(..) => return state.say("There is no way back from this step."),
+        Front::Slide(..) => Action::Talk(TalkAction::Previous),
+        Front::Incident(lab) => match lab.incident.shown().map(|player| player.page) {
             Some(Page::Cascade | Page::Chart | Page::Summary) => Action::PreviousMilestone,
             _ => Action::Back,
         },
-        View::Lab(_) => Action::Previous,
-        View::Home | View::Screen(_) | View::Explanation(_) => Action::Back,
+        Front::Manual(_) | Front::Lab(_) => Action::Previous,
+        Front::Home | Front::Board(_) | Front::Screen(_) | Front::Explanation(_) => Action::Back,
     };
     app::update(state, action);
 }
 
 fn open_lab(state: &mut State) {
-    match state.over {
-        Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_)) => state.over = None,
-        Some(Overlay::Board(_)) => app::update(state, Action::Open),
-        Some(Overlay::Why) => {
-            open_explanation::close(state);
-            state.over = None;
-            // In an exercise, the explanation is two steps from the lab.
-            drive_lesson::perform(state, Command::OpenLab);
-        }
-        _ => open_from_screen(state),
+    if matches!(state.over, Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))) {
+        return state.close_overlay();
     }
-}
-
-fn open_from_screen(state: &mut State) {
-    match state.context().view() {
-        View::Home => open_home_selection::open_lab(state),
-        _ if state.shows_manual() => app::perform(state, Command::Manual),
-        View::Screen(screen) if !screen.allows_lab() => state.say(NOT_NOW),
-        View::Screen(_) if state.lab.is_some() => state.serve(vec![Request::Close]),
-        View::Screen(_) => {
+    match state.front() {
+        Front::Home => open_home_selection::open_lab(state),
+        Front::Manual(_) => app::perform(state, Command::Manual),
+        Front::Screen(screen) if !screen.allows_lab() => state.say(NOT_NOW),
+        Front::Screen(_) if state.lab.is_some() => state.serve(vec![Request::Close]),
+        Front::Screen(_) => {
             state.open_running_cluster();
             let back = state.keymap.key(Action::Back);
             state.say(format!("This is a new cluster. {back} takes you back."));
         }
-        View::Exercise(..) | View::Explanation(_) => state.say(NOT_NOW),
-        View::Talk(..) => navigate_talk::perform(state, TalkAction::Experiment),
-        View::Incident(_) => leave_incident(state),
-        View::Lab(lab) if lab.shows_only_overview() => state.say("This is the lab."),
-        View::Lab(_) => state.lab.iter_mut().for_each(|lab| lab.show_overview()),
+        Front::Board(_) => app::update(state, Action::Open),
+        Front::Explanation(_) => {
+            open_explanation::close(state);
+            // In an exercise, the explanation is two steps from the lab.
+            drive_lesson::perform(state, Command::OpenLab);
+        }
+        Front::Exercise(..) => state.say(NOT_NOW),
+        Front::Slide(..) => navigate_talk::perform(state, TalkAction::Experiment),
+        Front::Incident(_) => leave_incident(state),
+        Front::Lab(lab) if lab.shows_only_overview() => state.say("This is the lab."),
+        Front::Lab(_) => state.lab.iter_mut().for_each(|lab| lab.show_overview()),
     }
 }
 
@@ -101,16 +170,18 @@ fn leave_incident(state: &mut State) {
     if !lab.catch_up_with_story() {
         return state.say(crate::tui::incident::BEHIND);
     }
-    (lab.parked_incident, lab.running) = (lab.incident.take(), false);
+    lab.incident.swap();
+    lab.running = false;
     lab.refresh();
     let back = state.keymap.key(Action::Back);
     state.say(format!("Here, one second is one minute of the outage. {back} returns to it."));
 }
 
 /// Returns from the lab to the incident that the user has left for it.
-pub(crate) fn return_to_incident(state: &mut State) {
+fn return_to_incident(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     lab.show_overview();
-    (lab.incident, lab.running) = (lab.parked_incident.take(), false);
+    lab.incident.swap();
+    lab.running = false;
     lab.refresh();
 }

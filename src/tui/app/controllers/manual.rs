@@ -10,18 +10,10 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::manual::{self, Clicked};
-use crate::tui::screen_context::{OpenScreen, builtin_content};
+use crate::tui::screen_context::builtin_content;
 use crate::tui::views::view_inputs::Selection;
 
 const NO_MESSAGE: &str = "No message is in flight. Send a request, or fire a timeout.";
-
-impl State {
-    pub(crate) fn shows_manual(&self) -> bool {
-        self.place == OpenScreen::Lab
-            && self.screen().is_none()
-            && self.lab.as_deref().is_some_and(Lab::shows_manual)
-    }
-}
 
 fn change(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), String>) {
     let Some(lab) = state.shown_lab() else { return };
@@ -66,7 +58,6 @@ pub(crate) fn open_moment(state: &mut State) {
 /// Returns whether manual mode has dealt with the command.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let act: fn(&mut Lab, Command) -> Result<(), String> = match command {
-        _ if !state.shows_manual() => return false,
         Command::UP | Command::DOWN => select_message,
         // Whether a fault is masked cannot be told before the timers have run.
         Command::Action(Action::Why) if !state.lab.as_deref().is_some_and(has_failed) => |_, _| {
@@ -81,7 +72,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             Ok(())
         },
         Command::Write | Command::Read | Command::TimeOut => act_on_member,
-        Command::OPEN if state.lab.as_deref().is_some_and(manual::follows_script) => play,
+        Command::OPEN if state.lab.as_deref().is_some_and(Lab::follows_script) => play,
         Command::OPEN
         | Command::Drop
         | Command::Hold
@@ -112,7 +103,7 @@ fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
         return Ok(());
     }
     lab.begin_action();
-    (lab.step_message() || manual::follows_script(lab)).then_some(()).ok_or(NO_MESSAGE)?;
+    (lab.step_message() || lab.follows_script()).then_some(()).ok_or(NO_MESSAGE)?;
     lab.running = command != Action::Next.into();
     lab.manual.is_single_step = !lab.running;
     Ok(())

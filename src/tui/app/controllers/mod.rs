@@ -9,7 +9,7 @@ mod course_tests;
 pub mod design;
 pub mod drive_lesson;
 mod exam;
-pub(crate) mod forward_incident_actions;
+
 pub mod help_text;
 pub mod load_user_lessons;
 pub(crate) mod manual;

@@ -12,6 +12,7 @@ use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::OpenScreen;
+use crate::tui::talk::presenter::TalkMode;
 
 /// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
 /// any action only unblanks it.
@@ -35,9 +36,11 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
             state.over.get_or_insert(Overlay::Prompt(Prompt::text(Ask::Hands)));
         }
         TalkAction::Vote => {}
-        TalkAction::Results => show.shows_votes = !show.shows_votes && show.votes().is_some(),
+        TalkAction::Results => {
+            show.show_votes(show.mode == TalkMode::Slide && show.votes().is_some())
+        }
         TalkAction::Experiment => {
-            show.is_experimenting = true;
+            show.mode = TalkMode::Experiment;
             // A slide's run is often stopped, and then needs the keys of manual mode.
             if show.deck.is_some() {
                 show.played_us = None;
@@ -59,7 +62,7 @@ pub(crate) fn experiment_with(state: &mut State, command: Command) {
             Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
         );
     if !is_for_slide
-        && is_in_front(state)
+        && is_uncovered(state)
         && state.show.as_ref().is_some_and(|it| it.deck.is_some())
     {
         perform(state, TalkAction::Experiment);
@@ -87,9 +90,9 @@ pub(super) fn is_on_script(state: &State) -> bool {
 }
 
 /// Returns whether the screen shows the talk's current step, with nothing opened over it.
-pub(super) fn is_in_front(state: &State) -> bool {
+pub(super) fn is_uncovered(state: &State) -> bool {
     let is_covered = state.lab.as_ref().is_some_and(|lab| {
-        let has_page = lab.incident.as_ref().is_some_and(|player| player.page != Page::Cascade);
+        let has_page = lab.incident.shown().is_some_and(|player| player.page != Page::Cascade);
         has_page || lab.details || lab.other.is_some() || lab.watcher.is_some()
     });
     is_on_script(state) && state.over.is_none() && !is_covered
@@ -130,7 +133,7 @@ fn submit_counts(state: &mut State) -> bool {
 /// Returns to the talk's current step, unless it is already shown.
 pub(crate) fn resume(state: &mut State) {
     let Some(stop) = state.show.as_ref().map(|show| show.stop) else { return };
-    if !is_in_front(state) && !is_vote_prompt_open(state) {
+    if !is_uncovered(state) && !is_vote_prompt_open(state) {
         stand(state, stop);
     }
 }

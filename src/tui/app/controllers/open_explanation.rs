@@ -8,6 +8,7 @@ use crate::lab::assessment::Assessment;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::{Cursor, Explained};
 use crate::tui::lab::remedy_search::RemedySearch;
@@ -19,7 +20,7 @@ pub(crate) fn open(state: &mut State) {
     let is_open = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
     if !is_open {
-        lab.resumes_after_why = lab.running;
+        lab.why.resumes = lab.running;
     }
     // The overview has asked why a leader is stale, and that may soon be over.
     let is_prompted =
@@ -34,14 +35,14 @@ pub(crate) fn open(state: &mut State) {
         return;
     }
     lab.forget_outdated_explanations();
-    lab.why = Cursor::default();
+    lab.why.cursor = Cursor::default();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
     lab.running &= lab.guide.is_some();
     let finding = lab.finding_in_question();
     if !is_prompted && let Some((chain, brief)) = explain_pending_request(lab, finding.as_ref()) {
         lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
-        lab.explained.retain(|it| lab.chains.iter().any(|chain| chain.finding == it.finding));
-        lab.explained.push(Explained::new(lab.session(), chain.finding.clone(), brief));
+        lab.why.briefs.retain(|it| lab.chains.iter().any(|chain| chain.finding == it.finding));
+        lab.why.briefs.push(Explained::new(lab.session(), chain.finding.clone(), brief));
         (lab.inquiry, lab.helps) = (None, None);
         lab.chains.insert(0, chain);
         state.over = Some(Overlay::Why);
@@ -52,7 +53,7 @@ pub(crate) fn open(state: &mut State) {
     let held = || contained(lab.session(), &BTreeSet::new()).pop().map(|episode| episode.finding);
     let Some(finding) = finding.or_else(held) else {
         if lab.faults.is_empty() {
-            lab.running |= lab.resumes_after_why;
+            lab.running |= lab.why.resumes;
             return state.say("nothing has gone wrong yet");
         }
         (lab.chains, lab.inquiry, lab.helps) = (Vec::new(), None, None);
@@ -96,7 +97,7 @@ pub(crate) fn open(state: &mut State) {
 pub(crate) fn close(state: &mut State) {
     state.over = None;
     if let Some(lab) = state.shown_lab() {
-        lab.running |= std::mem::take(&mut lab.resumes_after_why) && lab.guide.is_none();
+        lab.running |= std::mem::take(&mut lab.why.resumes) && lab.guide.is_none();
     }
 }
 
@@ -138,25 +139,46 @@ fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<(Chai
     (waited > slo || !chain.faults.is_empty()).then_some((chain, brief))
 }
 
+/// Returns whether the explanation has dealt with the command. One that it has no use for closes it.
+pub(crate) fn perform(state: &mut State, command: Command) -> bool {
+    match command {
+        Command::HELP | Command::PALETTE => return false,
+        Command::Action(it) if select_step(state, it) || jump_to_steepest_rise(state, it) => {}
+        Command::BACK | Command::Action(Action::Why) => close(state),
+        _ => {
+            state.over = None;
+            return command == Command::OPEN;
+        }
+    }
+    true
+}
+
 /// Selects a sentence, goes to its moment, or shows or scrolls the counts and times. Returns whether
 /// the action was handled.
-pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
+fn select_step(state: &mut State, action: Action) -> bool {
     let hidden = explanation::hidden_rows(&state.context());
     let Some(lab) = state.shown_lab() else { return false };
     let Some(explained) = lab.explanation() else { return false };
-    let (selected, lines) = (explained.selected(lab.why), &explained.brief.lines);
+    let (selected, lines) = (explained.selected(lab.why.cursor), &explained.brief.lines);
     let (at, last) = (lines[selected].at, lines.len() - 1);
-    match (action, lab.why.details) {
-        (Action::Details, None) => lab.why.details = Some(0),
-        (Action::Details | Action::Back, Some(_)) => lab.why.details = None,
-        (Action::Move(Arrow::Down), Some(row)) => lab.why.details = Some(hidden.min(row + 1)),
-        (Action::Move(Arrow::Up), Some(row)) => lab.why.details = Some(row.saturating_sub(1)),
-        (Action::Move(Arrow::Down), None) => lab.why.sentence = Some(last.min(selected + 1)),
-        (Action::Move(Arrow::Up), None) => lab.why.sentence = Some(selected.saturating_sub(1)),
+    match (action, lab.why.cursor.details) {
+        (Action::Details, None) => lab.why.cursor.details = Some(0),
+        (Action::Details | Action::Back, Some(_)) => lab.why.cursor.details = None,
+        (Action::Move(Arrow::Down), Some(row)) => {
+            lab.why.cursor.details = Some(hidden.min(row + 1))
+        }
+        (Action::Move(Arrow::Up), Some(row)) => {
+            lab.why.cursor.details = Some(row.saturating_sub(1))
+        }
+        (Action::Move(Arrow::Down), None) => lab.why.cursor.sentence = Some(last.min(selected + 1)),
+        (Action::Move(Arrow::Up), None) => {
+            lab.why.cursor.sentence = Some(selected.saturating_sub(1))
+        }
         (Action::Open, None) if lab.guide.is_none() => {
             let here = lab.session().position().moves;
             lab.seek(Seek::Time(at));
-            (lab.running, lab.jump_origin) = (false, Some((lab.session().position().moves, here)));
+            (lab.running, lab.why.jump_origin) =
+                (false, Some((lab.session().position().moves, here)));
             lab.refresh();
             let back = state.keymap.key(Action::PreviousMilestone);
             state.over = None;
@@ -175,18 +197,18 @@ pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
     let here = lab.session().position().moves;
     let moment = lab.helps.as_ref().and_then(|search| search.odds.as_ref()?.1);
     let jumped = lab.helps.as_ref().and_then(|search| search.jumped);
-    let message = match (action, moment, lab.jump_origin.or(jumped)) {
+    let message = match (action, moment, lab.why.jump_origin.or(jumped)) {
         (Action::NextMilestone, Some(at), _) if is_asked => {
             lab.seek(Seek::Time(at));
             let there = lab.session().position().moves;
             lab.helps.iter_mut().for_each(|search| search.jumped = Some((there, here)));
-            lab.jump_origin = None;
+            lab.why.jump_origin = None;
             let back = state.keymap.key(Action::PreviousMilestone);
             format!("This is the turning point. Press {back} to go back.")
         }
         (Action::PreviousMilestone, _, Some((there, before))) if !is_asked && there == here => {
             lab.helps.iter_mut().for_each(|search| search.jumped = None);
-            lab.jump_origin = None;
+            lab.why.jump_origin = None;
             lab.seek(Seek::Moves(before));
             "back at the previous position".to_owned()
         }

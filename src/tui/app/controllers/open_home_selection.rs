@@ -10,8 +10,10 @@ use crate::tui::home::Choice;
 use crate::tui::home::entries::{Page, Target, entries};
 use crate::tui::home::showcase::Showcase;
 use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::oncall::saved_history;
+use crate::tui::screen_context::screen::PAGE_ROWS;
 use crate::tui::screen_context::startup_options::HomeEntry;
 use crate::tui::screen_context::{OpenScreen, Practice, builtin_content};
 use crate::tui::{app, home};
@@ -43,7 +45,7 @@ pub(crate) fn play(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut(
 
 /// Returns to the lab, or starts a cluster if what is open is something else.
 pub(crate) fn open_lab(state: &mut State) {
-    let is_free = |lab: &Lab| lab.guide.is_none() && lab.incident.is_none() && lab.cue.is_none();
+    let is_free = |lab: &Lab| lab.user_controls_time() && lab.incident.shown().is_none();
     if state.lab.as_deref().is_some_and(is_free) && state.show.is_none() {
         state.place = OpenScreen::Lab;
     } else {
@@ -51,9 +53,21 @@ pub(crate) fn open_lab(state: &mut State) {
     }
 }
 
-/// Opens the selected entry.
-pub(crate) fn choose_selected(state: &mut State) {
-    choose(state, home::selected(&state.home, &entries(&state.context())));
+/// Returns whether the home screen has dealt with the command.
+pub(crate) fn perform(state: &mut State, command: Command) -> bool {
+    match command {
+        Command::OPEN => choose(state, home::selected(&state.home, &entries(&state.context()))),
+        Command::UP => move_selection(state, -1),
+        Command::DOWN => move_selection(state, 1),
+        Command::PAGE_UP => move_selection(state, -PAGE_ROWS),
+        Command::PAGE_DOWN => move_selection(state, PAGE_ROWS),
+        Command::Action(Action::Beginning) => move_selection(state, isize::MIN),
+        Command::Action(Action::Frontier) => move_selection(state, isize::MAX),
+        Command::LEFT => _ = back(state),
+        Command::RIGHT => go_deeper(state),
+        _ => return false,
+    }
+    true
 }
 
 /// Opens the home screen entry with this index.
@@ -128,7 +142,7 @@ pub(crate) fn move_selection(state: &mut State, by: isize) {
 }
 
 /// Goes into the selected entry's list or exercises, if it has any.
-pub(crate) fn go_deeper(state: &mut State) {
+fn go_deeper(state: &mut State) {
     let entries = entries(&state.context());
     let next = match entries[home::selected(&state.home, &entries)].target {
         Target::Page(page) => home::first_of(page, &entries),

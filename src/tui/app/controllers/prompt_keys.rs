@@ -112,7 +112,7 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
         state.over = None;
         return app::update(state, Action::Inject(digit, variant.letter));
     }
-    let Some(selected) = state.lab.as_mut().map(|lab| &mut lab.variant_index) else { return };
+    let selected = &mut state.app_mut().variant_index;
     match command {
         Some(Command::UP | Command::LEFT) => *selected = (*selected + count - 1) % count,
         Some(Command::DOWN | Command::RIGHT) => *selected = (*selected + 1) % count,
@@ -136,7 +136,7 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
             );
             return;
         }
-        Ask::Time if state.lab.as_ref().is_some_and(|lab| lab.incident.is_some()) => {
+        Ask::Time if state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some()) => {
             state.shown_lab().map_or(Ok(()), |lab| crate::tui::incident::go_to(lab, answer))
         }
         Ask::Time => Span::parse(answer).map(|span| {
@@ -173,7 +173,7 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
         }
         None => Start::lab(scenario, seed, name),
     };
-    state.open(match &lab.incident {
+    state.open(match lab.incident.shown() {
         Some(player) => Start::Incident { incident: player.incident, run: Box::new(run) },
         None => run,
     });

@@ -1,7 +1,7 @@
 //! Decides whether a key press during a talk controls the talk, or goes to the run or an overlay.
 
 use super::navigate_talk::{
-    is_at_question, is_in_front, is_on_script, is_playing_to_stop, is_vote_prompt_open,
+    is_at_question, is_on_script, is_playing_to_stop, is_uncovered, is_vote_prompt_open,
 };
 use super::{navigate_talk, prompt_keys};
 use crate::talks::Votes;
@@ -85,11 +85,11 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
         !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
     let has_votes = state.show.as_ref().is_some_and(|show| show.votes().is_some());
     match action {
-        TalkAction::Vote => is_in_front(state) && is_at_question(state),
-        TalkAction::Results => is_in_front(state) && has_votes,
-        TalkAction::Experiment => is_in_front(state),
+        TalkAction::Vote => is_uncovered(state) && is_at_question(state),
+        TalkAction::Results => is_uncovered(state) && has_votes,
+        TalkAction::Experiment => is_uncovered(state),
         TalkAction::Blank => !is_shared || is_on_script(state),
-        _ => !is_shared || is_in_front(state),
+        _ => !is_shared || is_uncovered(state),
     }
 }
 

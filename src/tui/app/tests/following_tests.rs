@@ -23,7 +23,7 @@ const USUAL: (u16, u16) = (120, 36);
 impl Run<'_> {
     fn play_frame(&mut self) {
         let lab = self.lab();
-        (lab.running, lab.attribution_events) = (true, 0);
+        (lab.running, lab.limits.attribution_events) = (true, 0);
         lab.tick(FRAME_US, &mut || false);
         self.state.toast = None;
     }

@@ -113,7 +113,7 @@ impl<'a> Run<'a> {
     }
 
     fn wait(&mut self, frames: usize) {
-        self.lab().attribution_events = 0;
+        self.lab().limits.attribution_events = 0;
         (0..frames).for_each(|_| tick(&mut self.state, FRAME_US, &mut || false));
         self.state.toast = None;
     }

@@ -13,7 +13,7 @@ impl Run<'_> {
         let lab = self.lab();
         let from = lab.session().clock();
         // The reruns that mark causes take most of the time, and have no part in the speed.
-        (lab.running, lab.attribution_events) = (true, 0);
+        (lab.running, lab.limits.attribution_events) = (true, 0);
         (0..seconds * 1_000_000 / FRAME_US).for_each(|_| lab.tick(FRAME_US, &mut || false));
         lab.session().clock().since(from)
     }

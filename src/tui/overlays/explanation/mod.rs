@@ -15,10 +15,9 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::explained::Explained;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::page::key_row;
+use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
-use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -55,7 +54,7 @@ fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canva
     let (rows, room) =
         (details::rows(context, lab, body.width.into()), body.height.saturating_sub(1));
     let hidden = rows.len().saturating_sub(room.into());
-    let first = lab.why.details.unwrap_or(0).min(hidden);
+    let first = lab.why.cursor.details.unwrap_or(0).min(hidden);
     for ((style, text), y) in rows.iter().skip(first).zip(body.y..body.y + room) {
         canvas.put(body.x, y, text, *style);
     }
@@ -75,7 +74,7 @@ fn draw_sentences(lab: &Lab, explained: &Explained, body: Rect, canvas: &mut Can
             ..last
         }));
     }
-    let (mut y, x, selected) = (body.y, body.x + GUTTER as u16, explained.selected(lab.why));
+    let (mut y, x, selected) = (body.y, body.x + GUTTER as u16, explained.selected(lab.why.cursor));
     for (index, line) in lines.iter().enumerate() {
         let (label, ink) = match line.stage {
             Stage::Fault => ("FAULT", StyleRole::Active),
@@ -126,16 +125,14 @@ fn conclusion(context: &Context<'_>, lab: &Lab, explained: &Explained) -> Vec<(S
     confirmed.into_iter().chain(fix).collect()
 }
 
-fn draw_keys(context: &Context<'_>, lab: &Lab, page: Rect, canvas: &mut Canvas<'_>) {
-    let own = context.key_hints(&run_offers::of_explanation(lab));
+fn draw_keys(context: &Context<'_>, page: Rect, canvas: &mut Canvas<'_>) {
+    let own = context.key_hints(&context.offers());
     let keys = Footer::new(context, own, Vec::new()).row(page.width.into());
     canvas.line(Rect { y: page.bottom().saturating_sub(1), height: 1, ..page }, &key_row(&keys));
 }
 
 /// Draws the explanation that the user requested most recently.
-pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
-    let Some(lab) = context.lab else { return };
-    clear_area(context.theme, area, buf);
+pub(crate) fn draw(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer) {
     let ((page, body), explained) = (areas(area), lab.explanation());
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
     let question = explained.map_or("What has the fault done?", |it| &it.brief.question);
@@ -152,9 +149,9 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
     if x >= end && lab.session().custom_protocol().is_none() {
         canvas.put(x, page.y, &subject, StyleRole::Muted);
     }
-    draw_keys(context, lab, page, &mut canvas);
+    draw_keys(context, page, &mut canvas);
     canvas.area = body;
-    let Some(explained) = explained.filter(|_| lab.why.details.is_none()) else {
+    let Some(explained) = explained.filter(|_| lab.why.cursor.details.is_none()) else {
         if lab.jump.is_some() {
             canvas.put(body.x, body.y, "Playing on, to see what it does.", StyleRole::Muted);
             return;
@@ -175,7 +172,7 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
         canvas.put(body.x, y, row, *style);
     }
     let (selected, room) = (
-        explained.selected(lab.why),
+        explained.selected(lab.why.cursor),
         Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body },
     );
     let sentence = (&explained.brief.lines[selected], explained.diagrams[selected].as_ref());
