@@ -6,7 +6,7 @@ use std::fmt::Write;
 use clap_mangen::roff::{Roff, bold, roman};
 
 use super::output::text_layout::{definitions, paragraph};
-use crate::tui::input::command::definitions as commands;
+use crate::tui::input::command::Command;
 
 /// Text that follows the list of subcommands in both the short and the long help.
 pub const AFTER_HELP: &str = "\
@@ -54,7 +54,7 @@ pub fn long_text() -> String {
     for Section { heading, lines } in SECTIONS {
         let _ = write!(text, "\n{heading}:\n{}", definitions(2, lines));
     }
-    let names: Vec<&str> = commands().map(|entry| entry.id).collect();
+    let names: Vec<&str> = Command::definitions().map(|entry| entry.id).collect();
     let (locations, names) = (paragraph(OTHER_LOCATIONS), paragraph(&names.join(", ")));
     format!("{text}\n{locations}\n{ACTIONS_HEADING}:\n{}", names.trim_end())
 }
@@ -72,7 +72,7 @@ pub fn man_page_sections() -> Roff {
     for Section { heading, lines } in SECTIONS {
         list(heading, &mut lines.iter().copied());
     }
-    list(ACTIONS_HEADING, &mut commands().map(|entry| (entry.id, entry.says)));
+    list(ACTIONS_HEADING, &mut Command::definitions().map(|entry| (entry.id, entry.says)));
     page.control("PP", []).text([roman(OTHER_LOCATIONS)]);
     page
 }

@@ -3,7 +3,10 @@
 //! Release 0.3.0 gave three commands values of `Action` that had no other meaning. Programs get
 //! those from `ACTIONS` and `Keymap::action`, and pass them to `app::update`.
 
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::app::commands::Definition;
+use crate::tui::app::commands::lab::LAB;
+use crate::tui::app::commands::screens::TALK;
+use crate::tui::input::action::{Action, Arrow, Entry};
 use crate::tui::input::command::Command;
 
 impl From<Action> for Command {
@@ -28,4 +31,47 @@ impl Command {
             _ => None,
         }
     }
+}
+
+/// All named actions, in footer order.
+pub static ACTIONS: &[Entry] = &entries::<60>(LAB);
+pub(crate) static TALK_ACTIONS: &[Entry] = &entries::<8>(TALK);
+
+/// Lists the `N` commands of a table that programs know. Another number fails to compile.
+const fn entries<const N: usize>(mut table: &[Definition]) -> [Entry; N] {
+    let (mut all, mut count) = ([const { entry(Action::Run, &LAB[0]) }; N], 0);
+    while let [first, rest @ ..] = table {
+        if let Some(action) = first.command.as_released() {
+            all[count] = entry(action, first);
+            count += 1;
+        }
+        table = rest;
+    }
+    assert!(count == N);
+    all
+}
+
+const fn entry(action: Action, definition: &Definition) -> Entry {
+    let Definition { id, name, says, group, .. } = *definition;
+    let hint = match action {
+        Action::Class('1'..='9') => Some("inject"),
+        Action::Heal => Some("heal"),
+        Action::Run => Some("run"),
+        Action::Why => Some("why"),
+        Action::Compare => Some("compare"),
+        Action::Previous | Action::Next => Some("step"),
+        Action::Help => Some("help"),
+        Action::PreviousMilestone | Action::NextMilestone => Some("milestone"),
+        Action::Slower | Action::Faster => Some("speed"),
+        Action::Open => Some("open"),
+        Action::NextPane => Some("pane"),
+        Action::Zoom => Some("zoom"),
+        Action::Details => Some("overview"),
+        Action::Taxonomy => Some("failure classes"),
+        Action::Table => Some("tolerance"),
+        Action::Palette => Some("search"),
+        Action::Quit => Some("quit"),
+        _ => None,
+    };
+    Entry { action, id, name, says, hint, group }
 }

@@ -5,7 +5,7 @@
 //! parent module, which re-exports its group with a glob import. Code in this crate uses only the
 //! current names.
 
-mod commands;
+pub(crate) mod commands;
 mod methods;
 pub(crate) mod modules;
 pub(crate) mod moved;

@@ -1,5 +1,6 @@
 //! The application's update logic: applies commands to the screen in front or to the state.
 
+pub(crate) mod commands;
 pub mod controllers;
 pub mod draw;
 mod keys;
@@ -23,29 +24,17 @@ use state::{Overlay, State};
 
 use super::boards::Board;
 use super::input::Event;
-use super::input::command::{Command, Scope};
-use super::lab::Lab;
-use super::lab::playback_speed::PlaybackSpeed;
+use super::input::command::Command;
 use super::lab::remedy_search::RemedySearch;
-use super::overlays::modal_prompts::{Ask, Prompt};
-use super::overlays::palette::Palette;
-use super::overlays::protocol_menu::ProtocolMenu;
-use super::overview::Picture;
 use super::screen_context::builtin_content;
 use super::screen_context::screen::{PAGE_ROWS, Request};
-use super::screen_context::startup_options::Shared;
-use super::views::view_inputs::{Pane, Selection};
-use super::widgets::theme::THEMES;
 use crate::tui::incident;
 use crate::tui::screen_context::front::Front;
 
 #[doc(hidden)]
 pub use crate::compat::modules::tui_app::*;
-use crate::lab::{Replay, Seek};
-use crate::lessons::glossary;
-use crate::tui::input::action;
-use crate::tui::input::action::{Action, Arrow};
-use crate::tui::screen_context::OpenScreen;
+use crate::lab::Replay;
+use crate::tui::input::action::Action;
 
 /// Handles an input event. Returns whether the screen may need to be redrawn.
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
@@ -109,17 +98,8 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         // second is unavailable, but report it as a success rather than an error.
         return state.say(if healed_before { "All faults are healed." } else { reason });
     }
-    match command {
-        _ if healed_before => dispatch(state, Action::HealAll),
-        Command::Action(action) => dispatch(state, action),
-        Command::Manual => controllers::manual::toggle(state),
-        Command::Moment => controllers::manual::open_moment(state),
-        Command::ChangeProtocol => state.push_screen(ProtocolMenu::new(state.lab.as_deref())),
-        _ if command.applies_in(Scope::Lesson) => {
-            controllers::drive_lesson::perform(state, command);
-        }
-        _ => change_run(state, command),
-    }
+    let command = if healed_before { Action::HealAll.into() } else { command };
+    command.run(state);
 }
 
 /// Returns whether the screen of the stack that is shown, if any, has dealt with the command.
@@ -164,77 +144,6 @@ fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
     matches!(command, Command::BACK | Command::OPEN | Command::Action(Action::Share))
 }
 
-/// Carries out an action that is available, and that no overlay has taken.
-fn dispatch(state: &mut State, action: Action) {
-    match action {
-        Action::Palette => state.cover(Overlay::Palette(Palette::new(state))),
-        Action::Help => state.cover(Overlay::Help(0)),
-        Action::Taxonomy
-        | Action::Switches
-        | Action::Table
-        | Action::Lattice
-        | Action::Remedies => {
-            controllers::open_full_screen_pages::show(state, action);
-        }
-        Action::Term(index) => open_term(state, index),
-        Action::Suspend => state.suspend = true,
-        Action::Quit => state.quit = true,
-        Action::Home => (state.place, state.home.selected) = (OpenScreen::Home, 0),
-        Action::Theme | Action::Themed(_) | Action::Mouse | Action::Motion => {
-            change_display_setting(state, action);
-        }
-        Action::Share => share_run(state),
-        Action::Again => {
-            state.discard_run_for(action.into(), |it| controllers::prompt_keys::restart(it, None));
-        }
-        Action::Remedy => {
-            state.discard_run_for(action.into(), controllers::open_explanation::rerun_with_fix);
-        }
-        Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
-        Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
-        Action::Back => controllers::common_keys::leave(state),
-        Action::Listed(place) => open_home_entry(state, place),
-        _ => update_run_screen(state, action),
-    }
-}
-
-/// Opens the home screen's lesson or scenario at index `place`.
-fn open_home_entry(state: &mut State, place: usize) {
-    let listed = state.home.listed.iter().flatten().nth(place).cloned();
-    if let Some(listed) = listed {
-        home::open(state, &listed);
-    }
-}
-
-/// Opens the lesson or scenario that shows a glossary term.
-fn open_term(state: &mut State, index: usize) {
-    if let Some(term) = glossary::terms().nth(index) {
-        state.open_or_report(builtin_content::open_example(&term.see));
-    }
-}
-
-/// Changes the theme, mouse capture or animation setting.
-fn change_display_setting(state: &mut State, action: Action) {
-    let options = &mut state.options;
-    match action {
-        Action::Themed(place) => {
-            let (name, _) = THEMES[place % THEMES.len()];
-            state.take_theme(name);
-        }
-        Action::Mouse => {
-            options.no_mouse = !options.no_mouse;
-            let whose = if options.no_mouse { "text" } else { "nodes" };
-            state.say(format!("The mouse now selects {whose}."));
-        }
-        Action::Motion => {
-            options.reduced_motion = !options.reduced_motion;
-            let how = if options.reduced_motion { "off" } else { "on" };
-            state.say(format!("Message animation is {how}."));
-        }
-        _ => next_theme(state),
-    }
-}
-
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
 pub fn ends(state: &mut State) -> bool {
@@ -251,24 +160,6 @@ pub fn ends(state: &mut State) -> bool {
     state.quit
 }
 
-/// Saves the run to a file and shows its replay token. The token is shown even if saving fails.
-fn share_run(state: &mut State) {
-    let Some(lab) = &mut state.lab else { return };
-    let shared = match (state.options.share)(lab.session()) {
-        Ok(shared) => {
-            lab.mark_saved();
-            state.home.listed = None;
-            shared
-        }
-        Err(message) => {
-            let token = Replay::of(lab.session()).to_token();
-            state.say(message);
-            Shared { token, file: None }
-        }
-    };
-    state.over = Some(Overlay::Share(shared));
-}
-
 fn update_help(state: &mut State, scroll: usize, command: Command) {
     let most = controllers::help_text::scroll_max(state);
     let scroll = scroll.min(most);
@@ -279,7 +170,7 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         Command::PAGE_DOWN => scroll.saturating_add_signed(PAGE_ROWS),
         Command::Action(Action::Beginning) => 0,
         Command::Action(Action::Frontier) => most,
-        Command::Action(Action::Suspend) => return dispatch(state, Action::Suspend),
+        Command::Action(Action::Suspend) => return command.run(state),
         Command::QUIT | Command::PALETTE => {
             state.close_overlay();
             let is_open =
@@ -292,208 +183,6 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         _ => return state.close_overlay(),
     };
     state.over = Some(Overlay::Help(to.min(most)));
-}
-
-fn next_theme(state: &mut State) {
-    let here = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
-    let (name, _) = THEMES[(here + 1) % THEMES.len()];
-    state.take_theme(name);
-    state.say(format!("Theme: {name}"));
-}
-
-fn is_timeline_focused(state: &State) -> bool {
-    state.lab.as_ref().is_some_and(|lab| lab.focus == Pane::Timeline)
-}
-
-/// Performs an action on the open run. The caller has checked that the action is available.
-fn update_run_screen(state: &mut State, action: Action) {
-    match action {
-        Action::Move(Arrow::Left) if is_timeline_focused(state) => {
-            return update(state, Action::PreviousMilestone);
-        }
-        Action::Move(Arrow::Right) if is_timeline_focused(state) => {
-            return update(state, Action::NextMilestone);
-        }
-        Action::Move(way) => return mouse_and_arrows::move_selection(state, way),
-        Action::SwitchBranch => {
-            let prompt = state.lab.as_ref().map(|lab| Prompt::branches(lab.session()));
-            state.over = prompt.map(Overlay::Prompt);
-            return;
-        }
-        Action::Compare => {
-            let items = state.lab.as_ref().map(|lab| lab.comparisons());
-            let items = items.unwrap_or_default();
-            state.over = Some(Overlay::Prompt(Prompt::Other { items, selected: 0 }));
-            return;
-        }
-        Action::Page(way @ (Arrow::Up | Arrow::Down))
-            if state.lab.as_ref().is_some_and(|lab| lab.shows_rows()) =>
-        {
-            mouse_and_arrows::select_row(state, way == Arrow::Up, PAGE_ROWS as usize);
-            return;
-        }
-        Action::Class(digit) => return begin_fault(state, digit),
-        Action::Why => return controllers::open_explanation::open(state),
-        Action::Talk(action) => return controllers::navigate_talk::perform(state, action),
-        _ => {}
-    }
-    change_run(state, action.into());
-}
-
-fn change_run(state: &mut State, command: Command) {
-    let Some(lab) = state.lab.as_deref_mut() else { return };
-    lab.jump = None;
-    let message = match command {
-        Command::Action(action) => apply_to_lab(lab, action),
-        Command::Experiment => lab.begin_experiment(),
-        _ => step(lab, command).map(str::to_owned),
-    };
-    lab.refresh();
-    if let Some(message) = message {
-        state.say(message);
-    }
-}
-
-/// Performs an action that affects only the open run and its view, not overlays or other screens.
-/// Returns a message for the user, if any.
-fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
-    let mut message = None;
-    match action {
-        Action::Run => {
-            lab.running = !lab.running;
-            if lab.running {
-                lab.event = None;
-                lab.scroll = 0;
-            }
-        }
-        Action::Next | Action::Previous => message = step(lab, action.into()),
-        Action::NextMilestone => {
-            let found = lab.next_milestone();
-            message =
-                (!found).then_some("No milestone yet. Press the key again to search further.");
-        }
-        Action::PreviousMilestone => {
-            lab.seek(Seek::Previous(None));
-        }
-        Action::Beginning => {
-            lab.seek(Seek::Start);
-        }
-        Action::Frontier => {
-            lab.seek(Seek::End);
-        }
-        Action::Faster => {
-            lab.pace.faster();
-        }
-        Action::Slower => {
-            lab.pace.slower();
-        }
-        Action::Follow => {
-            lab.pace = PlaybackSpeed::fitting(lab.session().scenario().protocol.entry().name);
-        }
-        Action::Inject(digit, letter) => {
-            let variant = action::offered_variant(digit, letter, Some(lab.session().scenario()))?;
-            let message = lab.inject(variant);
-            lab.leave_crashed_target();
-            return message;
-        }
-        Action::Heal => return lab.heal(),
-        Action::HealAll => return lab.heal_all(),
-        Action::Details => {
-            (lab.details, lab.zoomed, lab.scroll) = (!lab.details, false, 0);
-            lab.is_inspecting = false;
-            lab.focus = Pane::Grid;
-        }
-        Action::Observe => lab.cycle_viewpoint(),
-        Action::Picture => lab.toggle_diagram(Picture::SpaceTime(None)),
-        Action::ServiceLevels => lab.toggle_diagram(Picture::ServiceLevels),
-        Action::NextPane => lab.focus = pane_after(lab.focus, 1),
-        Action::PreviousPane => lab.focus = pane_after(lab.focus, Pane::ALL.len() - 1),
-        Action::Zoom => {
-            lab.zoomed = !lab.zoomed || !lab.details;
-            lab.details = true;
-        }
-        Action::Page(Arrow::Up) => lab.scroll_by(-PAGE_ROWS),
-        Action::Page(_) => lab.scroll_by(PAGE_ROWS),
-        Action::Open => open_selection(lab),
-        _ => {}
-    }
-    if matches!(action, Action::NextPane | Action::PreviousPane) {
-        lab.details = true;
-        lab.scroll = 0;
-    }
-    message.map(str::to_owned)
-}
-
-/// Steps forward or back. Returns a message for the user if there was nothing to step to.
-fn step(lab: &mut Lab, command: Command) -> Option<&'static str> {
-    const NOTHING_NEAR: &str = "Only routine events were found. Press the key again to go on.";
-    match command {
-        Command::Action(Action::Next) if lab.skips_routine() => {
-            (!lab.next_key_event()).then_some(NOTHING_NEAR)
-        }
-        Command::Action(Action::Previous) if lab.skips_routine() => {
-            (!lab.previous_key_event()).then_some("No earlier event that matters was found.")
-        }
-        Command::Action(Action::Next) | Command::SingleStep => {
-            (!lab.forwards()).then_some("There are no more events.")
-        }
-        _ => (!lab.backwards()).then_some("This is the start of the run."),
-    }
-}
-
-fn pane_after(pane: Pane, by: usize) -> Pane {
-    let here = Pane::ALL.iter().position(|known| *known == pane).unwrap_or(0);
-    Pane::ALL[(here + by) % Pane::ALL.len()]
-}
-
-/// Opens whatever is selected: moves the run to a selected event, or shows a selected node or
-/// client in the inspector.
-pub(super) fn open_selection(lab: &mut Lab) {
-    let parting = lab.other.as_ref().and_then(|other| other.twin.shared.parting);
-    if let Some(parting) = parting {
-        lab.seek(Seek::Time(parting.at));
-        return;
-    }
-    if lab.shows_rows() && lab.event.is_some() {
-        let is_open = lab.picture == Picture::SpaceTime(lab.event);
-        lab.picture = Picture::SpaceTime(lab.event.filter(|_| !is_open));
-        return;
-    }
-    let node = lab.aimed().filter(|_| !lab.details && lab.shown_target() == Selection::Nothing);
-    lab.aim = node.map_or(lab.aim, Selection::Member);
-    match (lab.shown_target(), lab.focus) {
-        (Selection::Record(id), _) => {
-            lab.seek(Seek::Record(id));
-        }
-        (Selection::Nothing, _) => {
-            let first = lab.scene.nodes.first().map(|node| node.address);
-            let found = lab.leader().or(first);
-            lab.aim = found.map_or(Selection::Nothing, Selection::Member);
-        }
-        (_, Pane::Inspector) => lab.zoomed = !lab.zoomed,
-        _ => {
-            // From the overview, the inspector takes the whole screen.
-            lab.is_inspecting = !lab.details;
-            lab.zoomed |= !lab.details;
-            lab.details = true;
-            lab.focus = Pane::Inspector;
-            lab.scroll = 0;
-        }
-    }
-}
-
-/// Begins injecting a fault of the failure class bound to `digit`. Injects it at once if the class
-/// has only one variant, and otherwise opens a menu of variants.
-fn begin_fault(state: &mut State, digit: char) {
-    let mut variants = action::menu_variants(digit, state.scenario()).map(|(_, variant)| variant);
-    match (variants.next(), variants.next()) {
-        (None, _) => {}
-        (Some(only), None) => update(state, Action::Inject(digit, only.letter)),
-        _ => {
-            state.app_mut().variant_index = 0;
-            state.over = Some(Overlay::Prompt(Prompt::Variant(digit)));
-        }
-    }
 }
 
 /// Advances the application by `real_us` microseconds of wall-clock time. Work stops early when

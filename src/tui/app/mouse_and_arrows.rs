@@ -9,7 +9,7 @@ use crate::sim::{Address, EventId};
 use crate::tui::app;
 use crate::tui::app::controllers;
 use crate::tui::input::Mouse;
-use crate::tui::input::action::Arrow;
+use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
 use crate::tui::screen_context::OpenScreen;
@@ -101,7 +101,7 @@ fn click_run_screen(state: &mut State, at: Position) {
             _ => seek_to(state, at),
         }
     } else if again {
-        app::open_selection(lab);
+        lab.open_selection();
         lab.refresh();
     }
 }
@@ -157,9 +157,18 @@ fn handle_wheel(state: &mut State, at: Position, up: bool) {
     }
 }
 
+/// Scrolls the sequence diagram, or else the focused pane.
+pub(super) fn scroll_run(state: &mut State, rows: isize) {
+    if !select_row(state, rows < 0, rows.unsigned_abs())
+        && let Some(lab) = state.shown_lab()
+    {
+        lab.scroll_by(rows);
+    }
+}
+
 /// Moves the selection in the sequence diagram up or down by `by` rows. Moving past the last row
 /// resumes following the run. Returns whether the diagram is shown.
-pub(super) fn select_row(state: &mut State, up: bool, by: usize) -> bool {
+fn select_row(state: &mut State, up: bool, by: usize) -> bool {
     let rows = state.drawn.hits.iter().filter_map(|hit| match hit.target {
         Selection::Record(id) if hit.pane == Pane::Grid => Some(id),
         _ => None,
@@ -182,6 +191,13 @@ pub(super) fn select_row(state: &mut State, up: bool, by: usize) -> bool {
 /// Moves the selection to the nearest selectable item on screen in `direction`. If there is none,
 /// up and down scroll the focused pane.
 pub(super) fn move_selection(state: &mut State, direction: Arrow) {
+    match (state.lab.as_ref().map(|lab| lab.focus), direction) {
+        (Some(Pane::Timeline), Arrow::Left) => {
+            return app::update(state, Action::PreviousMilestone);
+        }
+        (Some(Pane::Timeline), Arrow::Right) => return app::update(state, Action::NextMilestone),
+        _ => {}
+    }
     if matches!(direction, Arrow::Up | Arrow::Down) && select_row(state, direction == Arrow::Up, 1)
     {
         return;

@@ -13,6 +13,7 @@ use crate::lessons::Input;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
 use crate::tui::lesson::GlossaryOverlay;
+use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::screen_context::{Context, Practice};
 
@@ -174,6 +175,10 @@ impl State {
         }
         let covered = self.over.replace(overlay);
         self.app_mut().overlays.extend(covered);
+    }
+
+    pub(super) fn ask(&mut self, prompt: Prompt) {
+        self.over = Some(Overlay::Prompt(prompt));
     }
 
     pub(super) fn close_overlay(&mut self) {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::state::{OpenScreen, Overlay, State};
+use super::state::{OpenScreen, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key};
@@ -65,7 +65,7 @@ pub(super) fn ask(
 ) {
     state.app_mut().pending = Some(Pending { command, then: Box::new(then) });
     let action = command.as_released().unwrap_or(Action::Open);
-    state.over = Some(Overlay::Prompt(Prompt::Leave(action)));
+    state.ask(Prompt::Leave(action));
 }
 
 /// Takes a key as the answer to the open question about `action`.

@@ -1,13 +1,11 @@
 //! The actions that keys, the palette and the mouse can trigger, with their names and descriptions.
 //!
-//! These types are released and cannot grow. Later commands are defined in `command`.
+//! These types are released and cannot grow. `Command` extends them.
 
 use crate::faults::classes::byzantine::BYZANTINE;
 use crate::faults::classes::service_variants::FOR_SERVICES;
 use crate::faults::{Class, FAULTS, Variant};
 use crate::lab::Scenario;
-use crate::tui::input::action::Group::{Faults, Looking, Program, Time};
-use crate::tui::input::command::Command;
 
 /// A direction on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -192,160 +190,9 @@ pub struct Entry {
     pub group: Group,
 }
 
-/// Constructs an `Entry` from positional arguments, to keep the `ACTIONS` table compact.
-const fn entry(
-    action: Action,
-    id: &'static str,
-    name: &'static str,
-    hint: Option<&'static str>,
-    group: Group,
-    says: &'static str,
-) -> Entry {
-    Entry { action, id, name, says, hint, group }
-}
-
-const fn released(command: Command) -> Action {
-    command.as_released().expect("`ACTIONS` lists only released commands")
-}
-
+pub use crate::compat::commands::*;
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_action::*;
-
-/// All named actions, in footer order.
-#[rustfmt::skip]
-pub static ACTIONS: &[Entry] = &[
-    entry(Action::Class('1'), "crash-stop", "crash-stop", Some("inject"), Faults,
-        "Crashes the node. It does not restart."),
-    entry(Action::Class('2'), "crash-recovery", "crash-recovery", Some("inject"), Faults,
-        "Crashes the node and restarts it with all, some or none of its disk."),
-    entry(Action::Class('3'), "omission", "omission", Some("inject"), Faults,
-        "Makes the node or link drop messages."),
-    entry(Action::Class('4'), "timing", "timing", Some("inject"), Faults,
-        "Slows or pauses the node, or makes its clock wrong."),
-    entry(Action::Class('5'), "gray", "gray", Some("inject"), Faults,
-        "Makes the node fail client requests while it passes health checks."),
-    entry(Action::Class('6'), "byzantine", "Byzantine or silent corruption", Some("inject"), Faults,
-        "Makes the node send false messages, or corrupts its data."),
-    entry(Action::Class('7'), "correlated", "correlated", Some("inject"), Faults,
-        "Takes down every node in a rack, zone or region, or with one software version."),
-    entry(Action::Class('8'), "partition", "partition", Some("inject"), Faults,
-        "Partitions the node from the others."),
-    entry(Action::Class('9'), "overload", "overload and configuration", Some("inject"), Faults,
-        "Overloads the cluster, or applies a bad configuration change."),
-    entry(Action::Heal, "heal", "heal", Some("heal"), Faults,
-        "Removes the selected node's faults. Press it twice to remove all faults."),
-    entry(Action::HealAll, "heal-all", "heal all", None, Faults, "Removes all faults."),
-    entry(Action::Run, "run", "run or pause", Some("run"), Time, "Runs or pauses the simulation."),
-    entry(Action::Why, "why", "why", Some("why"), Looking,
-        "Traces the latest failure or error back to the fault that caused it."),
-    entry(Action::Remedy, "remedy", "try the suggested fix", None, Looking,
-        "Reruns the scenario with the change that `why` found most effective."),
-    entry(Action::Compare, "compare", "compare", Some("compare"), Looking,
-        "Shows a second run side by side, without a fault or with one setting changed."),
-    entry(Action::Previous, "previous", "previous event", Some("step"), Time,
-        "Steps back to the previous event that matters."),
-    entry(Action::Next, "next", "next event", Some("step"), Time,
-        "Steps to the next event that matters, such as a timeout, a vote or a commit."),
-    entry(released(Command::SingleBack), "previous-single", "single step back", None, Time,
-        "Steps back by one event, even a routine one."),
-    entry(released(Command::SingleStep), "next-single", "single step", None, Time,
-        "Steps forward by one event, even a routine one."),
-    entry(released(Command::ChangeProtocol), "protocol", "change protocol", None, Program,
-        "Starts a run of another protocol, with the same faults if you want."),
-    entry(Action::Help, "help", "help", Some("help"), Program, "Lists the keys of this screen."),
-    entry(Action::PreviousMilestone, "previous-milestone", "previous milestone",
-        Some("milestone"), Time, "Jumps to the previous election, fault, error or failure."),
-    entry(Action::NextMilestone, "next-milestone", "next milestone", Some("milestone"), Time,
-        "Jumps to the next election, fault, error or failure."),
-    entry(Action::Slower, "slower", "slower", Some("speed"), Time,
-        "Lowers the speed, down to 1/100 of real time."),
-    entry(Action::Faster, "faster", "faster", Some("speed"), Time,
-        "Raises the speed, up to the limit of your computer."),
-    entry(Action::Follow, "follow", "automatic speed", None, Time,
-        "Slows down for important events and speeds up between them."),
-    entry(Action::Beginning, "beginning", "beginning", None, Time,
-        "Jumps to the start of the run."),
-    entry(Action::Frontier, "frontier", "latest event", None, Time,
-        "Jumps to the latest event simulated so far."),
-    entry(Action::GoTo, "go-to", "go to time", None, Time,
-        "Jumps back or forward to a simulated time that you enter."),
-    entry(Action::Open, "open", "open", Some("open"), Looking,
-        "Opens the selected node, event or list entry."),
-    entry(Action::NextPane, "next-pane", "next pane", Some("pane"), Looking,
-        "Focuses the next pane."),
-    entry(Action::PreviousPane, "previous-pane", "previous pane", None, Looking,
-        "Focuses the previous pane."),
-    entry(Action::Zoom, "view", "zoom", Some("zoom"), Looking,
-        "Maximises the focused pane, or shows all panes again."),
-    entry(Action::Details, "details", "details", Some("overview"), Looking,
-        "Switches between the overview and the details: events, clients, inspector and log."),
-    entry(Action::Picture, "space-time", "sequence diagram", None, Looking,
-        "Switches between the cluster and a sequence diagram of its messages."),
-    entry(Action::ServiceLevels, "service-levels", "service levels", None, Looking,
-        "Shows a service graph's success rate, latency, time to recover and SLO."),
-    entry(Action::Observe, "observe", "point of view", None, Looking,
-        "Shows only what one node, client or monitor can observe. Press it again for the next."),
-    entry(Action::Move(Arrow::Left), "left", "left", None, Looking, "Moves the selection left."),
-    entry(Action::Move(Arrow::Down), "down", "down", None, Looking, "Moves the selection down."),
-    entry(Action::Move(Arrow::Up), "up", "up", None, Looking, "Moves the selection up."),
-    entry(Action::Move(Arrow::Right), "right", "right", None, Looking,
-        "Moves the selection right."),
-    entry(Action::Page(Arrow::Up), "page-up", "page up", None, Looking, "Scrolls up one page."),
-    entry(Action::Page(Arrow::Down), "page-down", "page down", None, Looking,
-        "Scrolls down one page."),
-    entry(Action::SwitchBranch, "switch-branch", "switch branch", None, Time,
-        "Switches to another branch of this run."),
-    entry(Action::Share, "share", "share", None, Program,
-        "Saves this run to a file and shows its replay token."),
-    entry(Action::Again, "again", "run again", None, Program,
-        "Restarts the run with the same seed."),
-    entry(Action::NewSeed, "new-seed", "another seed", None, Program,
-        "Restarts the run with a seed that you enter."),
-    entry(Action::Switches, "mechanisms", "mechanisms", None, Looking,
-        "Lists the fault-tolerance mechanisms of this run and turns them on or off."),
-    entry(Action::Taxonomy, "taxonomy", "failure classes", Some("failure classes"), Looking,
-        "Shows the nine failure classes, how they relate, and which protocols tolerate them."),
-    entry(Action::Table, "table", "tolerance", Some("tolerance"), Looking,
-        "Shows which protocols tolerate which failure classes, as measured."),
-    entry(Action::Lattice, "lattice", "lattice", None, Looking,
-        "Shows which failure classes can simulate which others, with a run as evidence for each."),
-    entry(Action::Remedies, "remedies", "mechanism effects", None, Looking,
-        "Measures each mechanism against each failure class, with the mechanism on and off."),
-    entry(Action::Palette, "palette", "search", Some("search"), Program,
-        "Finds any lesson, outage, scenario, term or action."),
-    entry(Action::Home, "home", "home screen", None, Program,
-        "Goes to the home screen. The run stays open."),
-    entry(Action::Theme, "theme", "next theme", None, Program, "Switches to the next theme."),
-    entry(Action::Mouse, "mouse", "mouse", None, Program,
-        "Turns mouse capture off, so that you can select text, or on again."),
-    entry(Action::Motion, "motion", "motion", None, Program,
-        "Turns the animation of messages on or off."),
-    entry(Action::Back, "back", "leave", None, Program, "Leaves this view or screen. It never quits."),
-    entry(Action::Suspend, "suspend", "suspend", None, Program,
-        "Suspends the program. Run `fg` to resume it."),
-    entry(Action::Quit, "quit", "quit", Some("quit"), Program, "Quits. It asks first if work would be lost."),
-];
-
-/// Names and descriptions of the actions that control a talk.
-#[rustfmt::skip]
-pub(crate) static TALK_ACTIONS: &[Entry] = &[
-    entry(Action::Talk(TalkAction::Next), "talk-next", "talk-next", None, Program,
-        "Reveals the answer or goes to the next step."),
-    entry(Action::Talk(TalkAction::Previous), "talk-previous", "talk-previous", None, Program,
-        "Goes back in the talk."),
-    entry(Action::Talk(TalkAction::Blank), "talk-blank", "talk-blank", None, Program,
-        "Blanks the screen. Any key restores it."),
-    entry(Action::Talk(TalkAction::Replay), "talk-replay", "talk-replay", None, Program,
-        "Replays the current step, or returns to it after an experiment."),
-    entry(Action::Talk(TalkAction::Resume), "talk-resume", "talk-resume", None, Program,
-        "Returns to the current step without replaying it."),
-    entry(Action::Talk(TalkAction::Vote), "talk-vote", "talk-vote", None, Program,
-        "At a question, asks for the number of votes for each answer."),
-    entry(Action::Talk(TalkAction::Results), "talk-results", "talk-results", None, Program,
-        "Shows or hides the votes as bars."),
-    entry(Action::Talk(TalkAction::Experiment), "talk-experiment", "talk-experiment", None, Program,
-        "Starts an experiment, in which you can select nodes, step and inject faults."),
-];
 
 fn entries() -> impl Iterator<Item = &'static Entry> {
     ACTIONS.iter().chain(TALK_ACTIONS)
@@ -374,12 +221,12 @@ pub fn find(name: &str) -> Option<&'static Entry> {
 }
 
 /// Returns a name in lower case, with hyphens between its words.
-pub(super) fn plain(name: &str) -> String {
+pub(crate) fn plain(name: &str) -> String {
     name.trim().to_lowercase().replace([' ', '_'], "-")
 }
 
 /// Returns the plain form of a name, or the action's id if the name is a former one.
-pub(super) fn current_name(name: &str) -> String {
+pub(crate) fn current_name(name: &str) -> String {
     let name = plain(name);
     let former = FORMER_NAMES.iter().find(|(former, _)| plain(former) == name);
     former.map_or(name, |(_, id)| (*id).to_owned())

@@ -14,6 +14,7 @@ use crate::tui::overview;
 use crate::tui::overview::footer::next_step_hint::TourStep;
 use crate::tui::views::view_inputs::Selection;
 
+pub(crate) const NO_TOUR: &str = "Only a protocol's default cluster has experiments.";
 /// The real microseconds for which a repair is watched before the next experiment is suggested.
 const REPAIR_US: u64 = 4_000_000;
 
@@ -27,7 +28,7 @@ pub(super) struct TourProgress {
 }
 
 impl Lab {
-    fn tour(&self) -> Option<&'static Tour> {
+    pub(crate) fn tour(&self) -> Option<&'static Tour> {
         Tour::offered(&self.session).filter(|_| self.user_controls_time())
     }
 
@@ -53,7 +54,7 @@ impl Lab {
 
     /// Returns the next experiment, or why none can begin.
     pub(crate) fn next_experiment(&self) -> Result<&'static Experiment, &'static str> {
-        self.tour().ok_or("Only a protocol's default cluster has experiments.")?;
+        self.tour().ok_or(NO_TOUR)?;
         match self.untried_experiment(&Assessment::with_scene(&self.session, &self.scene)) {
             None => Err("This run has had both experiments. Restart it, or change the protocol."),
             Some(_) if self.has_fault() => {

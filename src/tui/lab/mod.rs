@@ -16,6 +16,7 @@ pub mod lesson_controller;
 pub(crate) mod lesson_ending;
 mod manual;
 mod narrator;
+mod panes;
 pub mod playback_speed;
 pub mod remedy_search;
 mod saved;
@@ -28,6 +29,7 @@ use std::mem::discriminant;
 
 use choose_overview::Viewpoint;
 use comparison_run::ComparisonView;
+pub(super) use experiments::NO_TOUR;
 use follower::Follower;
 pub use inject_heal_seek::PlaybackBounds;
 pub(super) use inject_heal_seek::new_branch_message;
@@ -278,6 +280,13 @@ impl Lab {
         !self.faults.is_empty() && !is_led && self.incident.shown().is_none()
     }
 
+    pub(super) fn toggle_running(&mut self) {
+        self.running = !self.running;
+        if self.running {
+            (self.event, self.scroll) = (None, 0);
+        }
+    }
+
     /// Returns whether there is work to do without user input.
     pub fn is_busy(&self) -> bool {
         self.running
@@ -518,24 +527,6 @@ impl Lab {
         self.faults.iter().any(|(_, stage)| *stage != FaultStatus::Healed)
     }
 
-    /// Returns what the views highlight: the selected trace record if a pane that lists events has
-    /// the focus, and otherwise the selected node or link.
-    pub fn shown_target(&self) -> Selection {
-        match (self.focus, self.event) {
-            (Pane::Events | Pane::Chain | Pane::Timeline, Some(id)) => Selection::Record(id),
-            _ => self.aim,
-        }
-    }
-
-    /// Selects a trace record, a link, or a node, client or monitor.
-    pub fn select(&mut self, what: Selection) {
-        match what {
-            Selection::Nothing => {}
-            Selection::Record(id) => self.event = Some(id),
-            Selection::Member(_) | Selection::Link(..) => self.aim = what,
-        }
-    }
-
     /// Returns the error or failure that the `w` (why) key explains.
     ///
     /// Prefers the one raised at the selected trace record, then the one that the overview shows,
@@ -578,27 +569,6 @@ impl Lab {
     /// Skips logging for all trace records so far, for example after switching branches.
     pub(super) fn mark_all_logged(&mut self) {
         self.first_unlogged = self.session.next_record();
-    }
-
-    /// Scrolls the focused pane, down if `rows` is positive. The events pane counts its offset from
-    /// the newest row, so the sign is reversed there.
-    pub fn scroll_by(&mut self, rows: isize) {
-        let rows = if self.focus == Pane::Events { -rows } else { rows };
-        if self.focus == Pane::Events {
-            // Deselect the event, because the events pane would otherwise scroll back to keep it in
-            // view.
-            self.event = None;
-        }
-        self.scroll = self.scroll.saturating_add_signed(rows);
-    }
-
-    /// Selects the trace record after the selected one if `later` is set, and otherwise the one
-    /// before it.
-    pub(super) fn select_adjacent_record(&mut self, later: bool) {
-        let Some(EventId(id)) = self.event else { return };
-        let last = self.session.next_record().0.saturating_sub(1);
-        let beside = if later { id.saturating_add(1).min(last) } else { id.saturating_sub(1) };
-        self.event = Some(EventId(beside));
     }
 }
 

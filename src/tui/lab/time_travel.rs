@@ -28,6 +28,21 @@ impl Lab {
         !self.details && !self.shows_rows() && self.guide.is_none()
     }
 
+    /// Steps forward. Returns a message for the user if there was nothing to step to.
+    pub(crate) fn step_on(&mut self, skips_routine: bool) -> Option<String> {
+        let (is_found, otherwise) = if skips_routine {
+            (self.next_key_event(), "Only routine events were found. Press the key again to go on.")
+        } else {
+            (self.forwards(), "There are no more events.")
+        };
+        (!is_found).then(|| otherwise.to_owned())
+    }
+
+    pub(crate) fn step_back(&mut self, skips_routine: bool) -> Option<String> {
+        let is_found = if skips_routine { self.previous_key_event() } else { self.backwards() };
+        (!is_found).then(|| "No earlier event that matters was found.".to_owned())
+    }
+
     /// Pauses at the next event that matters. Returns `false` if there is none within reach.
     pub(crate) fn next_key_event(&mut self) -> bool {
         let limit = self.session.clock() + SEARCH_MAX.0;

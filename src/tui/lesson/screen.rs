@@ -265,7 +265,7 @@ pub(in crate::tui) fn step_key_hints(
 ) -> (Keys, Keys) {
     let named = |(action, does): (Action, &str)| {
         let key = Some(context.keymap.key(action)).filter(|key| !key.is_empty());
-        Some((key.filter(|_| action.unavailable_reason(context).is_none())?, does.to_owned()))
+        Some((key.filter(|_| context.refusal(action.into()).is_none())?, does.to_owned()))
     };
     let (mut needed, is_task) = (Keys::new(), lesson.locked().is_none());
     if is_task {

@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_keys::{self, Item, Section};
 use crate::tui::input::action::Group;
-use crate::tui::input::command::{self, Definition, Scope};
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::canvas::Canvas;
@@ -132,7 +132,8 @@ fn lab_reference(context: &Context<'_>, width: usize) -> Vec<Spans> {
     let paragraph =
         |text: &str| wrapped(text, width).into_iter().map(|row| vec![(StyleRole::Text, row)]);
     let mut rows: Vec<Spans> = INTRODUCTION.into_iter().flat_map(paragraph).collect();
-    let describe = |entry: &Definition| {
+    let describe = |command: Command| {
+        let entry = command.definition();
         let keys = context.hints().names(entry.command).collect::<Vec<_>>().join(" ");
         let is_available = entry.command.unavailable_reason(context).is_none();
         let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
@@ -140,9 +141,9 @@ fn lab_reference(context: &Context<'_>, width: usize) -> Vec<Spans> {
         labelled(keys, &format!("{}: {}", entry.name, entry.says), style, width)
     };
     for group in Group::ALL {
-        let entries = command::advertised().filter(|it| it.scopes.contains(&Scope::Lab));
+        let entries = Command::advertised().filter(|it| it.scopes.contains(&Scope::Lab));
         rows.extend([Spans::new(), heading(group.title())]);
-        rows.extend(entries.filter(|it| it.group == group).flat_map(describe));
+        rows.extend(entries.filter(|it| it.group == group).flat_map(|it| describe(it.command)));
     }
     rows.extend([Spans::new(), heading("Keyboard")]);
     for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(rebinding_help(context)) {

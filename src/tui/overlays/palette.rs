@@ -14,7 +14,7 @@ use crate::sim::collections::Sort;
 use crate::sim::script::Sentence;
 use crate::tui::home::places::{self, Place};
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{self, Command, Scope};
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
@@ -124,8 +124,8 @@ impl Item {
     /// Returns the command that the item stands for. `Item` is released, so a command that has no
     /// `Action` is listed as `Action::Palette`, under the name that it has in a keymap file.
     pub(crate) fn command(&self) -> Command {
-        let named = (self.action == Action::Palette).then(|| command::find(&self.name));
-        named.flatten().map_or(self.action.into(), |definition| definition.command)
+        let named = (self.action == Action::Palette).then(|| Command::find(&self.name));
+        named.flatten().unwrap_or(self.action.into())
     }
 
     /// Returns the home screen's entry that the item opens. Such an item is listed as `Action::Home`.
@@ -162,7 +162,7 @@ impl Item {
 
 /// Returns every item that the palette offers.
 pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
-    let actions = command::advertised().filter_map(|definition| {
+    let actions = Command::advertised().filter_map(|definition| {
         let (command, reason) = (definition.command, context.refusal(definition.command));
         // The lab also lists those of its own commands that do not work now, with the reason.
         let is_in_lab = context.front.scope() == Scope::Lab && command.applies_in(Scope::Lab);
@@ -183,7 +183,7 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
                 action,
                 name: format!("{}: {}", class.title(), variant.title()),
                 key: format!("{digit} {}", variant.letter),
-                reason: action.unavailable_reason(context),
+                reason: Command::from(action).unavailable_reason(context),
             }
         })
     });
@@ -397,7 +397,7 @@ fn summary(context: &Context<'_>, item: &Item) -> String {
             let offers = context.offers();
             let own =
                 offers.iter().find(|it| it.commands.contains(&command) && !command.is_global());
-            own.map(|offer| offer.says).or(command.definition().map(|it| it.says)).unwrap_or("")
+            own.map_or(command.definition().says, |offer| offer.says)
         }
     };
     summary.to_owned()

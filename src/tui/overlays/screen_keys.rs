@@ -2,9 +2,9 @@
 
 use crate::tui::input::action::{Action, TALK_ACTIONS, TalkAction};
 use crate::tui::input::command::{ARROWS, CLASSES, Command};
+use crate::tui::screen_context::Context;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
-use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::{home, lesson};
 
@@ -27,12 +27,11 @@ fn item(context: &Context<'_>, offer: &Offer) -> Item {
         commands => context.hints().hint(commands),
     };
     let (label, says) = (offer.label.to_owned(), offer.says.to_owned());
-    match offer.commands[0].definition().filter(|_| keys.is_empty()) {
-        Some(it) => {
-            Item { keys: "(search)".to_owned(), label, says: format!("{}: {says}", it.name) }
-        }
-        None => Item { keys, label, says },
+    if keys.is_empty() {
+        let says = format!("{}: {says}", offer.commands[0].definition().name);
+        return Item { keys: "(search)".to_owned(), label, says };
     }
+    Item { keys, label, says }
 }
 
 /// Lists each key of a talk's commands, because remotes differ in what they send.
@@ -61,7 +60,7 @@ pub(super) fn of(context: &Context<'_>) -> Vec<Section> {
         | Front::Explanation(_)
         | Front::Incident(_) => vec![section(OWN, &context.own_offers())],
         Front::Slide(..) => vec![Section { title: OWN, items: talk_items(context) }],
-        Front::Lab(lab) => run_offers::of_lab(lab).iter().map(|it| section(it.0, &it.1)).collect(),
+        Front::Lab(_) => context.lab_offers().iter().map(|it| section(it.0, &it.1)).collect(),
         Front::Exercise(lab, lesson) => {
             let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
             let mut own = section(OWN, lesson.locked().is_none().then_some(inject).as_slice());

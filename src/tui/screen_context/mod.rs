@@ -1,7 +1,6 @@
 //! What all screens share: read-only access to the application state, and the built-in lessons and
 //! scenarios that they can open.
 
-mod action_availability;
 pub mod builtin_content;
 pub(crate) mod common_keys;
 pub(crate) mod footer;
@@ -106,6 +105,13 @@ pub(crate) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
+    /// Returns whether the user's own actions in the open run can become slides.
+    pub(crate) fn can_present_run(&self) -> bool {
+        let has_lines =
+            |lab: &Lab| lab.session().commands().iter().any(|it| it.1.sentence().is_some());
+        self.presenter.is_none() && self.lab.is_some_and(has_lines)
+    }
+
     pub fn hints(&self) -> Hints<'a> {
         self.keymap.hints(self.front.scope())
     }

@@ -2,65 +2,12 @@
 
 use super::screen::Offer;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{ARROWS, CLASSES, Command, UP_DOWN};
+use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::Page;
 
 const MILESTONES: [Command; 2] =
     [Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)];
-
-fn pair(actions: [Action; 2], label: &'static str, says: &'static str) -> Offer {
-    Offer::new(&actions.map(Command::from), label, says)
-}
-
-/// Lists all keys of the lab, under their headings.
-pub(crate) fn of_lab(lab: &Lab) -> Vec<(&'static str, Vec<Offer>)> {
-    let faults = vec![
-        Offer::new(&CLASSES, "inject a fault", "Injects a fault of that failure class."),
-        Offer::new(&ARROWS, "choose a target", "Selects a node or a link."),
-        Offer::of(Command::Experiment, "next experiment"),
-        Offer::of(Action::Heal, "heal"),
-        Offer::of(Action::Why, "why"),
-        Offer::of(Action::Remedy, "try the fix"),
-        Offer::of(Action::Compare, "compare"),
-    ];
-    let time = vec![
-        Offer::of(Action::Run, "run or pause"),
-        pair([Action::Previous, Action::Next], "step", "Steps to an event that matters."),
-        Offer::new(
-            &[Command::SingleBack, Command::SingleStep],
-            "single step",
-            "Steps by one event.",
-        ),
-        Offer::new(&MILESTONES, "milestone", "Jumps to an election, fault, error or failure."),
-        pair([Action::Slower, Action::Faster], "speed", "Changes the speed."),
-        Offer::of(Action::Follow, "automatic speed"),
-        Offer::of(Action::GoTo, "go to time"),
-        Offer::of(Action::Beginning, "beginning"),
-        Offer::of(Action::Frontier, "latest event"),
-    ];
-    let mut views = vec![
-        Offer::of(Action::Picture, "sequence diagram"),
-        Offer::of(Action::Observe, "point of view"),
-        Offer::of(Action::Details, "details"),
-        Offer::new(&[Command::OPEN], "inspect", "Opens the selected node or event."),
-        Offer::of(Action::NextPane, "next pane"),
-        Offer::of(Action::Zoom, "zoom"),
-        Offer::of(Action::Taxonomy, "failure classes"),
-        Offer::of(Action::Table, "tolerance"),
-    ];
-    let has_services = lab.session().scenario().services().is_some();
-    views.extend(has_services.then(|| Offer::of(Action::ServiceLevels, "service levels")));
-    let run = vec![
-        Offer::of(Command::Manual, "manual mode"),
-        Offer::of(Command::Moment, "textbook moment"),
-        Offer::of(Command::ChangeProtocol, "change protocol"),
-        Offer::of(Action::Switches, "mechanisms"),
-        Offer::of(Action::Again, "restart"),
-        Offer::of(Action::Share, "save and share"),
-    ];
-    vec![("Faults", faults), ("Time", time), ("Views", views), ("This run", run)]
-}
 
 /// Lists the keys of the detail panes, most useful first.
 pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {

@@ -35,7 +35,7 @@ impl Offer {
     /// Offers a command that does what its definition says.
     pub fn of(command: impl Into<Command>, label: &'static str) -> Offer {
         let command = command.into();
-        Offer::new(&[command], label, command.definition().map_or("", |it| it.says))
+        Offer::new(&[command], label, command.definition().says)
     }
 }
 

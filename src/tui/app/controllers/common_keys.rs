@@ -29,14 +29,12 @@ pub(crate) fn perform(state: &mut State, command: Command) {
             return;
         }
     }
-    match command {
-        Command::StepBack => step_back(state),
-        Command::OpenLab => open_lab(state),
-        _ => {
-            let text = slide::shown(&state.context()).map(|(_, slide)| slide.sentence.plain());
-            state.cover(Overlay::Glossary(GlossaryOverlay::of_text(&text.unwrap_or_default())));
-        }
-    }
+    command.run(state);
+}
+
+pub(crate) fn open_glossary(state: &mut State) {
+    let text = slide::shown(&state.context()).map(|(_, slide)| slide.sentence.plain());
+    state.cover(Overlay::Glossary(GlossaryOverlay::of_text(&text.unwrap_or_default())));
 }
 
 /// Goes back one level. A board, a screen of the stack and the explanation close themselves.
@@ -110,7 +108,7 @@ fn leave_run(state: &mut State) {
     }
 }
 
-fn step_back(state: &mut State) {
+pub(crate) fn step_back(state: &mut State) {
     if state.over.is_none()
         && open_explanation::jump_to_steepest_rise(state, Action::PreviousMilestone)
     {
@@ -134,7 +132,7 @@ fn step_back(state: &mut State) {
     app::update(state, action);
 }
 
-fn open_lab(state: &mut State) {
+pub(crate) fn open_lab(state: &mut State) {
     if matches!(state.over, Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))) {
         return state.close_overlay();
     }

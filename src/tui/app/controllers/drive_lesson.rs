@@ -231,7 +231,7 @@ pub(crate) fn reload(state: &mut State) {
 fn ask_for_a_reason(state: &mut State) {
     let lesson = state.shown_lab().and_then(|lab| lab.guide.as_ref());
     if lesson.is_some_and(|lesson| lesson.wants_a_reason()) {
-        state.over = Some(Overlay::Prompt(Prompt::text(Ask::Reason)));
+        state.ask(Prompt::text(Ask::Reason));
     }
 }
 

@@ -33,7 +33,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         return false;
     }
     if is_digit && is_at_question(state) {
-        state.over = Some(Overlay::Prompt(Prompt::text(Ask::Hands)));
+        state.ask(Prompt::text(Ask::Hands));
         prompt_keys::handle_key(state, key);
         return true;
     }
@@ -56,7 +56,7 @@ pub(crate) fn paste(state: &mut State, text: &str) -> bool {
         && is_at_question(state)
         && Votes::default().count(text, answers).is_ok()
     {
-        state.over = Some(Overlay::Prompt(Prompt::text(Ask::Hands)));
+        state.ask(Prompt::text(Ask::Hands));
     }
     if !is_vote_prompt_open(state) {
         return false;

@@ -13,7 +13,11 @@ pub(crate) struct Hints<'a> {
 impl Hints<'_> {
     /// Lists the display names of a command's keys: on this screen, or else on its first.
     pub fn names(self, command: Command) -> impl Iterator<Item = String> {
-        let scope = if command.applies_in(self.scope) { self.scope } else { command.scopes()[0] };
+        let scope = if command.applies_in(self.scope) {
+            self.scope
+        } else {
+            command.definition().scopes[0]
+        };
         let here = || self.keymap.bindings.iter().filter(|it| it.scope == scope);
         // The key of a former command is named only if a keymap has left the command no other.
         let has_own = here().any(|it| it.command == command);

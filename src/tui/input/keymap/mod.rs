@@ -19,18 +19,20 @@ pub use key_names::parse;
 use key_names::{display_name, normalize};
 use parse_file::{BindingOverride, File};
 
-use super::command::{Command, Definition, Scope};
+use super::command::{Command, Scope};
 use super::{Code, Key, Modifiers};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 
-/// The default keymap.
-const DEFAULT_KEYMAP: &str = include_str!("../../../../assets/keys.ron");
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
 static DEFAULTS: LazyLock<Vec<Binding>> = LazyLock::new(|| {
-    let file = File { name: "assets/keys.ron", text: DEFAULT_KEYMAP };
-    file.changes(&mut Vec::new()).iter().flat_map(BindingOverride::bindings).collect()
+    let mut bindings = Vec::new();
+    for it in Command::definitions() {
+        let keys = it.keys.iter().filter_map(|key| Some((parse(key)?, 0))).collect();
+        bindings.extend(BindingOverride { command: it.command, keys }.bindings());
+    }
+    bindings
 });
 
 /// Actions whose default keys were added after the first release.
@@ -130,7 +132,7 @@ impl Keymap {
         while let Some((place, key, other)) = self.find_conflict(&changes) {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
-            let (twice, name) = (display_name(twice), change.definition.id);
+            let (twice, name) = (display_name(twice), change.command.definition().id);
             let message = format!("the key `{twice}` is bound to `{other}` and to `{name}`");
             errors.push(file.error_at(at, message, "one action per key"));
             if change.keys.is_empty() {
@@ -172,14 +174,14 @@ impl Keymap {
     /// `changes`, index of the key in that change, name of the action that already has the key).
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|binding| is_unchanged(binding.command, changes));
-        let id = |command: Command| command.definition().map_or("", |it| it.id);
+
         // A newer default is displaced instead, but only by a key that is accepted.
         let mut taken: Vec<Binding> = kept.filter(|it| !is_newer(it.command)).copied().collect();
         for (place, change) in changes.iter().enumerate() {
             for (index, binding) in change.bindings().enumerate() {
                 if let Some(other) = taken.iter().find(|other| conflict(**other, binding)) {
-                    let number = index / change.definition.scopes.len();
-                    return Some((place, number, id(other.command)));
+                    let number = index / change.command.definition().scopes.len();
+                    return Some((place, number, other.command.definition().id));
                 }
                 taken.push(binding);
             }
@@ -194,7 +196,8 @@ impl Keymap {
 
     /// Returns the command of a key. A screen's own command hides one that all screens share.
     pub(crate) fn command(&self, scope: Scope, key: Key) -> Option<Command> {
-        let find = |key| self.commands(scope, key).min_by_key(|command| command.scopes().len());
+        let find =
+            |key| self.commands(scope, key).min_by_key(|command| command.definition().scopes.len());
         // Only the lab tells keys such as Shift-Tab from the plain ones.
         let is_lenient = scope != Scope::Lab && !matches!(key.code, Code::Char(_));
         find(key).or_else(|| find(key.code.into()).filter(|_| is_lenient)).map(Command::current)
@@ -303,7 +306,7 @@ impl Keymap {
 
 impl BindingOverride {
     fn bindings(&self) -> impl Iterator<Item = Binding> {
-        let &Definition { command, scopes, .. } = self.definition;
+        let (command, scopes) = (self.command, self.command.definition().scopes);
         let in_scopes = move |key| scopes.iter().map(move |&scope| Binding { key, command, scope });
         self.keys.iter().flat_map(move |(key, _)| in_scopes(*key))
     }
@@ -336,7 +339,7 @@ fn gives_way(own: Binding, default: Binding) -> bool {
 
 /// Returns whether a command's bindings are unaffected by `changes`.
 fn is_unchanged(command: Command, changes: &[BindingOverride]) -> bool {
-    changes.iter().all(|change| change.definition.command != command)
+    changes.iter().all(|change| change.command != command)
 }
 
 #[cfg(test)]
@@ -352,10 +355,12 @@ mod tests {
 
     #[test]
     fn the_defaults_share_only_the_intended_keys_and_can_be_copied() {
-        let mut copied = Keymap::default();
-        assert_eq!(copied.take("keys.ron", DEFAULT_KEYMAP), []);
-        assert_eq!(copied.bindings, *DEFAULTS);
-        let id = |command: Command| command.definition().expect("it is bindable").id;
+        // The manual shows this file, so it must have every default.
+        let mut copied = Keymap { bindings: Vec::new(), ..Keymap::default() };
+        assert_eq!(copied.take("keys.ron", include_str!("../../../../assets/keys.ron")), []);
+        assert_eq!(DEFAULTS.iter().find(|it| !copied.bindings.contains(it)), None);
+        assert_eq!(copied.bindings.len(), DEFAULTS.len());
+        let id = |command: Command| command.definition().id;
         let mut shared = Vec::new();
         for (index, one) in DEFAULTS.iter().enumerate() {
             let rivals =
@@ -368,7 +373,7 @@ mod tests {
         let lesson = [("run", "practise"), ("hint", "open-incident")];
         let right = ["class-lesson", "logs", "open-in-lab"].map(|own| ("right", own));
         let former = [("step-back", "undo"), ("lab", "free-play")];
-        assert_eq!(shared, [&lesson, &right[..2], &former, &right[2..]].concat());
+        assert_eq!(shared, [&former, &right[2..], &lesson, &right[..2]].concat());
     }
 
     #[test]

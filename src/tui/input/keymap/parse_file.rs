@@ -13,7 +13,7 @@ use super::key_names::parse;
 use super::{KEYMAP_MAX_BYTES, KeysError};
 use crate::lab::parse::source_map;
 use crate::lab::parse::translate_ron_errors::did_you_mean;
-use crate::tui::input::command::{self, Definition};
+use crate::tui::input::command::Command;
 use crate::tui::input::{Code, Key, Modifiers};
 
 /// An example of the syntax, for error messages.
@@ -21,7 +21,7 @@ const EXAMPLE: &str = "a map such as { \"run\": [\"space\", \"p\"] }";
 
 /// The keys that a file binds to one action, each with its byte offset in the file.
 pub(super) struct BindingOverride {
-    pub(super) definition: &'static Definition,
+    pub(super) command: Command,
     pub(super) keys: Vec<(Key, usize)>,
 }
 
@@ -64,20 +64,20 @@ impl File<'_> {
             let at = self.find_quoted(&mut place, name);
             match self.action(at, name) {
                 Err(error) => errors.push(error),
-                Ok(definition) if changes.iter().any(|it| it.definition.id == definition.id) => {
+                Ok(command) if changes.iter().any(|it| it.command == command) => {
                     errors.push(self.error_at(
                         at,
                         format!("`{name}` is named twice"),
                         "each action once",
                     ));
                 }
-                Ok(definition) => {
+                Ok(command) => {
                     let before = errors.len();
                     let keys = self.keys(&mut place, keys, errors);
                     // If every listed key was invalid, leave the action's bindings unchanged. An
                     // empty list, `[]`, is valid, and unbinds the action.
                     if !keys.is_empty() || errors.len() == before {
-                        changes.push(BindingOverride { definition, keys });
+                        changes.push(BindingOverride { command, keys });
                     }
                 }
             }
@@ -100,9 +100,9 @@ impl File<'_> {
         Ok(lines)
     }
 
-    fn action(&self, at: usize, name: &str) -> Result<&'static Definition, KeysError> {
-        command::find(name).ok_or_else(|| {
-            let names: Vec<&str> = command::definitions().map(|it| it.id).collect();
+    fn action(&self, at: usize, name: &str) -> Result<Command, KeysError> {
+        Command::find(name).ok_or_else(|| {
+            let names: Vec<&str> = Command::definitions().map(|it| it.id).collect();
             let meant = did_you_mean(name, &names).map(|meant| format!("; {meant}"));
             let expected = "the name of an action, as listed in the help";
             let expected = format!("{expected}{}", meant.unwrap_or_default());

@@ -1,0 +1,116 @@
+//! The effects that are too long for the tables, and belong to no screen.
+
+use crate::lab::Replay;
+use crate::lessons::glossary;
+use crate::tui::app::controllers::{navigate_talk, open_home_selection};
+use crate::tui::app::state::{Overlay, State};
+use crate::tui::input::action;
+use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
+use crate::tui::lab::Lab;
+use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::overlays::palette::Palette;
+use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::startup_options::Shared;
+use crate::tui::widgets::theme::THEMES;
+
+/// Changes the open run, and shows the message that `change` returns.
+pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<String>) {
+    let Some(lab) = state.lab.as_deref_mut() else { return };
+    lab.jump = None;
+    let message = change(lab);
+    lab.refresh();
+    if let Some(message) = message {
+        state.say(message);
+    }
+}
+
+/// Injects a fault, or first asks for its variant if its class has several.
+pub(super) fn inject(state: &mut State, command: Command) {
+    let variant = match command {
+        Command::Action(Action::Inject(digit, letter)) => {
+            action::offered_variant(digit, letter, state.scenario())
+        }
+        Command::Action(Action::Class(digit)) if action::variants(digit).count() > 1 => {
+            state.app_mut().variant_index = 0;
+            return state.ask(Prompt::Variant(digit));
+        }
+        Command::Action(Action::Class(digit)) => action::variants(digit).next(),
+        _ => None,
+    };
+    change_run(state, &|lab| {
+        let message = lab.inject(variant?);
+        lab.leave_crashed_target();
+        message
+    });
+}
+
+/// Opens the search, or what was chosen there.
+pub(super) fn search(state: &mut State, command: Command) {
+    match command {
+        Command::Action(Action::Listed(place)) => {
+            if let Some(listed) = state.home.listed.iter().flatten().nth(place).cloned() {
+                open_home_selection::open(state, &listed);
+            }
+        }
+        Command::Action(Action::Term(index)) => {
+            if let Some(term) = glossary::terms().nth(index) {
+                state.open_or_report(builtin_content::open_example(&term.see));
+            }
+        }
+        Command::Action(Action::Themed(place)) => state.take_theme(THEMES[place % THEMES.len()].0),
+        _ => state.cover(Overlay::Palette(Palette::new(state))),
+    }
+}
+
+pub(super) fn control_talk(state: &mut State, command: Command) {
+    if let Command::Action(Action::Talk(action)) = command {
+        navigate_talk::perform(state, action);
+    }
+}
+
+pub(super) fn list_comparisons(state: &mut State) {
+    let items = state.lab.as_deref().map(Lab::comparisons).unwrap_or_default();
+    state.ask(Prompt::Other { items, selected: 0 });
+}
+
+pub(super) fn list_branches(state: &mut State) {
+    state.over = state.lab.as_ref().map(|lab| Overlay::Prompt(Prompt::branches(lab.session())));
+}
+
+/// Saves the run to a file and shows its replay token. The token is shown even if saving fails.
+pub(super) fn share_run(state: &mut State) {
+    let Some(lab) = &mut state.lab else { return };
+    let shared = match (state.options.share)(lab.session()) {
+        Ok(shared) => {
+            lab.mark_saved();
+            state.home.listed = None;
+            shared
+        }
+        Err(message) => {
+            let token = Replay::of(lab.session()).to_token();
+            state.say(message);
+            Shared { token, file: None }
+        }
+    };
+    state.over = Some(Overlay::Share(shared));
+}
+
+pub(super) fn next_theme(state: &mut State) {
+    let here = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
+    let (name, _) = THEMES[(here + 1) % THEMES.len()];
+    state.take_theme(name);
+    state.say(format!("Theme: {name}"));
+}
+
+pub(super) fn toggle_mouse(state: &mut State) {
+    state.options.no_mouse = !state.options.no_mouse;
+    let whose = if state.options.no_mouse { "text" } else { "nodes" };
+    state.say(format!("The mouse now selects {whose}."));
+}
+
+pub(super) fn toggle_motion(state: &mut State) {
+    state.options.reduced_motion = !state.options.reduced_motion;
+    let how = if state.options.reduced_motion { "off" } else { "on" };
+    state.say(format!("Message animation is {how}."));
+}
