@@ -10,15 +10,16 @@ use crate::talks::audience_votes::answer_letter;
 use crate::talks::deck::Shown;
 use crate::talks::{Answer, Phase};
 use crate::tui::cast::{STAGE_INKS, motion};
-use crate::tui::lab::Lab;
-use crate::tui::page::{key_row, text};
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, key_hints};
-use crate::tui::story::figure::{Figure, Shortfall, Spans, rows};
+use crate::tui::story::figure::{Figure, Shortfall, rows};
 use crate::tui::talk::presenter::{Presenter, TalkMode};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::paragraphs::{split_bottom, split_top, wrapped};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A larger screen centres a slide of this size.
@@ -38,10 +39,6 @@ pub(crate) fn shown<'a>(context: &Context<'a>) -> Option<(&'a Presenter, &'a Sho
             .as_ref()
             .filter(|_| show.stop.phase != Phase::Opens && show.mode == TalkMode::Slide)?,
     ))
-}
-
-fn draw_rows(rows: &[Spans], area: Rect, canvas: &mut Canvas<'_>) {
-    area.rows().zip(rows).for_each(|(at, spans)| canvas.line(at, spans));
 }
 
 fn bold(phrase: &Phrase, inks: &[StyleRole], width: u16) -> Vec<Spans> {
@@ -110,11 +107,11 @@ impl<'a> Head<'a> {
 /// Announces a new run at the right of a row, with its title if that fits. Returns the columns used.
 fn draw_new_run(title: &str, at: Rect, canvas: &mut Canvas<'_>) -> u16 {
     let mut spans = vec![(StyleRole::Selection, " NEW RUN ".to_owned())];
-    let width = |spans: &Spans| spans.iter().map(|it| it.1.width()).sum::<usize>();
-    if !title.is_empty() && width(&spans) + 1 + title.width() <= (at.width / 2).into() {
+
+    if !title.is_empty() && spans::width(&spans) + 1 + title.width() <= (at.width / 2).into() {
         spans.push((StyleRole::Text, format!(" {title}")));
     }
-    let width = (width(&spans) as u16).min(at.width);
+    let width = (spans::width(&spans) as u16).min(at.width);
     canvas.line(Rect { x: at.right() - width, width, ..at }, &spans);
     width + 2
 }
@@ -133,7 +130,7 @@ fn homework(show: &Presenter, width: u16) -> Vec<Spans> {
         (StyleRole::Text, format!("{} Start with ", homework.task)),
         (StyleRole::Title, format!("faultlab lab --talk {name}")),
     ];
-    text::wrap(&spans, 0, width)
+    reflow(&spans, 0, width)
 }
 
 /// Lays out the question and its answers, side by side if they fit.
@@ -160,7 +157,7 @@ fn poll(show: &Presenter, slide: &Shown, inks: &[StyleRole], width: u16) -> Vec<
     };
     let answers: Vec<Spans> = asks.answers.iter().enumerate().map(answer).collect();
     let joined = answers.join(&(StyleRole::Text, "  ".to_owned()));
-    let is_one_row = joined.iter().map(|it| it.1.width()).sum::<usize>() <= width.into();
+    let is_one_row = spans::width(&joined) <= width.into();
     [bold(question, inks, width), if is_one_row { vec![joined] } else { answers }].concat()
 }
 
@@ -202,8 +199,8 @@ pub(crate) fn draw_picture(
     Shortfall { inks: if is_roomy { trial.inks } else { at_rest(false).inks }, ..drawn }
 }
 
-/// Draws the talk's title and the slide's number in the first row, and the keys in the last.
-fn draw_margins(context: &Context<'_>, show: &Presenter, lab: &Lab, canvas: &mut Canvas<'_>) {
+/// Draws the talk's title and the slide's number in the first row.
+fn draw_title(show: &Presenter, canvas: &mut Canvas<'_>) {
     let page = canvas.area;
     let count = format!("{} of {}", show.stop.beat + 1, show.talk.beats.len());
     let x = page.right().saturating_sub(count.len() as u16);
@@ -213,12 +210,15 @@ fn draw_margins(context: &Context<'_>, show: &Presenter, lab: &Lab, canvas: &mut
     }
     canvas.line(row, &[(StyleRole::Muted, show.talk.title.clone())]);
     canvas.put(x, page.y, &count, StyleRole::Muted);
-    let keys = split_top(page, page.height.saturating_sub(1)).1;
-    canvas.line(keys, &key_row(&key_hints::footer(context, lab).row(keys.width.into())));
 }
 
 /// Draws the slide. Returns what it could not show, with the rows above the poll as its picture.
-pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Shortfall {
+pub(crate) fn draw(
+    context: &Context<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) -> Shortfall {
     let (Some((show, slide)), Some(lab)) = (shown(context), context.lab) else {
         return Shortfall::default();
     };
@@ -227,8 +227,11 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Short
         area.height.saturating_sub(PAGE.1) / 2,
     ));
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
-    draw_margins(context, show, lab, &mut canvas);
-    let body = split_top(split_top(page, page.height.saturating_sub(1)).0, 1).1;
+    draw_title(show, &mut canvas);
+    if context.toast.is_none() {
+        key_hints::footer(context, lab).draw(context, page, canvas.buf, drawn);
+    }
+    let body = split_top(split_bottom(page, 1).0, 1).1;
     let head = Head::new(slide, context.theme.ascii, body);
     let rest = split_top(body, head.area.height + 1).1;
     let foot = |inks| [poll(show, slide, inks, page.width), homework(show, page.width)].concat();
@@ -236,7 +239,7 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Short
         0 if !slide.stays_for_question => u16::from(page.height >= 30),
         rows => 1 + (rows + 1).max(POLL_ROWS),
     };
-    let (picture, bottom) = split_top(rest, rest.height.saturating_sub(below));
+    let (picture, bottom) = split_bottom(rest, below);
     let short = draw_picture(
         context,
         (show, slide),

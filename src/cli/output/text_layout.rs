@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 pub(crate) use crate::lab::text::typography::capitalised;
 use crate::lab::text::typography::is_unit;
 pub(crate) use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
-use crate::tui::widgets::paragraphs::wrap_fragments;
+use crate::tui::widgets::paragraphs::wrap_pieces;
 use crate::tui::widgets::split_long_words::fragments;
 pub(crate) use crate::tui::widgets::styled_row::padded;
 
@@ -27,8 +27,15 @@ fn wrap(prefix: &str, indent: usize, text: &str) -> String {
         let is_split = word.width() > room && !word.is_ascii() && !word.contains(['/', '\\']);
         if is_split { fragments(word, room) } else { vec![word.as_str()] }
     });
-    let rows = wrap_fragments(pieces, WIDTH, (prefix.width(), indent));
-    let rows: Vec<&str> = rows.iter().map(|row| row.trim_end()).collect();
+    let pieces =
+        pieces.flat_map(|word| std::iter::once(" ").chain(std::iter::repeat("")).zip(word));
+    let rows =
+        wrap_pieces(pieces, |it| (it.0.len(), it.1.width()), WIDTH, (prefix.width(), indent));
+    let join = |row: &Vec<(&str, &str)>| {
+        let text: String = row.iter().flat_map(|(space, piece)| [*space, piece]).skip(1).collect();
+        text.trim_end().to_owned()
+    };
+    let rows: Vec<String> = rows.iter().map(join).collect();
     format!("{prefix}{}", rows.join(&format!("\n{:indent$}", ""))).trim_end().to_owned() + "\n"
 }
 

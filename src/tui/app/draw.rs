@@ -14,11 +14,11 @@ use crate::tui::manual;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
 use crate::tui::overview::details::Details;
-use crate::tui::overview::footer::{Button, failure_class_keys};
+use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
-use crate::tui::page::key_row;
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::screen_context::front::Front;
+use crate::tui::screen_context::screen::Offer;
 use crate::tui::screen_context::{Context, OpenScreen, key_hints, run_offers, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
@@ -26,10 +26,12 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::views::view_inputs::{Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::{clear_area, put};
-use crate::tui::widgets::menu;
-use crate::tui::widgets::paragraphs::{Prose, split_top, wrapped};
-use crate::tui::widgets::styled_row::{clip, count};
+use crate::tui::widgets::key_row::{Button, KeyHint};
+use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top, wrapped};
+use crate::tui::widgets::spans::draw_rows;
+use crate::tui::widgets::styled_row::{Row, clip, count};
 use crate::tui::widgets::theme::{StyleRole, Theme};
+use crate::tui::widgets::{key_row, menu, spans};
 use crate::tui::{boards, home, incident, lesson, overview, slide, views};
 
 /// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
@@ -71,13 +73,13 @@ fn draw_front(
     match context.front {
         Front::Home => {
             home::draw(&state.home, state.app().showcase.as_ref(), context, page, buf, drawn);
-            draw_status(state, 0, area, buf);
+            draw_status(state, 0, area, buf, drawn);
         }
         Front::Board(_) => {
             if let Some(Overlay::Board(board)) = state.base_overlay() {
                 boards::draw(context, board, page, buf, drawn);
             }
-            draw_status(state, 0, area, buf);
+            draw_status(state, 0, area, buf, drawn);
         }
         Front::Screen(screen) => {
             // Only a dialog leaves a run open behind it.
@@ -87,26 +89,29 @@ fn draw_front(
             }
             screen.draw(context, area, buf, drawn);
         }
-        Front::Explanation(lab) => explanation::draw(context, lab, area, buf),
+        Front::Explanation(lab) => explanation::draw(context, lab, area, buf, drawn),
         Front::Exercise(lab, lesson) => {
             _ = lesson::screen::draw(context, lab, lesson, area, buf, drawn)
         }
         Front::Manual(lab) => manual::draw(context, lab, area, buf, drawn),
-        Front::Slide(..) if slide::shown(context).is_some() => _ = slide::draw(context, area, buf),
+        Front::Slide(..) if slide::shown(context).is_some() => {
+            _ = slide::draw(context, area, buf, drawn)
+        }
         // A title, the votes and the steps of an older talk are drawn by the run's own screen.
         Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {
             let controls = key_hints::run_controls(context, lab);
-            if incident::is_shown(lab) && incident::draw(lab, &controls, context.theme, area, buf) {
-                return;
-            }
-            let buttons = if !lab.details && overview::fits(area) {
+            let buttons = if incident::is_shown(lab)
+                && incident::draw(lab, &controls, context.theme, area, buf)
+            {
+                controls.buttons(context.theme, area)
+            } else if !lab.details && overview::fits(area) {
                 with_run_view(context, lab, |run, options| {
                     choose_overview::draw(lab, run, options, &controls, area, buf, &mut drawn.hits)
                 })
             } else {
                 draw_details(state, lab, area, buf, drawn)
             };
-            add_buttons(state, buttons, drawn);
+            context.add_buttons(buttons, drawn);
         }
     }
 }
@@ -118,10 +123,12 @@ fn status_rows(area: Rect) -> u16 {
 }
 
 /// Draws the status message and the footer, with `gap` rows between them.
-fn draw_status(state: &State, gap: u16, area: Rect, buf: &mut Buffer) {
+fn draw_status(state: &State, gap: u16, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     let bottom = split_top(area, area.height - status_rows(area).max(1)).1;
     draw_status_message(state, Rect { y: bottom.y - gap, ..bottom }, buf);
-    draw_footer(state, bottom, buf);
+    if bottom.height > 1 {
+        page_footer(state).0.draw(&state.context(), bottom.inner(Margin::new(1, 0)), buf, drawn);
+    }
 }
 
 /// Draws the task of an exercise above its run. Returns the rest.
@@ -142,12 +149,14 @@ fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
             format!("NOT SOLVED (up to {}).", count(homework.faults as usize, "fault")),
         )
     };
-    let lines = wrapped(&format!("{status} {}", homework.task), usize::from(area.width) - 2);
+    let lines = spans::paragraph(
+        StyleRole::Text,
+        &format!("{status} {}", homework.task),
+        usize::from(area.width) - 2,
+    );
     let (own, rest) = split_top(area, (lines.len() as u16).min(area.height - HEIGHT_MIN));
     let own = own.inner(Margin::new(1, 0));
-    (0..own.height)
-        .zip(&lines)
-        .for_each(|(row, line)| put(buf, own, row, line, context.theme.ink(StyleRole::Text)));
+    draw_rows(&lines, own, &mut Canvas { buf, theme: context.theme, area });
     if !own.is_empty() && status.width() <= own.width.into() {
         put(buf, own, 0, &status, context.theme.ink(style));
     }
@@ -162,6 +171,9 @@ fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
 }
 
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
+    if !matches!(state.over, None | Some(Overlay::Board(_) | Overlay::Why)) {
+        drawn.rows.clear();
+    }
     match &state.over {
         None | Some(Overlay::Board(_) | Overlay::Why) => {}
         Some(Overlay::Help(scroll)) => help::draw(&state.context(), *scroll, area, buf),
@@ -187,8 +199,9 @@ fn draw_details(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Vec<Button> {
-    let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
-    let bar = u16::from(has_bar) * failure_class_keys::height(&state.keymap, area.width - 2);
+    let classes =
+        failure_class_keys::rows(&state.keymap, &lab.faults, &state.theme, area.width - 2);
+    let bar = if area.height >= CLASS_BAR_HEIGHT_MIN { classes.len() as u16 } else { 0 };
     let (panes, hits) = (split_top(area, area.height - status_rows(area) - bar).0, &mut drawn.hits);
     with_run_view(&state.context(), lab, |moment, options| {
         if !lab.zoomed && !lab.details && panes.height >= PORTRAIT_HEIGHT_MIN {
@@ -206,17 +219,9 @@ fn draw_details(
     });
     // On a very short terminal, the message covers the panes' last row.
     clear_area(&state.theme, split_top(area, panes.height.min(area.height - 1)).1, buf);
-    draw_status(state, bar, area, buf);
+    draw_status(state, bar, area, buf, drawn);
     let at = Rect::new(area.x + 1, area.bottom() - 1 - bar, area.width - 2, bar);
-    failure_class_keys::draw(&state.keymap, &lab.faults, &state.theme, at, buf)
-}
-
-/// Makes keys clickable, unless a menu or a screen in front has its own rows to click.
-fn add_buttons(state: &State, buttons: Vec<Button>, drawn: &mut Drawn) {
-    if state.over.is_none() && state.screen().is_none() {
-        let row = |it: Button| Some((it.area, state.keymap.binding_named(&it.key)?));
-        drawn.rows.extend(buttons.into_iter().filter_map(row));
-    }
+    key_row::draw(&classes, at, buf)
 }
 
 /// Draws the toast or the run's latest status message. Leaves the last row to the footer if the
@@ -247,38 +252,30 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     }
 }
 
-/// Draws the footer of key hints in the last row of `area`, if it has at least two rows.
-fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
-    let theme = &state.theme;
-    if area.height < 2 {
-        return;
-    }
-    let area = Rect { y: area.bottom() - 1, height: 1, ..area }.inner(Margin::new(1, 0));
-    let hints = whole_footer(state).row(area.width.into());
-    let hints: Vec<_> = hints.into_iter().map(|(key, label)| (key, label.to_owned())).collect();
-    Canvas { buf, theme, area }.line(area, &key_row(&hints));
-}
-
 /// Returns the key hints that the footer has room for, as (keys, label).
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
-    whole_footer(state).row(usize::from(state.size.0).saturating_sub(2))
+    let (footer, own) = page_footer(state);
+    let offers = [own, state.context().common_offers()].concat();
+    let fixed = |(key, label)| Some((key, offers.iter().find(|it| it.label == label)?.label));
+    footer.row(state.size.0.saturating_sub(2).into()).into_iter().filter_map(fixed).collect()
 }
 
 /// The number of a page's own keys that get room before the common ones.
 const NEEDED_KEYS: usize = 2;
 
-/// Returns the footer of the home screen, a full-screen page or the detail panes.
-pub(crate) fn whole_footer(state: &State) -> Footer<&'static str> {
+/// Returns the footer of the home screen, a board or the detail panes, and its own keys.
+fn page_footer(state: &State) -> (Footer, Vec<Offer>) {
     let context = state.context();
-    let mut offers = match (context.front, context.lab) {
-        (Front::Home, _) => home::offers(&state.home, &context),
-        (Front::Board(_) | Front::Screen(_), _) | (_, None) => context.own_offers(),
-        (_, Some(lab)) => run_offers::of_details(lab),
+    let (mut offers, needed) = match context.front {
+        Front::Home => (home::offers(&state.home, &context), usize::MAX),
+        Front::Lab(lab) | Front::Slide(lab, _) | Front::Exercise(lab, _) => {
+            (run_offers::of_details(lab), NEEDED_KEYS)
+        }
+        _ => (context.own_offers(), NEEDED_KEYS),
     };
-    let needed = if matches!(context.front, Front::Home) { offers.len() } else { NEEDED_KEYS };
     offers.retain(|it| context.refusal(it.commands[0]).is_none());
     let (needed, optional) = offers.split_at(offers.len().min(needed));
-    Footer::new(&context, context.key_hints(needed), context.key_hints(optional))
+    (Footer::new(&context, context.key_hints(needed), context.key_hints(optional)), offers)
 }
 
 fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
@@ -324,8 +321,9 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
         Prompt::Leave(action) => {
             let (asks, how) = leave_question(state, *action);
             prose.add_paragraph(0, StyleRole::Accent, asks);
-            prose.add_paragraph(0, StyleRole::Text, &how);
-            draw_at_bottom(state, prose, area, buf);
+            let keys = key_row::wrap(Row::new(theme), &how, area.width.into());
+            clear_area(theme, split_bottom(area, keys.len() as u16).1, buf);
+            draw_at_bottom(state, prose, state.context().draw_keys(&keys, area, buf, drawn), buf);
         }
         Prompt::Branch { .. } | Prompt::Other { .. } => {
             let Some((title, items, selected)) = prompt.list() else { return };
@@ -336,23 +334,23 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
 }
 
 /// Says what is at stake if `action` is carried out, and names the keys that answer.
-fn leave_question(state: &State, action: Action) -> (&'static str, String) {
+fn leave_question(state: &State, action: Action) -> (&'static str, Vec<KeyHint>) {
     let [agree, save] = [action, Action::Share].map(|action| state.keymap.key(action));
     let does = if action == Action::Quit { "quit" } else { "discard it and continue" };
+    let keys = [(agree, does), (save, "save the run"), ("Esc".to_owned(), "cancel")];
+    let [agree, save, cancel] = keys.map(|(key, label)| (key, label.to_owned()));
     let asks = match (state.place, state.app().unsaved_work()) {
         _ if state.show.is_some() && action == Action::Quit => "End the talk?",
-        (_, Some(work)) if !state.has_unsaved_run() => {
-            return (work, format!("{agree} {does} · Esc cancel"));
-        }
+        (_, Some(work)) if !state.has_unsaved_run() => return (work, vec![agree, cancel]),
         (OpenScreen::Home, _) => "The open run isn't saved yet.",
         (OpenScreen::Lab, _) => "This run isn't saved yet.",
     };
-    (asks, format!("{agree} {does} · {save} save the run · Esc cancel"))
+    (asks, vec![agree, save, cancel])
 }
 
 /// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
 fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer) {
-    let place = split_top(area, area.height.saturating_sub(prose.height())).1;
+    let place = split_bottom(area, prose.height()).1;
     clear_area(&state.theme, place, buf);
     prose.draw(place, buf);
 }

@@ -27,9 +27,10 @@ use super::input::Event;
 use super::input::command::Command;
 use super::lab::remedy_search::RemedySearch;
 use super::screen_context::builtin_content;
-use super::screen_context::screen::{PAGE_ROWS, Request};
+use super::screen_context::screen::Request;
 use crate::tui::incident;
 use crate::tui::screen_context::front::Front;
+use crate::tui::widgets::scroll::PAGE_ROWS;
 
 #[doc(hidden)]
 pub use crate::compat::modules::tui_app::*;

@@ -46,39 +46,32 @@ fn pane_at(state: &State, at: Position) -> Option<Pane> {
 
 fn handle_click(state: &mut State, at: Position) {
     state.toast = None;
-    let row = state.drawn.rows.iter().find(|(area, _)| area.contains(at)).map(|(_, row)| *row);
-    if state.over.is_none()
-        && let Some(requests) = state.with_screen(|screen, context| screen.click(row, context))
-    {
-        return state.serve(requests);
-    }
-
-    match (&state.over, row) {
-        (Some(Overlay::Palette(_)), Some(row)) => controllers::palette_keys::choose(state, row),
-        (Some(Overlay::Prompt(_)), Some(row)) => controllers::prompt_keys::choose(state, row),
-        (Some(Overlay::Board(_)), row) => controllers::open_full_screen_pages::click(state, row),
-        (Some(Overlay::Why), _) => controllers::open_explanation::close(state),
-        (Some(_), _) => state.close_overlay(),
-        (None, Some(row)) if matches!(state.front(), Front::Home) => {
+    let mut rows = state.drawn.rows.iter().filter(|(area, _)| area.contains(at)).map(|it| it.1);
+    // A hint such as `8 8` has two keys.
+    let keys: Vec<_> = rows.clone().filter_map(|it| state.keymap.key_of(it)).collect();
+    match (&state.over, state.front(), rows.next()) {
+        _ if !keys.is_empty() => keys.into_iter().for_each(|key| _ = app::input(state, key)),
+        (Some(Overlay::Palette(_)), _, Some(row)) => controllers::palette_keys::choose(state, row),
+        (Some(Overlay::Prompt(_)), _, Some(row)) => controllers::prompt_keys::choose(state, row),
+        (Some(Overlay::Board(_)), _, row) => controllers::open_full_screen_pages::click(state, row),
+        (Some(Overlay::Why), ..) => controllers::open_explanation::close(state),
+        (Some(_), ..) => state.close_overlay(),
+        (None, Front::Screen(_), row) => {
+            let requests = state.with_screen(|screen, context| screen.click(row, context));
+            state.serve(requests.unwrap_or_default());
+        }
+        (None, Front::Home, Some(row)) => {
             state.home.selected = row;
             controllers::open_home_selection::choose(state, row);
         }
-        (None, Some(row)) if matches!(state.front(), Front::Manual(_)) => {
-            controllers::manual::click(state, row)
+        (None, Front::Manual(_), Some(row)) => {
+            if let Some(lab) = &mut state.lab {
+                lab.manual.selected = Some(row);
+            }
         }
-        (None, Some(row)) if matches!(state.front(), Front::Exercise(..)) => {
-            controllers::drive_lesson::choose(state, row)
-        }
-        (None, Some(_)) => click_keys(state, at),
-        (None, None) => click_run_screen(state, at),
+        (None, Front::Exercise(..), Some(row)) => controllers::drive_lesson::choose(state, row),
+        (None, ..) => click_run_screen(state, at),
     }
-}
-
-/// Presses the keys that are shown at a position. A hint such as `8 8` has two.
-fn click_keys(state: &mut State, at: Position) {
-    let rows = state.drawn.rows.iter().filter(|(area, _)| area.contains(at));
-    let keys: Vec<_> = rows.filter_map(|(_, binding)| state.keymap.key_of(*binding)).collect();
-    keys.into_iter().for_each(|key| _ = app::input(state, key));
 }
 
 fn click_run_screen(state: &mut State, at: Position) {

@@ -26,7 +26,7 @@ use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::screen_context::startup_options::{Options, Start};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::variant_runs::VariantRuns;
-use crate::tui::views::view_inputs::RunView;
+use crate::tui::views::view_inputs::{Drawn, RunView};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{app, slide};
 
@@ -256,7 +256,7 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
     let (show, slide) = slide::shown(&state.context())?;
     let deck = show.deck.as_ref()?;
     let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
-    let drawn = slide::draw(&state.context(), screen.area, &mut screen);
+    let drawn = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
     let text = text_of(&screen);
     let above: Vec<_> =
         text.lines().skip(drawn.picture.y.into()).take(drawn.picture.height.into()).collect();

@@ -6,8 +6,9 @@ use ratatui::layout::Rect;
 
 use super::tolerance_cells;
 use crate::experiments::tolerance::{Strength, Verdict, classes};
+use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const HIERARCHY: [&str; 10] = [
@@ -44,9 +45,8 @@ pub(in crate::tui) fn draw_hierarchy(theme: &Theme, area: Rect, buf: &mut Buffer
     for (row, line) in (0..).zip(diagram) {
         put(buf, area, row, line, theme.ink(StyleRole::Title));
     }
-    for (row, line) in (diagram.len() as u16..).zip(wrapped(legend, area.width.into())) {
-        put(buf, area, row, &line, theme.ink(StyleRole::Muted));
-    }
+    let below = split_top(area, diagram.len() as u16).1;
+    Canvas { buf, theme, area }.paragraph(below, StyleRole::Muted, legend);
 }
 
 /// Draws the table. The cells in `hidden`, given as (protocol, class), show a question mark.
@@ -71,7 +71,6 @@ pub(in crate::tui) fn draw_tolerance(
     grid.draw(theme, split_top(area, grid.height()).0, buf);
     let verdicts = [Verdict::Degraded, Verdict::Blocks, Verdict::Unsafe];
     let legend = verdicts.map(|it| format!("{}: {}", it.word(), it.meaning())).join(" · ");
-    for (row, line) in (grid.height() - 1..).zip(wrapped(&legend, area.width.into())) {
-        put(buf, area, row, &line, theme.ink(StyleRole::Muted));
-    }
+    let below = split_top(area, grid.height() - 1).1;
+    Canvas { buf, theme, area }.paragraph(below, StyleRole::Muted, &legend);
 }

@@ -7,7 +7,8 @@ use ratatui::layout::Rect;
 use crate::mechanisms;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
-use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
+use crate::tui::widgets::paragraphs::{Prose, split_top};
+use crate::tui::widgets::scroll::Window;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum width of the dialog that lists the mechanisms, in columns.
@@ -22,10 +23,9 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
     let height = (switches.len() as u16 + DETAIL_ROWS + 3).min(area.height);
     let inner = draw_centred_box(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
     let room = usize::from(inner.height.saturating_sub(DETAIL_ROWS + 1)).max(1).min(switches.len());
-    let first = first_visible(selected, switches.len(), room);
-    for (row, (place, (switch, on))) in
-        (0..).zip(switches.iter().enumerate().skip(first).take(room))
-    {
+    let window = Window::around(selected, switches.len(), room);
+    for (row, place) in (0..).zip(window.range()) {
+        let (switch, on) = &switches[place];
         let mark = if *on { "● on " } else { "○ off" };
         let style = match (place == selected, on) {
             (true, _) => StyleRole::Selection,
@@ -35,8 +35,7 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
         let text = format!("{mark}  {}", mechanisms::setting_title(switch));
         put(buf, inner, row, &text, context.theme.ink(style));
     }
-    let hidden = scroll_hint(first, switches.len() - first - room);
-    put(buf, inner, room as u16, &hidden, context.theme.ink(StyleRole::Muted));
+    put(buf, inner, room as u16, &window.hint(), context.theme.ink(StyleRole::Muted));
     let mut prose = Prose::new(context.theme, inner.width);
     match switches.get(selected).map(|(switch, _)| mechanisms::of_switch(switch)) {
         Some(Some(known)) => {

@@ -29,7 +29,6 @@ use super::widgets::theme::{StyleRole, Theme};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::drawing::clear_area;
 
 /// Message shown when the user presses Enter on a result that is still being simulated.
 const NOT_FINISHED_MESSAGE: &str = "This run has not finished yet.";
@@ -171,12 +170,7 @@ pub(super) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    *drawn = Drawn::default();
-    let mut area = area;
-    if !matches!(board, Board::Switches(_)) {
-        clear_area(context.theme, area, buf);
-        area = draw_tabs(context, board, area, buf);
-    }
+    let area = draw_tabs(context, board, area, buf, drawn);
     match board {
         Board::Switches(selected) => mechanism_switches::draw(context, *selected, area, buf),
         Board::Table(table) => table.draw(context.theme, area, buf),
@@ -187,8 +181,14 @@ pub(super) fn draw(
 }
 
 /// Draws the tabs of the taxonomy screen, each with its key, and returns the other rows.
-fn draw_tabs(context: &Context<'_>, board: &Board, area: Rect, buf: &mut Buffer) -> Rect {
-    if area.height < TABS_MIN_HEIGHT {
+fn draw_tabs(
+    context: &Context<'_>,
+    board: &Board,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) -> Rect {
+    if area.height < TABS_MIN_HEIGHT || matches!(board, Board::Switches(_)) {
         return area;
     }
     let tabs = [
@@ -199,15 +199,17 @@ fn draw_tabs(context: &Context<'_>, board: &Board, area: Rect, buf: &mut Buffer)
     ];
     let mut row = Row::new(context.theme);
     for (action, name, is_open) in tabs {
-        let label = format!("{} {name}", context.keymap.key(action));
-        if is_open {
-            row.add(StyleRole::Selection, format!("[ {label} ]"));
+        let (style, [open, close]) = if is_open {
+            (StyleRole::Selection, ["[ ", " ]"])
         } else {
-            row.add(StyleRole::Muted, format!("  {label}  "));
-        }
+            (StyleRole::Muted, ["  "; 2])
+        };
+        row.add(style, open);
+        row.add_key((style, &context.keymap.key(action)), (style, name));
+        row.add(style, close);
     }
     let (top, rest) = split_top(area, 1);
-    row.draw(top, buf);
+    context.draw_keys(&[row], top, buf, drawn);
     rest
 }
 

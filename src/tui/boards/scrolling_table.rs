@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::paragraphs::{first_visible, scroll_hint};
+use crate::tui::widgets::scroll::Window;
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -41,8 +41,8 @@ impl Grid {
         let gap = (spare / widths.len().max(1)).clamp(1, 5);
         let columns = self.visible_columns(&widths, gap, width - label);
         let room = usize::from(area.height.saturating_sub(2)).max(1);
-        let first = first_visible(self.selected_row.unwrap_or(0), self.rows.len(), room);
-        let rows = || (1..).zip(self.rows.iter().enumerate().skip(first).take(room));
+        let window = Window::around(self.selected_row.unwrap_or(0), self.rows.len(), room);
+        let rows = || (1..).zip(self.rows.iter().enumerate().skip(window.above).take(room));
         for (y, (row, (name, _))) in rows() {
             let style =
                 if self.selected_row == Some(row) { StyleRole::Accent } else { StyleRole::Text };
@@ -63,14 +63,13 @@ impl Grid {
             }
             x += widths[column] + gap;
         }
-        let shown = room.min(self.rows.len());
-        let vertical = scroll_hint(first, self.rows.len() - first - shown);
+
         let (left, right) = (columns.start, widths.len() - columns.end);
         let left = (left > 0).then(|| format!("◄ {left} more"));
         let right = (right > 0).then(|| format!("{right} more ►"));
-        let hints = [Some(vertical).filter(|hint| !hint.is_empty()), left, right];
+        let hints = [Some(window.hint()).filter(|hint| !hint.is_empty()), left, right];
         let hints = hints.into_iter().flatten().collect::<Vec<_>>().join("   ");
-        put(buf, area, shown as u16 + 1, &clip(&hints, width), theme.ink(StyleRole::Muted));
+        put(buf, area, window.shown as u16 + 1, &clip(&hints, width), theme.ink(StyleRole::Muted));
     }
 
     fn column_width(&self, column: usize) -> usize {

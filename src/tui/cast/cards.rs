@@ -6,8 +6,10 @@ use super::{Painter, arrows, drawn_value, value_width, width, zones};
 use crate::lessons::story::picture::{Actor, Line, Mark, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::stage::{
-    self, Card, CardPlaces, Fence, FenceKind, Packet, Seat, Seating, Spans, Stage,
+    Card, CardPlaces, Fence, FenceKind, Packet, Seat, Seating, Stage,
 };
 use crate::tui::widgets::theme::StyleRole;
 
@@ -85,7 +87,7 @@ impl<'a> Cards<'a> {
     fn room(self, actor: &Actor) -> u16 {
         let is_tight = self.form >= Form::Tight && actor.seat.is_some();
         let whole = |line: &Line| {
-            let value = stage::width(&drawn_value(line)) as u16;
+            let value = spans::width(&drawn_value(line)) as u16;
 
             (width(&self.past(line)) + value).max(if is_tight { 0 } else { value_width(line) })
         };
@@ -341,7 +343,7 @@ fn add_anchors(painter: &mut Painter<'_, '_>, cards: Cards<'_>, index: usize, pl
             Rect { width: width(&line.label), ..*row }
         } else {
             let x = row.x + indent(actor, line) + width(&cards.past(line));
-            Rect { x, width: stage::width(&drawn_value(line)) as u16, ..*row }
+            Rect { x, width: spans::width(&drawn_value(line)) as u16, ..*row }
         };
         add(format!("{}.{}", actor.id, line.id), at);
     }

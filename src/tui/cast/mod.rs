@@ -23,7 +23,8 @@ use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
 use crate::tui::overview::rate_chart;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(crate) const STAGE_INKS: [StyleRole; 3] =
@@ -97,7 +98,7 @@ const fn is_picture(line: &Line) -> bool {
 }
 
 fn value_width(line: &Line) -> u16 {
-    stage::width(&drawn_value(line)).max(line.width).min(1_000) as u16
+    spans::width(&drawn_value(line)).max(line.width).min(1_000) as u16
 }
 
 impl Painter<'_, '_> {

@@ -6,8 +6,9 @@ use crate::oncall::Class;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, Scope, UP_DOWN};
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, PAGE_ROWS, Request, Screen, say};
+use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
 use crate::tui::screen_context::startup_options::Start;
+use crate::tui::widgets::scroll::PAGE_ROWS;
 
 /// The command that switches between the form and the results, if they are not side by side.
 pub(super) const SWITCH: Command = Command::Action(Action::NextPane);

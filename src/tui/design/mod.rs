@@ -193,7 +193,13 @@ impl Screen for Designer {
         }
     }
 
-    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, _: &mut Drawn) -> usize {
+    fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> usize {
         let mut frame = Frame::new("Design", context, area, buf);
         let parts = match self.open() {
             None => pages::list(&frame, self),
@@ -204,6 +210,8 @@ impl Screen for Designer {
                 pages::workbench(&mut frame, it, records::best_cost(&self.progress, it.brief))
             }
         };
-        frame.draw_scrolled((parts.0, &parts.1, parts.2), self.scroll)
+        let hidden = frame.draw_scrolled((parts.0, &parts.1, parts.2), self.scroll);
+        context.add_buttons(frame.buttons, drawn);
+        hidden
     }
 }

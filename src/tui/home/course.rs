@@ -10,7 +10,8 @@ use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The width of the lessons' column, and the least and the greatest of the one beside it.
@@ -88,7 +89,7 @@ pub(super) fn draw(
         let ink = if index == lesson { StyleRole::Title } else { StyleRole::Text };
         let mut row = line(index, entry, index == selected, ink);
         if let Some((question, _)) = heading(entry).filter(|_| is_wide) {
-            let gap = " ".repeat(usize::from(LESSONS_WIDTH).saturating_sub(stage::width(&row.1)));
+            let gap = " ".repeat(usize::from(LESSONS_WIDTH).saturating_sub(spans::width(&row.1)));
             row.1.push((
                 if index == lesson { StyleRole::Text } else { StyleRole::Muted },
                 gap + question,

@@ -12,8 +12,10 @@ use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{first_visible, split_top};
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
+use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -38,7 +40,7 @@ fn draw_pitch(area: Rect, canvas: &mut Canvas<'_>) -> Rect {
     let first = spans(&[(Text, "Inject a "), (Active, "fault"), (Text, " into a live cluster.")]);
     let mut second = spans(&[(Text, "See it become an "), (Error, "error"), (Text, ", then a ")]);
     second.extend(spans(&[(Failure, "failure"), (Text, ".")]));
-    let (wide, spare) = (stage::width(&second) as u16, area.height.saturating_sub(ENTRY_ROWS + 1));
+    let (wide, spare) = (spans::width(&second) as u16, area.height.saturating_sub(ENTRY_ROWS + 1));
     let fits = |size: &Size| {
         !canvas.theme.ascii
             && size.rows() <= spare
@@ -86,7 +88,7 @@ fn draw_entries(
 ) {
     let (count, height) = (entries.len() - 1, usize::from(area.height));
     let step = entry_step(area.height);
-    let first = 1 + first_visible(selected.saturating_sub(1), count, height.div_ceil(step));
+    let first = 1 + Window::around(selected.saturating_sub(1), count, height.div_ceil(step)).above;
     for ((index, entry), row) in
         entries.iter().enumerate().skip(first).zip(area.rows().step_by(step))
     {
@@ -130,10 +132,10 @@ fn draw_cluster(
         ])
     };
     let hints = [["Press ", ", and then "], ["Press ", ", then "], ["", ", then "]].map(hint);
-    let fitting = hints.iter().find(|it| stage::width(it) <= area.width.into());
+    let fitting = hints.iter().find(|it| spans::width(it) <= area.width.into());
     if let Some(hint) = fitting.filter(|_| is_lab_selected) {
         let row = split_top(split_top(below, 1).1, 1).0;
-        canvas.line(row.centered_horizontally(Constraint::Length(stage::width(hint) as u16)), hint);
+        canvas.line(row.centered_horizontally(Constraint::Length(spans::width(hint) as u16)), hint);
     }
 }
 
@@ -158,7 +160,7 @@ pub(super) fn draw(
         let at = header.right().saturating_sub(note.width() as u16);
         canvas.put(at, header.y, if at >= x { &note } else { "" }, StyleRole::Accent);
     }
-    let body = draw_pitch(split_top(rest, rest.height.saturating_sub(1)).0, canvas);
+    let body = draw_pitch(split_bottom(rest, 1).0, canvas);
     let widest = entries[1..].iter().map(|it| it.about.width() as u16 + 3).max().unwrap_or(0);
     let usual = if body.width >= 100 { COLUMN.1 } else { COLUMN.0 };
     let mut left = Rect { width: widest.max(usual).min(body.width), ..body };

@@ -8,8 +8,10 @@ use super::on_page;
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -38,14 +40,12 @@ pub(super) fn draw_lines(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let fits = lines.len() <= area.height.into();
-    let (area, last) = split_top(area, area.height.saturating_sub(u16::from(!fits)));
-    let room = usize::from(area.height);
+    let room = Window::within(0, lines.len(), area).shown;
+    let (area, last) = split_top(area, room as u16);
     let own = lines.iter().filter(|(of, _)| *of == Some(selected)).count();
     let here = lines.iter().position(|(of, _)| *of == Some(selected)).unwrap_or(0);
-    let first =
-        here.saturating_sub(room.saturating_sub(own) / 2).min(lines.len().saturating_sub(room));
-    for (at, (index, spans)) in area.rows().zip(&lines[first..]) {
+    let window = Window::at(here.saturating_sub(room.saturating_sub(own) / 2), lines.len(), room);
+    for (at, (index, spans)) in area.rows().zip(&lines[window.range()]) {
         canvas.line(at, spans);
         drawn.rows.extend(index.map(|index| (at, index)));
     }
@@ -54,8 +54,8 @@ pub(super) fn draw_lines(
         indices.dedup();
         indices.len()
     };
-    let hidden =
-        scroll_hint(entries(&lines[..first]), entries(&lines[lines.len().min(first + room)..]));
+    let (above, below) = (entries(&lines[..window.above]), entries(&lines[window.range().end..]));
+    let hidden = Window { above, below, ..window }.hint();
     canvas.line(last, &[(StyleRole::Muted, format!("  {hidden}"))]);
 }
 
@@ -96,8 +96,7 @@ pub(super) fn draw(
             }
             let ink = if index == selected { StyleRole::Text } else { StyleRole::Muted };
             for text in wrapped(&entry.about, width.saturating_sub(indent).clamp(1, ABOUT_MAX)) {
-                let used: usize = row.iter().map(|(_, it)| it.width()).sum();
-                row.push((ink, " ".repeat(indent.saturating_sub(used)) + &text));
+                row.push((ink, " ".repeat(indent.saturating_sub(spans::width(&row))) + &text));
                 lines.push((Some(index), std::mem::take(&mut row)));
             }
             lines.extend((!row.is_empty()).then_some((Some(index), row)));

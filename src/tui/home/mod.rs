@@ -26,7 +26,7 @@ use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A larger screen centres a page of this size.
@@ -169,7 +169,7 @@ pub(super) fn draw(
     }
     path.insert(0, (StyleRole::Muted, "faultlab".to_owned()));
     canvas.line(split_top(area, 1).0, &path);
-    canvas.area = split_top(split_top(area, area.height.saturating_sub(1)).0, 2).1;
+    canvas.area = split_top(split_bottom(area, 1).0, 2).1;
     if page == Page::Course {
         course::draw(&entries, selected, canvas, drawn);
     } else {

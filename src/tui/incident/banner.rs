@@ -4,11 +4,12 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_layout::{View, draw_rows, tone_style};
+use super::screen_layout::{View, tone_style};
 use crate::lab::incidents::{IncidentRun, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 

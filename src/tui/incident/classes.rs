@@ -6,8 +6,9 @@ use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::role_style;
-use super::screen_layout::{draw_rows, section_heading};
+use super::screen_layout::section_heading;
 use crate::lab::incidents::{IncidentRun, Role, Step};
+use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 

@@ -8,7 +8,7 @@ use super::user_faults::UserFault;
 use crate::lab::incidents::{Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::sim::collections::Sort;
-use crate::tui::widgets::paragraphs::{first_visible, wrapped};
+use crate::tui::widgets::scroll::Window;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -129,7 +129,7 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     let mut entries: Vec<_> = steps.chain(faults).collect();
     entries.order_by_key(|(at, ..)| *at);
     let place = entries.iter().rposition(|(_, is_focus, _)| *is_focus).unwrap_or(0);
-    let first = first_visible(place, entries.len(), room);
+    let first = Window::around(place, entries.len(), room).above;
     let title = match entries.len().saturating_sub(room) {
         0 => "THE CASCADE".to_owned(),
         hidden => format!("THE CASCADE ({hidden} more {})", theme.up_down()),
@@ -205,8 +205,7 @@ pub(super) fn caption<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
     }
     let text =
         view.selected().map_or_else(|| view.incident.summary.clone(), |step| details(view, step));
-    let lines = wrapped(&text, usize::from(width).min(CAPTION_COLUMNS_MAX));
-    lines.into_iter().map(|line| Row::new(theme).say(StyleRole::Accent, line)).collect()
+    Row::new(theme).hanging(StyleRole::Accent, &text, usize::from(width).min(CAPTION_COLUMNS_MAX))
 }
 
 /// Returns the description of one event of the incident. When an altered rerun (a what-if) is

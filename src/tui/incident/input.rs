@@ -6,14 +6,13 @@ use crate::lab::Names;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::input::action::{Action, Arrow};
+use crate::tui::widgets::scroll;
+use crate::tui::widgets::scroll::PAGE_ROWS;
 
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{Page, Player, SeekTarget};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::theme::Theme;
-
-/// How many rows a page key scrolls.
-const PAGE_ROWS: usize = 10;
 
 /// Whether the incident view handled a user action.
 pub(in crate::tui) enum Handled {
@@ -46,7 +45,9 @@ pub(in crate::tui) fn handle_action(
     let view = View::of(player, lab);
     let (steps, selected) = (view.visible_events(), view.selected());
     let rows = text_pages::rows(&view, theme, size.0.saturating_sub(2)).len();
-    let scroll_max = rows.saturating_sub(usize::from(size.1.saturating_sub(4)));
+    let (first, hidden) = (player.scroll, rows.saturating_sub(size.1.saturating_sub(4).into()));
+    let scrolled =
+        |way, by: isize| scroll::by(first, if way == Arrow::Up { -by } else { by }, hidden);
     let is_led = lab.leading_lesson().is_some();
     let is_free = lab.user_controls_time();
     let is_over = view.measurements.is_over();
@@ -86,11 +87,9 @@ pub(in crate::tui) fn handle_action(
             start_seek(lab, SeekTarget::Sample(lab.shown_sample()));
         }
         Action::Back if is_free && player.selected.is_some() => player.selected = None,
-        Action::Page(way @ (Arrow::Up | Arrow::Down)) => scroll(player, way, PAGE_ROWS, scroll_max),
+        Action::Page(way @ (Arrow::Up | Arrow::Down)) => player.scroll = scrolled(way, PAGE_ROWS),
         Action::Move(way @ (Arrow::Up | Arrow::Down)) => match player.page {
-            Page::ExternalAccount | Page::Sources => {
-                scroll(player, way, 1, scroll_max);
-            }
+            Page::ExternalAccount | Page::Sources => player.scroll = scrolled(way, 1),
             _ => select(player, &steps, selected, way),
         },
         Action::NextPane | Action::PreviousPane => {
@@ -119,12 +118,6 @@ fn toggle_page(lab: &mut Lab, page: Page) {
     let Some(player) = lab.incident.shown_mut() else { return };
     player.open(if player.page == page { Page::Cascade } else { page });
     lab.running &= !is_free || page == Page::Chart;
-}
-
-fn scroll(player: &mut Player, direction: Arrow, rows: usize, most: usize) {
-    let from = player.scroll.min(most);
-    player.scroll =
-        if direction == Arrow::Up { from.saturating_sub(rows) } else { (from + rows).min(most) };
 }
 
 fn select(

@@ -11,14 +11,17 @@ use super::user_faults::{self, UserFault};
 use super::{banner, chart, failure_cascade, story_page, system_diagram, text_pages};
 use crate::lab::incidents::{Incident, IncidentRun, Tone};
 use crate::lessons::tutor::incident_steps::Visibility;
+use crate::tui::input::command::{PAGES, UP_DOWN};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::spans::draw_rows;
 
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::overview::Controls;
 use crate::tui::overview::talk_slides::Page as TalkPage;
 use crate::tui::overview::talk_slides::caption::ROWS_MAX as CARD_ROWS;
-use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
-use crate::tui::widgets::styled_row;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
+use crate::tui::widgets::scroll;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -189,7 +192,7 @@ pub(in crate::tui) fn draw(
     // The prompt for the votes covers the keys and the rows above them.
     let clearance = vec![Row::new(theme); if view.hides_status { VOTE_PROMPT_ROWS - 1 } else { 0 }];
     footer.splice(0..0, card.chain(clearance));
-    let (body, bottom) = split_top(rest, rest.height.saturating_sub(footer.len() as u16));
+    let (body, bottom) = split_bottom(rest, footer.len() as u16);
     draw_rows(&footer, bottom, buf);
     if text.is_empty() && story_page::is_shown(&view, rest) {
         story_page::draw(&view, theme, rest.height.saturating_sub(keys.min(1)), body, buf);
@@ -204,24 +207,14 @@ pub(in crate::tui) fn draw(
         } else {
             player.scroll
         };
-        draw_scrolled(&text, wanted, theme, body, buf);
+        let keys = controls.keymap.in_lab().hint(if player.page == Page::Explanation {
+            &PAGES
+        } else {
+            &UP_DOWN
+        });
+        scroll::draw(&text, (wanted, &keys), body, &mut Canvas { buf, theme, area });
     }
     true
-}
-
-pub(super) fn draw_rows(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) {
-    rows.iter().zip(styled_row::rows(area)).for_each(|(row, place)| row.draw(place, buf));
-}
-
-fn draw_scrolled(rows: &[Row<'_>], scroll: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    if rows.len() <= usize::from(area.height) {
-        return draw_rows(rows, area, buf);
-    }
-    let (area, last) = split_top(area, area.height.saturating_sub(1));
-    let hidden = rows.len() - usize::from(area.height);
-    let first = scroll.min(hidden);
-    draw_rows(&rows[first..], area, buf);
-    Row::new(theme).say(StyleRole::Muted, scroll_hint(first, hidden - first)).draw(last, buf);
 }
 
 /// Lays out the footer: the status message, if there is one, and as many key hints as fit.
@@ -233,20 +226,8 @@ fn footer<'a>(
 ) -> Vec<Row<'a>> {
     let waiting = view.player.pending_seek.is_some().then_some("Simulating…");
     let message = controls.said.as_deref().filter(|message| !message.is_empty()).or(waiting);
-    let message = message.into_iter().flat_map(|message| wrapped(message, usize::from(width)));
-    let mut rows: Vec<Row<'a>> =
-        message.map(|line| Row::new(theme).say(StyleRole::Accent, line)).collect();
-    let mut keys = Row::new(theme);
-    for (key, word) in &controls.keys {
-        let gap = if keys.is_empty() { "" } else { "  " };
-        let hint = Row::new(theme)
-            .say(StyleRole::Title, format!("{gap}{key} "))
-            .say(StyleRole::Muted, word.clone());
-        if keys.width() + hint.width() > usize::from(width) {
-            break;
-        }
-        keys.join(hint);
-    }
+    let lines = |text| Row::new(theme).hanging(StyleRole::Accent, text, width.into());
+    let (mut rows, keys) = (message.map_or(Vec::new(), lines), controls.key_row(theme, width));
     rows.extend((!keys.is_empty()).then_some(keys));
     rows
 }

@@ -6,11 +6,12 @@ use ratatui::layout::Rect;
 use super::banner::Banner;
 use super::failure_cascade::role_style;
 use super::map::Map;
-use super::screen_layout::{View, draw_rows, section_heading};
+use super::screen_layout::{View, section_heading};
 use super::{chart, classes, text_pages};
 use crate::lab::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
-use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -34,8 +35,7 @@ pub(super) fn is_shown(view: &View<'_>, area: Rect) -> bool {
 }
 
 fn paragraph<'a>(theme: &'a Theme, style: StyleRole, text: &str, width: u16) -> Vec<Row<'a>> {
-    let lines = wrapped(text, width.min(TEXT_COLUMNS_MAX).into()).into_iter();
-    lines.map(|line| Row::new(theme).say(style, line)).collect()
+    Row::new(theme).hanging(style, text, width.min(TEXT_COLUMNS_MAX).into())
 }
 
 /// Says where a step of the baseline comes from, and its time.
@@ -145,12 +145,8 @@ fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Vec<Row<'a>>
         return vec![[label, text_pages::what_if_result(view, theme, width)].concat(), figures];
     }
     let item = |(text, number): (&String, u32)| {
-        let lines =
-            wrapped(text, usize::from(width.min(TEXT_COLUMNS_MAX)) - 3).into_iter().enumerate();
-        lines.map(move |(index, line)| {
-            let lead = if index == 0 { format!("{number:<3}") } else { "   ".to_owned() };
-            Row::new(theme).say(StyleRole::Accent, lead).say(StyleRole::Title, line)
-        })
+        let lead = Row::new(theme).say(StyleRole::Accent, format!("{number:<3}"));
+        lead.hanging(StyleRole::Title, text, width.min(TEXT_COLUMNS_MAX).into())
     };
     let heading = section_heading("CONCLUSIONS", &[], theme, width);
     let listed = [heading].into_iter().chain(conclusions.iter().zip(1..).flat_map(item));
@@ -193,7 +189,7 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
     };
     for block in &blocks {
         match block {
-            Block::Text(text) => draw_rows(text, take(rows(block)), buf),
+            Block::Text(text) => _ = draw_rows(text, take(rows(block)), buf),
             Block::Map(map) => map.draw(theme, take(rows(block)), buf),
         }
     }

@@ -10,10 +10,11 @@ use ratatui::text::Line;
 use ratatui::widgets::{Block, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_layout::{draw_rows, tone_style};
+use super::screen_layout::tone_style;
 use super::user_faults::UserFault;
 use crate::lab::incidents::{Case, Element, IncidentRun, Tone};
 use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -209,7 +210,10 @@ impl<'a> SystemDiagram<'a> {
         let top = split_top(top, self.top_height()).0;
 
         draw_rows(&self.below, below, buf);
-        let Some(widths) = &self.widths else { return draw_rows(&self.list(), top, buf) };
+        let Some(widths) = &self.widths else {
+            draw_rows(&self.list(), top, buf);
+            return;
+        };
         let mut x = top.x;
         for (element, width) in self.elements.iter().zip(widths) {
             let (label, body) = split_top(Rect { x, width: *width, ..top }, 1);

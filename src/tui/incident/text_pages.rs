@@ -47,12 +47,8 @@ impl<'a> PageBuilder<'a> {
         style: StyleRole,
         text: &str,
     ) {
-        let room = usize::from(self.width.min(COLUMNS_MAX)).saturating_sub(indent);
-        let mut margin = padded(label.1, indent);
-        for line in wrapped(text, room) {
-            let margin = std::mem::replace(&mut margin, " ".repeat(indent));
-            self.rows.push(Row::new(self.theme).say(label.0, margin).say(style, line));
-        }
+        let label = Row::new(self.theme).say(label.0, padded(label.1, indent));
+        self.rows.extend(label.hanging(style, text, self.width.min(COLUMNS_MAX).into()));
     }
 
     fn text(&mut self, style: StyleRole, text: &str) {

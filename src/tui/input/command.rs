@@ -131,5 +131,6 @@ pub(crate) const CLASSES: [Command; 9] = {
 };
 pub(crate) const LEVELS: [Command; 3] = [Command::Level(1), Command::Level(2), Command::Level(3)];
 pub(crate) const UP_DOWN: [Command; 2] = [Command::UP, Command::DOWN];
+pub(crate) const PAGES: [Command; 2] = [Command::PAGE_UP, Command::PAGE_DOWN];
 pub(crate) const LEFT_RIGHT: [Command; 2] = [Command::LEFT, Command::RIGHT];
 pub(crate) const ARROWS: [Command; 4] = [Command::UP, Command::DOWN, Command::LEFT, Command::RIGHT];

@@ -12,9 +12,9 @@ use crate::oracles::Finding;
 use crate::sim::{Address, Span, WorldSnapshot};
 use crate::tui::input::action::Action;
 use crate::tui::overview;
-use crate::tui::overview::footer::Button;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
+use crate::tui::widgets::key_row::Button;
 
 use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
@@ -149,7 +149,7 @@ pub(crate) fn draw(
             return overview::draw_summary(&summary, options, controls, area, buf, hits);
         }
     }
-    Vec::new()
+    controls.buttons(options.theme, area)
 }
 
 /// Returns whether the talk slide that `card` describes includes a diagram of the run, as opposed

@@ -3,9 +3,8 @@
 use super::{markdown, run_timelines};
 use crate::lessons::page_content::{Block, OptionState, Reply, WHY, sureness};
 use crate::tui::page::choices::{Choice, Choices, Look};
-use crate::tui::page::text::wrap;
 use crate::tui::widgets::event_glyphs::instant;
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const HOW_SURE: &str = "How sure are you?";
@@ -44,7 +43,7 @@ impl Style<'_> {
     /// Wraps `text` after a short `lead`.
     fn after(self, lead: (StyleRole, &str), text: &str, style: StyleRole) -> Vec<Spans> {
         let lead = vec![(lead.0, format!("{} ", lead.1))];
-        wrap(&[lead, markdown::inline(&self.theme.tell(text), style)].concat(), 2, self.width)
+        reflow(&[lead, markdown::inline(&self.theme.tell(text), style)].concat(), 2, self.width)
     }
 
     fn markdown(self, text: &str, style: StyleRole) -> Vec<Spans> {
@@ -72,7 +71,7 @@ impl Style<'_> {
     /// Lays out a section of the last page, whose label says what the blocks are.
     pub fn section(self, blocks: &[Block]) -> Vec<Spans> {
         let rows = |block: &Block| match block {
-            Block::Source(text) => wrap(&[(StyleRole::Muted, text.clone())], 0, self.width),
+            Block::Source(text) => reflow(&[(StyleRole::Muted, text.clone())], 0, self.width),
             _ => self.rows(block),
         };
         blocks.iter().flat_map(rows).collect()

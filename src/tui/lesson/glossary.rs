@@ -9,7 +9,8 @@ use crate::lessons::{Page, glossary};
 use crate::sim::collections::Sort;
 use crate::tui::input::{Code, Key, type_into};
 use crate::tui::widgets::drawing::draw_centred_box;
-use crate::tui::widgets::paragraphs::{Prose, scroll_hint, split_top};
+use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top};
+use crate::tui::widgets::scroll::Window;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -78,7 +79,7 @@ impl GlossaryOverlay {
         let inner = draw_centred_box(theme, area, SIZE_MAX.0, SIZE_MAX.1, &title, buf)
             .inner(Margin::new(1, 0));
         let (top, rest) = split_top(inner, 1);
-        let (list, last) = split_top(rest, rest.height.saturating_sub(1));
+        let (list, last) = split_bottom(rest, 1);
         let note = match self.query.value() {
             "" if !self.page_terms.is_empty() => "  terms in this step",
             _ if terms.is_empty() => "  no such term",
@@ -98,7 +99,7 @@ impl GlossaryOverlay {
             shown += 1;
         }
         prose.draw(list, buf);
-        let more = scroll_hint(self.scroll, terms.len() - self.scroll - shown);
+        let more = Window::at(self.scroll, terms.len(), shown).hint();
         Row::new(theme).say(StyleRole::Muted, more).draw(last, buf);
     }
 }

@@ -1,7 +1,6 @@
 //! The Markdown of lesson formats 1 and 2: paragraphs, lists, bold, italics and code.
 
-use crate::tui::page::text::wrap;
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the text up to the next change of style, that style if it is marked, and the rest.
@@ -35,12 +34,12 @@ pub(super) fn rows(text: &str, style: StyleRole, width: u16) -> Vec<Spans> {
     let paragraph = |text: &str| -> Vec<Spans> {
         let lines: Vec<&str> = text.lines().collect();
         let part = |lines: &[&str]| match lines[0].trim_start().strip_prefix("- ") {
-            Some(text) => wrap(
+            Some(text) => reflow(
                 &[vec![(StyleRole::Muted, "· ".to_owned())], inline(text, style)].concat(),
                 2,
                 width,
             ),
-            None => wrap(&inline(&lines.join(" "), style), 0, width),
+            None => reflow(&inline(&lines.join(" "), style), 0, width),
         };
         lines.chunk_by(|one, next| !item(one) && !item(next)).flat_map(part).collect()
     };

@@ -7,7 +7,8 @@ use crate::lessons::page_content::{Lane, NONE_SO_FAR};
 use crate::sim::Instant;
 use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Width of a timeline, in columns.
@@ -30,7 +31,7 @@ pub(super) fn rows(lanes: &[Lane], width: usize) -> Vec<Spans> {
         let line = format!("●{}{head}", "·".repeat(to.saturating_sub(from)));
         let mut lead = vec![(StyleRole::Title, name), (style, line)];
         for text in wrapped(&text, width.saturating_sub(margin)) {
-            let space = " ".repeat(margin.saturating_sub(stage::width(&lead)));
+            let space = " ".repeat(margin.saturating_sub(spans::width(&lead)));
             lead.push((StyleRole::Text, space + &text));
             rows.push(std::mem::take(&mut lead));
         }

@@ -9,19 +9,22 @@ use crate::lessons::Input;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, OptionState};
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, LEFT_RIGHT};
+use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::lesson_controller::command_for;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::page::{self, KeyHint, ending};
+use crate::tui::page::{self, ending};
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
-use crate::tui::widgets::paragraphs::split_top;
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::key_row::KeyHint;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
+use crate::tui::widgets::scroll;
+use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
+use crate::tui::widgets::styled_row::Row;
 
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident};
@@ -74,7 +77,7 @@ fn essential(blocks: &[Block]) -> Vec<Block> {
 fn lay_out(lesson: &LessonController, blocks: &[Block], style: Style<'_>) -> [Sheet; 2] {
     let [mut above, beneath] = split(blocks, style.is_spaced).map(|it| style.lay_out(&it));
     if let Some(puzzle) = lesson.subtitle().filter(|_| lesson.page.beat == 1 && style.is_spaced) {
-        let puzzle = page::text::wrap(&[(StyleRole::Accent, puzzle.to_owned())], 0, style.width);
+        let puzzle = reflow(&[(StyleRole::Accent, puzzle.to_owned())], 0, style.width);
         above.rows.splice(0..0, puzzle);
     }
     [above, beneath]
@@ -98,7 +101,7 @@ pub(in crate::tui) fn draw(
     let (theme, area) = (context.theme, page::area(screen));
     let mut canvas = Canvas { buf, theme, area };
     page::draw_header(&lesson.page.title, (lesson.page.beat, lesson.page.of), area, &mut canvas);
-    let rest = draw_keys(context, lab, lesson, split_top(area, 1).1, &mut canvas);
+    let rest = draw_keys(context, lab, lesson, split_top(area, 1).1, canvas.buf, drawn);
     let notice = page::notice_rows(context.toast.map(|it| theme.tell(it)).as_deref(), area.width);
     if !lesson.ending.is_empty() {
         let hidden_rows = draw_ending(context, lesson, &notice, rest, &mut canvas);
@@ -130,7 +133,7 @@ pub(in crate::tui) fn draw(
     let mut rows = above.rows;
     rows.extend((gap > 0 && !rows.is_empty()).then(Spans::new));
     if has_figure {
-        body = page::draw_rows(&std::mem::take(&mut rows), body, &mut canvas);
+        body = draw_rows(&std::mem::take(&mut rows), body, &mut canvas);
         let gap = if beneath.rows.is_empty() { 0 } else { gap };
         let kept = beneath.rows.len() as u16 + gap + gap.max(notice.len() as u16);
         fit.figure = split_top(body, body.height.saturating_sub(kept).max(least)).0;
@@ -141,16 +144,12 @@ pub(in crate::tui) fn draw(
     }
     let first = rows.len();
     rows.extend(beneath.rows);
-    let keys = context.hints().hint(&[Command::PAGE_UP, Command::PAGE_DOWN]);
-    fit.hidden_rows = page::draw_scrolled(&rows, (lesson.scroll, &keys), body, &mut canvas);
+    let keys = context.hints().hint(&PAGES);
+    fit.hidden_rows = scroll::draw(&rows, (lesson.scroll, &keys), body, &mut canvas);
     if let Some((row, choices)) = beneath.choices.filter(|_| fit.hidden_rows == 0) {
         drawn.rows.extend(choices.places(split_top(body, (first + row) as u16).1));
     }
-    clear_area(
-        theme,
-        split_top(rest, rest.height.saturating_sub(notice.len() as u16)).1,
-        canvas.buf,
-    );
+    clear_area(theme, split_bottom(rest, notice.len() as u16).1, canvas.buf);
     page::draw_last_rows(&notice, rest, &mut canvas);
     fit
 }
@@ -167,8 +166,8 @@ fn draw_ending(
     let style = Style { theme: context.theme, width, is_spaced: true, selected: None };
     let rows = ending::rows(lesson.ending.iter().map(|it| (it.label, style.section(&it.blocks))));
     let body = page::draw_last_rows(notice, split_top(area, 1).1, canvas);
-    let keys = context.hints().hint(&[Command::PAGE_UP, Command::PAGE_DOWN]);
-    page::draw_scrolled(&rows, (lesson.scroll, &keys), body, canvas)
+    let keys = context.hints().hint(&PAGES);
+    scroll::draw(&rows, (lesson.scroll, &keys), body, canvas)
 }
 
 /// Returns the minimum height of the current lesson step's diagram, or 0 if it has none.
@@ -241,17 +240,25 @@ fn draw_keys(
     lab: &Lab,
     lesson: &LessonController,
     area: Rect,
-    canvas: &mut Canvas<'_>,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
 ) -> Rect {
     let (needed, optional) = step_key_hints(context, lab, lesson);
-    let rows = Footer::new(context, needed, optional).rows(0, area.width.into(), false);
-    let rows: Vec<Spans> = rows.iter().map(|it| page::key_row(it)).collect();
-    let rest = page::draw_last_rows(&rows, area, canvas);
-    let is_task = lesson.locked().is_none();
-    let bar = if is_task { failure_class_keys::height(context.keymap, area.width) } else { 0 };
-    let (rest, bar) = split_top(rest, rest.height.saturating_sub(bar));
-    failure_class_keys::draw(context.keymap, &lab.faults, context.theme, bar, canvas.buf);
-    rest
+    let rows = Footer::new(context, needed, optional).rows(
+        Row::new(context.theme),
+        area.width.into(),
+        false,
+    );
+    let rest = context.draw_keys(&rows, area, buf, drawn);
+    if lesson.locked().is_some() {
+        return rest;
+    }
+    context.draw_keys(
+        &failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width),
+        rest,
+        buf,
+        drawn,
+    )
 }
 
 type Keys = Vec<KeyHint>;

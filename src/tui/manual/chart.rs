@@ -2,7 +2,6 @@
 
 use ratatui::layout::Rect;
 
-use super::keys::FIRST_MESSAGE;
 use crate::lab::trace_queries::exchanges::{self, Exchange};
 use crate::lab::trace_queries::node_states::StateHistory;
 use crate::sim::script::Sentence;
@@ -128,9 +127,7 @@ impl Messages {
         }
         for (row, Rect { y, .. }) in drawing.rows {
             let waiting = chart.sources[row].first().and_then(|it| it.checked_sub(self.past));
-            drawn
-                .rows
-                .extend(waiting.map(|it| (Rect { y, height: 1, ..area }, FIRST_MESSAGE + it)));
+            drawn.rows.extend(waiting.map(|it| (Rect { y, height: 1, ..area }, it)));
         }
     }
 }

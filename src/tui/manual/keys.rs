@@ -5,29 +5,18 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::lab::text::message_fields;
 use crate::lab::text::values::ValueNames;
-use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::screen::Commands;
 use crate::tui::screen_context::{Context, manual_offers};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::key_row;
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
-
-/// The clickable rows are numbered: the offers, and from here on the waiting messages.
-pub(super) const FIRST_MESSAGE: usize = 100;
 
 /// The width from which one row holds the keys that do not act on a message.
 const ONE_ROW_FROM: u16 = 116;
-
-pub(crate) enum Clicked {
-    Command(Command),
-    Message(usize),
-}
-
-pub(crate) fn clicked(context: &Context<'_>, row: usize) -> Option<Clicked> {
-    let command = || Some(Clicked::Command(context.offers().get(row)?.commands[0]));
-    row.checked_sub(FIRST_MESSAGE).map(Clicked::Message).or_else(command)
-}
 
 /// Returns the number of rows of the footer.
 pub(super) fn height(lab: &Lab, width: u16) -> u16 {
@@ -53,25 +42,13 @@ pub(super) fn draw(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let (mut x, mut y, main) = (area.x, area.y, manual_offers::first_row(lab).len());
-    if !lab.follows_script() {
-        draw_message(lab, Rect { height: area.height.min(1), ..area }, canvas);
-        y += 1;
-    }
-    for (index, offer) in context.offers().into_iter().enumerate() {
-        let key = context.keymap.hints(Scope::Manual).hint(&offer.commands);
-        let width = (key.width() + 1 + offer.label.len()) as u16;
-        if index == main || index > main && x + width > area.right() {
-            (x, y) = (area.x, y + 1);
-        }
-        if y < area.bottom() && x + width <= area.right() && !key.is_empty() {
-            let at = Rect::new(x, y, width, 1);
-            canvas.line(
-                at,
-                &[(StyleRole::Title, key), (StyleRole::Muted, format!(" {}", offer.label))],
-            );
-            drawn.rows.push((at, index));
-            x += width + 2;
-        }
-    }
+    let (top, rest) = split_top(area, u16::from(!lab.follows_script()));
+    draw_message(lab, top, canvas);
+    let wrap = |offers| {
+        key_row::wrap(Row::new(context.theme), &context.key_hints(offers), area.width.into())
+    };
+    let offers = context.offers();
+    let (main, others) = offers.split_at(manual_offers::first_row(lab).len());
+    let rows = [&wrap(main)[..1], &wrap(others)].concat();
+    context.add_buttons(key_row::draw(&rows, rest, canvas.buf), drawn);
 }

@@ -15,7 +15,6 @@ use ratatui::layout::{
 };
 
 pub(super) use self::caption::caption;
-pub(super) use self::keys::{Clicked, clicked};
 use crate::lab::Names;
 use crate::lab::session::diagram::Diagram;
 use crate::lab::text::narration::as_sentence;
@@ -45,12 +44,6 @@ pub(super) fn member(lab: &Lab) -> Address {
 /// Returns the index in `Session::waiting` of the message that the keys act on.
 fn selected(lab: &Lab) -> Option<usize> {
     lab.selected_message().filter(|_| !lab.follows_script()).map(|(index, ..)| index)
-}
-
-fn put_wrapped(text: &str, style: StyleRole, area: Rect, canvas: &mut Canvas<'_>) {
-    for (at, line) in area.rows().zip(wrapped(&canvas.theme.tell(text), area.width.into())) {
-        canvas.line(at, &[(style, line)]);
-    }
 }
 
 fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
@@ -83,7 +76,7 @@ fn draw_stage(lab: &Lab, cluster: &Cluster<'_>, area: Rect, buf: &mut Buffer, dr
     cluster.draw_stage(Choice { selected: selected(lab) }, area, buf, &mut hits);
     for hit in hits {
         match waiting.iter().position(|it| hit.target == Selection::Record(it.sent)) {
-            Some(index) => drawn.rows.push((hit.area, keys::FIRST_MESSAGE + index)),
+            Some(index) => drawn.rows.push((hit.area, index)),
             None => drawn.hits.push(hit),
         }
     }
@@ -107,8 +100,8 @@ fn draw_body(
     }
     cluster.draw_state(state.as_ref(), body.state, canvas.buf, &mut drawn.hits);
     if let Some(state) = &state {
-        put_wrapped(&state.title, StyleRole::Title, body.title, canvas);
-        put_wrapped(&state.caption, StyleRole::Text, body.caption, canvas);
+        canvas.paragraph(body.title, StyleRole::Title, &state.title);
+        canvas.paragraph(body.caption, StyleRole::Text, &state.caption);
     }
     script::draw(lab, body.script, canvas);
 }
@@ -137,7 +130,7 @@ pub(super) fn draw(
         top.y += u16::from(is_roomy);
         let body = body.inner(Margin::new(0, is_roomy.into()));
         draw_header(lab, header, &mut canvas);
-        put_wrapped(&text, style, top, &mut canvas);
+        canvas.paragraph(top, style, &text);
         let target = Some(member(lab)).filter(|it| it.is_node());
         draw_body(lab, &Cluster { summary: &summary, options, target }, body, &mut canvas, drawn);
         if let Some(finding) = violation {

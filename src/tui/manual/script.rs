@@ -11,7 +11,7 @@ use crate::sim::script::directive::{Cue, NO_FAULT};
 use crate::sim::{EventId, EventKind};
 use crate::tui::lab::Lab;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The most nodes that a fault's line lists.
@@ -94,9 +94,7 @@ pub(super) fn draw(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
         return draw_in_one_row(title, &done(lab.session(), director), area, canvas);
     }
     let wrap = |style, text: String| {
-        wrapped(&canvas.theme.tell(text), area.width.into())
-            .into_iter()
-            .map(move |line| (style, line))
+        spans::paragraph(style, &canvas.theme.tell(text), area.width.into()).concat()
     };
     let past = done(lab.session(), director).into_iter();
     let mut rows: Vec<_> = past.flat_map(|(_, style, text)| wrap(style, text)).collect();

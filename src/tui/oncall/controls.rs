@@ -6,6 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::text;
 use crate::oncall::investigation::Dashboard;
+use crate::tui::widgets::key_row;
 
 use crate::oncall::{Class, Node, System, risk};
 
@@ -78,7 +79,7 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
         let keys = keys
             .iter()
             .map(|(it, long, short)| (slice::from_ref(it), if is_wide { *long } else { *short }));
-        frame.keys(row, &keys.collect::<Vec<_>>())
+        key_row::wrap(row, &frame.named(&keys.collect::<Vec<_>>()), frame.width())
     };
     let mut rows =
         [labelled("PROBE", probes(system)), labelled("ACT", &actions(seen, selected))].concat();
@@ -150,7 +151,10 @@ fn prompt<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) -> Row<'a
     };
     advice.push(String::new());
     let room = frame.width().saturating_sub(key.width() + statement.width() + 4);
-    let row = frame.row().say(StyleRole::Selection, format!(" {key} "));
-    let row = row.say(StyleRole::Title, format!(" {statement} "));
+    let mut row = frame.row();
+    row.add_key(
+        (StyleRole::Selection, &format!(" {key} ")),
+        (StyleRole::Title, &(statement + " ")),
+    );
     row.say(StyleRole::Muted, first_fit(advice, room))
 }

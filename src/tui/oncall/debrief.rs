@@ -4,6 +4,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::controls::CHARTS;
 use super::text::{self, Advice, Grade, Report, Verdict};
+use crate::tui::widgets::key_row;
 
 use crate::oncall::Class;
 use crate::oncall::history::History;
@@ -257,8 +258,10 @@ fn record<'a>(frame: &Frame<'a, '_>, history: &History) -> Vec<Row<'a>> {
     let note = "right answers by class. The classes that you miss come up more often";
     let mut rows =
         vec![frame.heading("YOUR RESULTS", &[note, "right answers by class"], frame.width())];
-    let results: Vec<(String, &str)> =
-        Class::ALL.iter().filter_map(|it| Some((text::score(history, *it)?, it.title()))).collect();
-    rows.extend(frame.pairs(frame.row(), results.iter().map(|(score, it)| (score.as_str(), *it))));
+    let results: Vec<_> = Class::ALL
+        .iter()
+        .filter_map(|it| Some((text::score(history, *it)?, it.title().to_owned())))
+        .collect();
+    rows.extend(key_row::wrap(frame.row(), &results, frame.width()));
     rows
 }

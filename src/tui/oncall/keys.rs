@@ -14,8 +14,9 @@ use crate::oncall::{Class, Node};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, Scope, UP_DOWN};
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, PAGE_ROWS, Request, Screen, say};
+use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
 use crate::tui::screen_context::startup_options::Start;
+use crate::tui::widgets::scroll::PAGE_ROWS;
 
 impl OnCall {
     pub(super) fn perform(

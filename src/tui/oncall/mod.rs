@@ -188,6 +188,7 @@ impl Screen for OnCall {
         drawn: &mut Drawn,
     ) -> usize {
         let mut frame = Frame::new("On call", context, area, buf);
+        let mut hidden = 0;
         match (&self.phase, self.page) {
             (Phase::Dealing(dealer), _) => {
                 frame.draw_dealing((self.number, self.is_exam), dealer.steps());
@@ -197,17 +198,14 @@ impl Screen for OnCall {
                 dashboard::draw(&mut frame, &it.dashboard, self.selected, drawn);
             }
             (Phase::Investigating(it), Some(page)) => {
-                return frame.draw_page(page, &it.dashboard, self.selected, self.scroll);
+                hidden = frame.draw_page(page, &it.dashboard, self.selected, self.scroll);
             }
             (Phase::Debriefing(_, report), page) => {
-                return debrief::draw(
-                    &mut frame,
-                    (report, &self.history),
-                    page.is_some(),
-                    self.scroll,
-                );
+                hidden =
+                    debrief::draw(&mut frame, (report, &self.history), page.is_some(), self.scroll);
             }
         }
-        0
+        context.add_buttons(frame.buttons, drawn);
+        hidden
     }
 }

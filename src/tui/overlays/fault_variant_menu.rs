@@ -68,7 +68,7 @@ pub(crate) fn draw(
         canvas.put_first_fit(inner, &notices(context, class), StyleRole::Text);
         y += 1 + gap;
     }
-    drawn.rows.clear();
+
     for group in groups {
         if has_headings {
             canvas.put(inner.x, y, group[0].0.title(), StyleRole::Active);
@@ -90,9 +90,7 @@ pub(crate) fn draw(
         }
         y += rows as u16;
     }
-    for (y, line) in (y + gap..).zip(describe(chosen)) {
-        canvas.put(inner.x, y, &line, StyleRole::Text);
-    }
+    canvas.paragraph(Rect { y: y + gap, ..inner }, StyleRole::Text, chosen.summary);
 }
 
 /// Dims the screen and clears at least its lower half. Returns the menu's area.

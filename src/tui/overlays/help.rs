@@ -11,8 +11,9 @@ use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::draw_centred_box;
-use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -52,10 +53,7 @@ fn rebinding_help(context: &Context<'_>) -> Option<String> {
 
 /// Returns the help text as lines of at most `width` columns, each with its main style.
 pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
-    let line = |row: Spans| {
-        let style = row.last().map_or(StyleRole::Text, |(style, _)| *style);
-        (style, row.into_iter().map(|(_, text)| text).collect())
-    };
+    let line = |row: Spans| (row.last().map_or(StyleRole::Text, |it| it.0), spans::plain(&row));
     rows(context, width).into_iter().map(line).collect()
 }
 
@@ -119,18 +117,13 @@ fn grid(items: &[Item], width: usize) -> Vec<Spans> {
 
 /// Wraps `text` beside `label`.
 fn labelled(label: &str, text: &str, style: StyleRole, width: usize) -> Vec<Spans> {
-    let room = KEYS_WIDTH.max(label.width() + 1);
-    let rows = wrapped(text, width.saturating_sub(room + 2).max(1)).into_iter();
-    let labels = std::iter::once(label).chain(std::iter::repeat(""));
-    let row =
-        |(label, row)| vec![(StyleRole::Title, format!("  {}", padded(label, room))), (style, row)];
-    labels.zip(rows).map(row).collect()
+    let label = format!("  {}", padded(label, KEYS_WIDTH.max(label.width() + 1)));
+    spans::hanging(vec![(StyleRole::Title, label)], style, text, width)
 }
 
 /// Describes every command of the lab, under the name that a keymap file may use.
 fn lab_reference(context: &Context<'_>, width: usize) -> Vec<Spans> {
-    let paragraph =
-        |text: &str| wrapped(text, width).into_iter().map(|row| vec![(StyleRole::Text, row)]);
+    let paragraph = |text: &str| spans::paragraph(StyleRole::Text, text, width);
     let mut rows: Vec<Spans> = INTRODUCTION.into_iter().flat_map(paragraph).collect();
     let describe = |command: Command| {
         let entry = command.definition();
@@ -172,15 +165,14 @@ pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut B
     let height = if height + 8 > area.height { area.height } else { height };
     let inner =
         draw_centred_box(theme, area, WIDTH_MAX, height, " Help and keys (Esc closes) ", buf);
-    let scroll = scroll.min(rows.len().saturating_sub(usize::from(inner.height)));
-    let hidden = scroll_hint(scroll, rows.len().saturating_sub(scroll + usize::from(inner.height)));
+    let window = Window::at(scroll, rows.len(), inner.height.into());
+    let hidden = window.hint();
     if !hidden.is_empty() {
         let border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
         Row::new(theme).say(StyleRole::Accent, format!(" {hidden} ")).draw_right(border, 0, buf);
     }
     let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-    let mut canvas = Canvas { buf, theme, area };
-    area.rows().zip(&rows[scroll..]).for_each(|(at, row)| canvas.line(at, row));
+    draw_rows(&rows[window.range()], area, &mut Canvas { buf, theme, area });
 }
 
 #[cfg(test)]

@@ -19,8 +19,10 @@ use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
+use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
-use crate::tui::widgets::paragraphs::{Prose, first_visible, scroll_hint, split_top};
+use crate::tui::widgets::paragraphs::{Prose, split_top};
+use crate::tui::widgets::scroll::Window;
 use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, THEMES};
 
@@ -293,31 +295,23 @@ pub(crate) fn draw(
     let body = split_top(inner, 1).1;
     if palette.is_sentence(context) {
         let error = context.lab.and_then(|lab| lab.read_sentence(palette.input.value()).err());
-        let mut prose = Prose::new(theme, body.width);
-        prose.add_paragraph(
-            0,
-            StyleRole::Text,
-            error.as_deref().unwrap_or("Enter carries this out."),
-        );
-        return prose.draw(body, buf);
+        let text = error.as_deref().unwrap_or("Enter carries this out.");
+        Canvas { buf, theme, area }.paragraph(body, StyleRole::Text, text);
+        return;
     }
     let Some(selected) = palette.found.get(palette.selected) else {
         return put(buf, body, 0, NO_MATCH, theme.ink(StyleRole::Muted));
     };
     let about = item_details(context, selected, body.width);
     let room = body.height.saturating_sub(about.height().max(DESCRIPTION_ROWS) + 1).max(1);
-    let room = usize::from(room).min(palette.found.len());
-    let first = first_visible(palette.selected, palette.found.len(), room);
-    for (y, (place, item)) in
-        (body.y..).zip(palette.found.iter().enumerate().skip(first).take(room))
-    {
-        let row = Rect { y, height: 1, ..body };
-        draw_item(context, item, place == palette.selected, row, buf);
+    let window = Window::around(palette.selected, palette.found.len(), room.into());
+    for (row, place) in body.rows().zip(window.range()) {
+        draw_item(context, &palette.found[place], place == palette.selected, row, buf);
         drawn.rows.push((row, place));
     }
-    let (rule, below) = split_top(split_top(body, room as u16).1, 1);
+    let (rule, below) = split_top(split_top(body, window.shown as u16).1, 1);
     put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.ink(StyleRole::Border));
-    let hidden = scroll_hint(first, palette.found.len() - first - room);
+    let hidden = window.hint();
     if !hidden.is_empty() {
         Row::new(theme).say(StyleRole::Muted, format!(" {hidden}")).draw_right(rule, 0, buf);
     }

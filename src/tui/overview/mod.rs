@@ -26,12 +26,11 @@ pub mod talk_slides;
 #[cfg(test)]
 mod tests;
 
-use footer::Button;
 use footer::next_step_hint::Next;
 use headline::Headline;
 use headline::layout::Aside;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 use summary::RunSummary;
 use talk_slides::caption::Card;
 use unicode_width::UnicodeWidthStr;
@@ -49,9 +48,14 @@ pub use crate::compat::modules::tui_overview::*;
 use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Incident};
 use crate::sim::{Address, EventId};
+use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::widgets::key_row;
+use crate::tui::widgets::key_row::Button;
+use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::theme::Theme;
 
 use crate::tui::views::cluster_title;
-use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 
 /// Minimum size of the overview, as (columns, rows). Smaller terminals show the multi-pane layout
 /// instead.
@@ -103,6 +107,17 @@ pub struct Controls<'a> {
 }
 
 impl Controls<'_> {
+    /// Lays out the key hints that fit into one row.
+    pub(crate) fn key_row<'t>(&self, theme: &'t Theme, width: u16) -> Row<'t> {
+        key_row::wrap(Row::new(theme), &self.keys, width.into()).swap_remove(0)
+    }
+
+    /// Returns the buttons of a screen that has the key hints in its last row.
+    pub(crate) fn buttons(&self, theme: &Theme, screen: Rect) -> Vec<Button> {
+        let at = split_bottom(screen, 1).1.inner(Margin::new(1, 0));
+        self.key_row(theme, at.width).buttons(at).collect()
+    }
+
     /// Returns the node to highlight as the target of the next fault. Returns `None` during a talk,
     /// or if the target is not a specific node.
     fn target_node(&self) -> Option<Address> {
@@ -206,20 +221,26 @@ fn draw_footer(
     buf: &mut Buffer,
 ) -> Vec<Button> {
     let mut buttons = draw_keys(summary.moment.faults, options, controls, rows, buf);
-    if controls.card.is_some() && controls.said.is_none() {
-        return buttons;
-    }
-    let at = rows.bottom(1 + u16::from(is_long(controls, options, rows.remaining.width)));
-    if options.event.is_some() && controls.picture == Picture::Cluster && controls.said.is_none() {
-        timeline::draw_sentence(summary.moment, options, at, buf);
-        return buttons;
-    }
-    let next = footer::next_step_hint::with_tour(summary, &controls.aim, controls.keymap);
-    draw_prompt(controls.said.as_deref(), &next, options, at, buf);
-    if controls.said.is_none() {
-        let width = (next.key.width() + 3 + options.theme.tell(&next.asks).width()) as u16;
-        let area = Rect { width, ..at }.intersection(at);
-        buttons.extend(next.key.split_whitespace().map(|key| Button { area, key: key.to_owned() }));
+    if let Some(said) = &controls.said {
+        let area = rows.bottom(1 + u16::from(is_long(controls, options, rows.remaining.width)));
+        draw_notice(Some(said), options, &mut RowAllocator { remaining: area }, buf);
+    } else if controls.card.is_none()
+        && options.event.is_some()
+        && controls.picture == Picture::Cluster
+    {
+        timeline::draw_sentence(summary.moment, options, rows.bottom(1), buf);
+    } else if controls.card.is_none() {
+        let Next { key, asks, .. } =
+            footer::next_step_hint::with_tour(summary, &controls.aim, controls.keymap);
+        let at = rows.bottom(1);
+        let mut canvas = Canvas { buf, theme: options.theme, area: at };
+        let x = if key.is_empty() {
+            at.x
+        } else {
+            canvas.put(at.x, at.y, &format!(" {key} "), StyleRole::Selection) + 1
+        };
+        let area = Rect { width: canvas.put(x, at.y, &asks, StyleRole::Title) - at.x, ..at };
+        buttons.extend(key.split_whitespace().map(|key| Button { area, key: key.to_owned() }));
     }
     buttons
 }
@@ -243,7 +264,8 @@ fn draw_keys(
     keys.extend(named(&[Action::Help]));
     // Only the hint about the target may precede them. Any other is a way out of this screen.
     let is_plain = controls.keys.iter().take(2).any(|hint| keys.contains(hint));
-    let used = footer::failure_class_keys::wrapped_width(keymap, area.width);
+    let bar = failure_class_keys::rows(keymap, faults, options.theme, area.width);
+    let used = bar[1..].last().map(|row| row.width() as u16);
     let mut buttons = if let Some(used) = used.filter(|_| is_plain && controls.card.is_none()) {
         let x = area.x + used + 4;
         let at = Rect::new(x, area.bottom().saturating_sub(1), area.right().saturating_sub(x), 1);
@@ -268,9 +290,9 @@ fn draw_class_bar(
     if controls.card.is_some() || controls.keys.is_empty() || !has_room {
         return Vec::new();
     }
-    let area =
-        rows.bottom(footer::failure_class_keys::height(controls.keymap, rows.remaining.width));
-    footer::failure_class_keys::draw(controls.keymap, faults, options.theme, area, buf)
+    let bar =
+        failure_class_keys::rows(controls.keymap, faults, options.theme, rows.remaining.width);
+    key_row::draw(&bar, rows.bottom(bar.len() as u16), buf)
 }
 
 /// Draws the main area for a service graph: the graph, and one row of service levels.
@@ -337,10 +359,8 @@ pub(crate) struct RowAllocator {
 
 impl RowAllocator {
     fn top(&mut self, height: u16) -> Rect {
-        let height = height.min(self.remaining.height);
-        let taken = Rect { height, ..self.remaining };
-        self.remaining =
-            Rect { y: taken.bottom(), height: self.remaining.height - height, ..self.remaining };
+        let (taken, rest) = split_top(self.remaining, height);
+        self.remaining = rest;
         taken
     }
 
@@ -497,28 +517,16 @@ fn draw_headline(
     }
 }
 
-/// Draws the status message `text` if there is one, otherwise the suggested next action.
-fn draw_prompt(
+/// Draws a status message, if there is one, in the last two rows.
+fn draw_notice(
     text: Option<&str>,
-    next: &Next,
     options: &ViewOptions<'_>,
-    area: Rect,
+    rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) {
-    let mut canvas = Canvas { buf, theme: options.theme, area };
-    if let Some(text) = text {
-        let lines = text.lines().flat_map(|it| wrapped(&options.theme.tell(it), area.width.into()));
-        for (row, line) in (0..area.height).zip(lines) {
-            canvas.put(area.x, area.y + row, &line, StyleRole::Accent);
-        }
-        return;
-    }
-    let Next { key, asks, .. } = next;
-    let mut x = area.x;
-    if !key.is_empty() {
-        x = canvas.put(x, area.y, &format!(" {key} "), StyleRole::Selection) + 1;
-    }
-    canvas.put(x, area.y, asks, StyleRole::Title);
+    let Some(text) = text else { return };
+    let mut canvas = Canvas { buf, theme: options.theme, area: rows.bottom(2) };
+    text.lines().fold(canvas.area, |rest, line| canvas.paragraph(rest, StyleRole::Accent, line));
 }
 
 /// Draws a row of key hints, omitting those that do not fit.
@@ -528,17 +536,5 @@ fn draw_key_hints(
     area: Rect,
     buf: &mut Buffer,
 ) -> Vec<Button> {
-    let mut canvas = Canvas { buf, theme: options.theme, area };
-    let (mut x, mut buttons) = (area.x, Vec::new());
-    for (key, word) in &controls.keys {
-        let word = options.theme.tell(word);
-        let wide = (key.width() + word.width() + 1) as u16;
-        if x + wide > area.right() {
-            break;
-        }
-        buttons.extend(Button::of_hint(key, Rect { x, width: wide, ..area }));
-        x = canvas.put(x, area.y, key, StyleRole::Title) + 1;
-        x = canvas.put(x, area.y, &word, StyleRole::Muted) + 2;
-    }
-    buttons
+    key_row::draw(&[controls.key_row(options.theme, area.width)], area, buf)
 }

@@ -9,10 +9,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::client_status::{self, ClientStatus};
-use super::footer::next_step_hint::Next;
 use super::side_by_side::{Lane, put_fitting};
 use super::summary::RunSummary;
-use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt};
+use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_observer_view::*;
 use crate::lab::trace_queries::received_messages::{self, LatestMessage};
@@ -81,7 +80,7 @@ pub fn side_by_side(
     super::draw_class_bar(&[], options, controls, &mut rows, buf);
     let notice =
         controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(&observers.told);
-    draw_prompt(Some(notice), &Next::default(), options, rows.bottom(2), buf);
+    draw_notice(Some(notice), options, &mut rows, buf);
     rows.bottom(1);
     let count = lanes.len() as u16;
     let is_wide = area.width / count >= LANE_MIN;

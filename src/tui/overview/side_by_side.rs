@@ -7,13 +7,12 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::client_status;
-use super::footer::{Button, next_step_hint};
 use super::headline::Headline;
 use super::headline::layout::{Aside, wrap_explanation};
 use super::summary::RunSummary;
 use super::talk_slides::{Page, caption};
 use super::{
-    Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_prompt,
+    Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_notice,
     draw_topology,
 };
 use crate::lab::text::trace_record::{Tense, sentence};
@@ -26,6 +25,7 @@ use crate::tui::widgets::assessment_text::fate;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{format_over_bound, instant};
+use crate::tui::widgets::key_row::Button;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{big_text, styled_row};
 
@@ -123,7 +123,7 @@ pub(crate) fn draw_with_buttons(
     let mut buttons = draw_key_hints(controls, options, rows.bottom(1), buf);
     buttons.extend(super::draw_class_bar(first.moment.faults, options, controls, &mut rows, buf));
     let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
-    draw_prompt(Some(notice), &next_step_hint::Next::default(), options, rows.bottom(2), buf);
+    draw_notice(Some(notice), options, &mut rows, buf);
     let is_side_by_side = area.width / lanes.len() as u16 >= RUN_WIDTH_MIN;
     if is_side_by_side && controls.picture == Picture::Cluster {
         let height = if first.flow.is_some() {
@@ -172,15 +172,7 @@ pub(crate) fn draw_with_caption(
     };
     draw_header(first, options, controls, rows.top(1), buf);
     draw_key_hints(controls, options, rows.bottom(1), buf);
-    if controls.said.is_some() {
-        draw_prompt(
-            controls.said.as_deref(),
-            &next_step_hint::Next::default(),
-            options,
-            rows.bottom(2),
-            buf,
-        );
-    }
+    draw_notice(controls.said.as_deref(), options, &mut rows, buf);
     caption::draw(card, options, &mut rows, buf);
     rows.top(1);
     // Hide the runs' headlines while the slide asks a question, since they would reveal the answer.

@@ -3,8 +3,8 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::text::wrap;
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The room that a choice takes besides its text: its number, its mark and a gap.
@@ -58,19 +58,20 @@ impl Choices {
         let (mut all, mut x) = (Choices::default(), 0);
         for choice in choices {
             let spans = choice.spans();
-            let used = stage::width(&spans);
+            let used = spans::width(&spans);
             if shares_rows {
                 if all.rows.is_empty() || x + used > width.into() {
                     all.rows.push(Spans::new());
                     x = 0;
                 }
                 let y = all.rows.len() - 1;
-                let space = " ".repeat(x - stage::width(&all.rows[y]));
+                let space = " ".repeat(x - spans::width(&all.rows[y]));
                 all.rows[y].extend([(StyleRole::Text, space)].into_iter().chain(spans));
                 all.places.push(Rect::new(x as u16, y as u16, used as u16, 1));
                 x += room(choice);
             } else {
-                let rows = if used <= width.into() { vec![spans] } else { wrap(&spans, 2, width) };
+                let rows =
+                    if used <= width.into() { vec![spans] } else { reflow(&spans, 2, width) };
                 let wide = used.min(width.into()) as u16;
                 all.places.push(Rect::new(0, all.rows.len() as u16, wide, rows.len() as u16));
                 all.rows.extend(rows);

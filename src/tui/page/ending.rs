@@ -1,7 +1,7 @@
 //! The layout of a last page: labels on the left, and their text on the right.
 
 use crate::lessons::Exercise;
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 const LABEL: u16 = 13;

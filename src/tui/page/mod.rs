@@ -3,13 +3,13 @@
 
 pub(crate) mod choices;
 pub(crate) mod ending;
-pub(crate) mod text;
 
 use ratatui::layout::Rect;
 
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{scroll_hint, split_top, wrapped};
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::paragraphs::split_bottom;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A larger screen centres a page of this size, so that the words stay close to their picture.
@@ -19,9 +19,6 @@ const TEXT_WIDTH_MAX: u16 = 110;
 /// A lower page does without most of its blank rows.
 const AIRY_FROM: u16 = 28;
 const NOTICE_ROWS_MAX: usize = 3;
-
-/// The name of a key, and what it does.
-pub(crate) type KeyHint = (String, String);
 
 pub(crate) fn area(screen: Rect) -> Rect {
     let (width, height) = (screen.width.saturating_sub(2).min(SIZE.0), screen.height.min(SIZE.1));
@@ -53,52 +50,18 @@ pub(crate) fn draw_header(
     if usize::from(end) + 2 + count > page.right().into() {
         progress = vec![(StyleRole::Muted, format!(" {number}/{count}"))];
     }
-    let width = stage::width(&progress) as u16;
+    let width = spans::width(&progress) as u16;
     canvas.line(Rect::new(page.right().saturating_sub(width), page.y, width, 1), &progress);
-}
-
-/// Lays out one row of a footer.
-pub(crate) fn key_row(hints: &[KeyHint]) -> Spans {
-    let spans = |(key, does): &KeyHint| {
-        [(StyleRole::Title, key.clone()), (StyleRole::Muted, format!(" {does}"))].to_vec()
-    };
-    hints.iter().map(spans).collect::<Vec<_>>().join(&(StyleRole::Text, "  ".to_owned()))
-}
-
-/// Draws rows from the top of `area`, and returns what is left.
-pub(crate) fn draw_rows(rows: &[Spans], area: Rect, canvas: &mut Canvas<'_>) -> Rect {
-    area.rows().zip(rows).for_each(|(at, spans)| canvas.line(at, spans));
-    split_top(area, rows.len() as u16).1
 }
 
 /// Draws rows at the bottom of `area`, and returns what is left above.
 pub(crate) fn draw_last_rows(rows: &[Spans], area: Rect, canvas: &mut Canvas<'_>) -> Rect {
-    let (rest, own) = split_top(area, area.height.saturating_sub(rows.len() as u16));
+    let (rest, own) = split_bottom(area, rows.len() as u16);
     draw_rows(rows, own, canvas);
     rest
 }
 
 pub(crate) fn notice_rows(notice: Option<&str>, width: u16) -> Vec<Spans> {
-    let lines = notice.into_iter().flat_map(|it| wrapped(it, width.into()));
-    lines.take(NOTICE_ROWS_MAX).map(|it| vec![(StyleRole::Accent, it)]).collect()
-}
-
-/// Draws rows from the row `scroll` on, and names the `keys` that scroll if some do not fit.
-/// Returns how many do not.
-pub(crate) fn draw_scrolled(
-    rows: &[Spans],
-    (scroll, keys): (usize, &str),
-    area: Rect,
-    canvas: &mut Canvas<'_>,
-) -> usize {
-    let fits = rows.len() <= area.height.into();
-    let (area, last) = split_top(area, area.height.saturating_sub(u16::from(!fits)));
-    let hidden = rows.len().saturating_sub(area.height.into());
-    let first = scroll.min(hidden);
-    draw_rows(&rows[first..], area, canvas);
-    if !fits {
-        let hint = format!("{} ({keys} to scroll)", scroll_hint(first, hidden - first));
-        canvas.line(last, &[(StyleRole::Accent, hint)]);
-    }
-    hidden
+    let rows = spans::paragraph(StyleRole::Accent, notice.unwrap_or_default(), width.into());
+    rows.into_iter().take(NOTICE_ROWS_MAX).collect()
 }

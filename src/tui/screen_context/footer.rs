@@ -1,15 +1,18 @@
 //! Lays out a footer: a screen's own keys, and after them those that every screen has.
 
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::Context;
 use super::screen::Offer;
 use crate::tui::input::command::Command;
+use crate::tui::views::view_inputs::Drawn;
+use crate::tui::widgets::key_row::{self, Button, GAP, KeyHint, columns};
+use crate::tui::widgets::paragraphs::split_bottom;
+use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::theme::StyleRole;
 
-/// The name of a key, and what it does.
-pub(crate) type KeyHint<L = String> = (String, L);
-
-const GAP: usize = 2;
 /// The common commands, in the order in which they get room. Help lists the rest, so it is first.
 const BY_NEED: [Command; 7] = [
     Command::HELP,
@@ -21,47 +24,60 @@ const BY_NEED: [Command; 7] = [
     Command::PALETTE,
 ];
 
-pub(crate) struct Footer<L = String> {
+pub(crate) struct Footer {
     /// The screen's own keys that get room before the common ones.
-    needed: Vec<KeyHint<L>>,
+    needed: Vec<KeyHint>,
     /// Those that get what room is left.
-    optional: Vec<KeyHint<L>>,
-    common: Vec<(Command, KeyHint<L>)>,
-}
-
-/// Returns the columns that hints take, each with the gap after it.
-fn columns<L: AsRef<str>>(hints: &[KeyHint<L>]) -> usize {
-    hints.iter().map(|(key, label)| key.width() + 1 + label.as_ref().width() + GAP).sum()
+    optional: Vec<KeyHint>,
+    common: Vec<(Command, KeyHint)>,
 }
 
 impl Context<'_> {
+    /// Draws rows of keys at the bottom of `area`, and returns the rest.
+    pub fn draw_keys(
+        &self,
+        rows: &[Row<'_>],
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> Rect {
+        let (rest, at) = split_bottom(area, rows.len() as u16);
+        self.add_buttons(key_row::draw(rows, at, buf), drawn);
+        rest
+    }
+
+    pub fn add_buttons(&self, buttons: Vec<Button>, drawn: &mut Drawn) {
+        let row = |it: Button| Some((it.area, self.keymap.number_of(&it.key)?));
+        drawn.rows.extend(buttons.into_iter().filter_map(row));
+    }
+
     /// Names the keys of offers. Those without a key are left out.
-    pub fn key_hints<L: From<&'static str>>(&self, offers: &[Offer]) -> Vec<KeyHint<L>> {
+    pub fn key_hints(&self, offers: &[Offer]) -> Vec<KeyHint> {
         let hints = offers.iter().map(|it| (self.hints().hint(&it.commands), it.label.into()));
         hints.filter(|(key, _)| !key.is_empty()).collect()
     }
 }
 
-impl<L: AsRef<str> + Clone + From<&'static str>> Footer<L> {
-    pub fn new(context: &Context<'_>, needed: Vec<KeyHint<L>>, optional: Vec<KeyHint<L>>) -> Self {
+impl Footer {
+    pub fn new(context: &Context<'_>, needed: Vec<KeyHint>, optional: Vec<KeyHint>) -> Self {
         let named = |it: Offer| Some((it.commands[0], context.key_hints(&[it]).pop()?));
         let common = context.common_offers().into_iter().filter_map(named).collect();
         Footer { needed, optional, common }
     }
 
-    /// Returns the footer of a page that is drawn outside the program, which has no common keys.
-    pub fn of_own(needed: Vec<KeyHint<L>>) -> Self {
-        Footer { needed, optional: Vec::new(), common: Vec::new() }
+    /// Returns the footer with every key of the screen in front.
+    pub fn of(context: &Context<'_>) -> Footer {
+        Footer::new(context, context.key_hints(&context.own_offers()), Vec::new())
     }
 
     /// Lists every key.
-    pub fn all(&self) -> Vec<KeyHint<L>> {
+    pub fn all(&self) -> Vec<KeyHint> {
         let own = self.needed.iter().chain(&self.optional);
         own.chain(self.common.iter().map(|(_, hint)| hint)).cloned().collect()
     }
 
     /// Chooses the keys that fit into one row.
-    pub fn row(&self, width: usize) -> Vec<KeyHint<L>> {
+    pub fn row(&self, width: usize) -> Vec<KeyHint> {
         let (all, own) = (self.all(), self.needed.len() + self.optional.len());
         let place = |it: &Command| Some(own + self.common.iter().position(|(of, _)| of == it)?);
         let by_need = (place(&BY_NEED[0]).into_iter().chain(0..self.needed.len()))
@@ -69,34 +85,39 @@ impl<L: AsRef<str> + Clone + From<&'static str>> Footer<L> {
             .chain(self.needed.len()..own);
         let (mut is_shown, mut free) = (vec![false; all.len()], width + GAP);
         for index in by_need {
-            if let Some(rest) = free.checked_sub(columns(&all[index..=index])) {
+            if let Some(rest) = free.checked_sub(columns(&all[index])) {
                 (is_shown[index], free) = (true, rest);
             }
         }
         all.into_iter().zip(is_shown).filter_map(|(hint, shown)| shown.then_some(hint)).collect()
     }
 
-    /// Wraps the needed keys, of which the first row has `indent` columns less. The others follow
-    /// in the last row. They get a new one if `is_roomy`, or if there is no room for the way out.
-    pub fn rows(mut self, indent: usize, width: usize, is_roomy: bool) -> Vec<Vec<KeyHint<L>>> {
-        let (mut rows, mut row, mut used) = (Vec::new(), Vec::new(), indent);
-        for hint in std::mem::take(&mut self.needed) {
-            let wide = columns(std::slice::from_ref(&hint));
-            if used > 0 && used + wide > width + GAP {
-                rows.push(std::mem::take(&mut row));
-                used = 0;
-            }
-            row.push(hint);
-            used += wide;
-        }
+    /// Wraps the needed keys after `first`. The others follow in the last row. They get a new one if
+    /// `is_roomy`, or if there is no room for the way out.
+    pub fn rows(mut self, first: Row<'_>, width: usize, is_roomy: bool) -> Vec<Row<'_>> {
+        let needed = std::mem::take(&mut self.needed);
+        let mut rows = key_row::wrap(first, &needed, width);
         let ways_out = self.common.iter().filter(|(it, _)| BY_NEED[..2].contains(it));
         let wanted = if is_roomy { self.all() } else { ways_out.map(|it| it.1.clone()).collect() };
-        if used > 0 && used + columns(&wanted) > width + GAP {
-            rows.push(std::mem::take(&mut row));
-            used = 0;
-        }
-        row.extend(self.row(width.saturating_sub(used)));
-        rows.push(row);
+        let wanted: usize = wanted.iter().map(columns).sum();
+        let empty = Row::new(rows[0].theme);
+        let last = rows.pop_if(|it| it.is_empty() || it.width() + wanted <= width);
+        let last = last
+            .map_or(empty, |it| it.say(StyleRole::Text, if needed.is_empty() { "" } else { "  " }));
+        let others = self.row(width.saturating_sub(last.width()));
+        rows.extend(key_row::wrap(last, &others, width));
         rows
+    }
+
+    /// Draws the keys that fit into the last row of `area`, and returns the rest.
+    pub fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> Rect {
+        let (hints, width) = (self.row(area.width.into()), area.width.into());
+        context.draw_keys(&key_row::wrap(Row::new(context.theme), &hints, width), area, buf, drawn)
     }
 }

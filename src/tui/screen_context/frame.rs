@@ -5,13 +5,16 @@ use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
 use super::Context;
-use super::footer::{Footer, KeyHint};
-use crate::tui::input::command::Command;
+use super::footer::Footer;
+use crate::tui::input::command::{Command, PAGES};
 use crate::tui::input::keymap::Hints;
 use crate::tui::widgets::big_text::{self, Size};
-use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
-use crate::tui::widgets::styled_row::{self, Row, first_fit, padded};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::key_row::{Button, KeyHint};
+use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::styled_row::{Row, first_fit, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
+use crate::tui::widgets::{key_row, scroll};
 
 /// The width from which the screen has a margin on each side.
 const MARGIN_FROM: u16 = 90;
@@ -33,6 +36,8 @@ pub(crate) struct Frame<'a, 'b> {
     pub toast: Option<&'a str>,
     pub area: Rect,
     pub buf: &'b mut Buffer,
+    /// The keys that have been drawn.
+    pub buttons: Vec<Button>,
 }
 
 impl<'a, 'b> Frame<'a, 'b> {
@@ -51,6 +56,7 @@ impl<'a, 'b> Frame<'a, 'b> {
             toast: context.toast,
             area,
             buf,
+            buttons: Vec::new(),
         }
     }
 
@@ -76,10 +82,7 @@ impl<'a, 'b> Frame<'a, 'b> {
 
     /// Wraps `text` after `label`, with later rows indented as far as the first.
     pub fn hanging(&self, label: &Row<'a>, style: StyleRole, text: &str) -> Vec<Row<'a>> {
-        let lines = wrapped(text, self.width().saturating_sub(label.width()).max(1));
-        let indent = self.row().say(StyleRole::Text, " ".repeat(label.width()));
-        let margins = std::iter::once(label.clone()).chain(std::iter::repeat(indent));
-        margins.zip(lines).map(|(margin, line)| margin.say(style, line)).collect()
+        label.clone().hanging(style, text, self.width())
     }
 
     /// Returns a section heading that is `width` wide, with the first of `notes` that fits.
@@ -94,68 +97,31 @@ impl<'a, 'b> Frame<'a, 'b> {
     /// Returns the key that goes on, highlighted, with its label.
     pub fn main_key(&self, label: &str) -> Row<'a> {
         let key = format!(" {} ", self.hints.name(Command::OPEN));
-        self.row().say(StyleRole::Selection, key).say(StyleRole::Title, format!(" {label}  "))
+        let mut row = self.row();
+        row.add_key((StyleRole::Selection, &key), (StyleRole::Title, label));
+        row.say(StyleRole::Text, "  ")
     }
 
-    /// Appends the keys of commands to `first`, with their labels. Unbound commands are left out.
-    pub fn keys(&self, first: Row<'a>, hints: &[(&[Command], &str)]) -> Vec<Row<'a>> {
-        let keys: Vec<String> = hints.iter().map(|(it, _)| self.hints.hint(it)).collect();
-        let hints = keys.iter().zip(hints).map(|(key, (_, label))| (key.as_str(), *label));
-        self.pairs(first, hints.filter(|(key, _)| !key.is_empty()))
+    /// Names the keys of commands. Unbound commands are left out.
+    pub fn named(&self, keys: &[Labelled<'_>]) -> Vec<KeyHint> {
+        let hints = keys.iter().map(|(it, label)| (self.hints.hint(it), (*label).to_owned()));
+        hints.filter(|(key, _)| !key.is_empty()).collect()
     }
 
-    /// Like `keys`, followed by the common keys, and by the `optional` ones that fit.
+    /// Appends the `needed` keys to `first`, then the common ones, and the `optional` ones that fit.
     pub fn footer(
         &self,
         first: Row<'a>,
         needed: &[Labelled<'_>],
         optional: &[Labelled<'_>],
     ) -> Vec<Row<'a>> {
-        self.lay_out_footer(first, (needed, optional), self.area.height >= ROOMY_FROM)
+        let footer = Footer::new(&self.context, self.named(needed), self.named(optional));
+        footer.rows(first, self.width(), self.area.height >= ROOMY_FROM)
     }
 
     /// Like `footer`, for a page that can spare a row at any height.
     pub fn full_footer(&self, first: Row<'a>, keys: &[Labelled<'_>]) -> Vec<Row<'a>> {
-        self.lay_out_footer(first, (keys, &[]), true)
-    }
-
-    fn lay_out_footer(
-        &self,
-        first: Row<'a>,
-        (needed, optional): (&[Labelled<'_>], &[Labelled<'_>]),
-        is_roomy: bool,
-    ) -> Vec<Row<'a>> {
-        let named = |keys: &[Labelled<'_>]| -> Vec<KeyHint<&str>> {
-            let hints = keys.iter().map(|(it, label)| (self.hints.hint(it), *label));
-            hints.filter(|(key, _)| !key.is_empty()).collect()
-        };
-        let footer = Footer::new(&self.context, named(needed), named(optional));
-        let rows = footer.rows(first.width(), self.width(), is_roomy);
-        let starts = std::iter::once(first).chain(std::iter::repeat(self.row()));
-        let row = |(start, hints): (Row<'a>, &Vec<KeyHint<&str>>)| {
-            self.pairs(start, hints.iter().map(|(key, label)| (key.as_str(), *label)))
-        };
-        starts.zip(&rows).flat_map(row).collect()
-    }
-
-    /// Appends bold words with their labels to `first`, on further rows if they do not fit.
-    pub fn pairs<'k>(
-        &self,
-        first: Row<'a>,
-        keys: impl Iterator<Item = (&'k str, &'k str)>,
-    ) -> Vec<Row<'a>> {
-        let (mut rows, mut row, mut gap) = (Vec::new(), first, "");
-        for (key, label) in keys {
-            if row.width() + gap.len() + key.width() + 1 + label.width() > self.width() {
-                rows.push(std::mem::replace(&mut row, self.row()));
-                gap = "";
-            }
-            row.add(StyleRole::Title, format!("{gap}{key}"));
-            row.add(StyleRole::Text, format!(" {label}"));
-            gap = "  ";
-        }
-        rows.push(row);
-        rows
+        Footer::new(&self.context, self.named(keys), Vec::new()).rows(first, self.width(), true)
     }
 
     /// Returns the top row: the first of `titles` that fits beside `right`.
@@ -195,9 +161,7 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     pub fn draw_rows(&mut self, top: usize, rows: &[Row<'_>]) {
-        for (row, place) in rows.iter().zip(styled_row::rows(self.area).skip(top)) {
-            row.draw(place, self.buf);
-        }
+        self.buttons.extend(key_row::draw(rows, split_top(self.area, top as u16).1, self.buf));
     }
 
     /// Draws `body` between a header and a footer. Returns how far it can be scrolled.
@@ -210,14 +174,11 @@ impl<'a, 'b> Frame<'a, 'b> {
             footer.splice(0..0, self.paragraph(StyleRole::Accent, toast));
         }
         let room = usize::from(self.area.height).saturating_sub(1 + footer.len());
-        let shown = if body.len() > room { room.saturating_sub(1) } else { body.len() };
-        let first = scroll.min(body.len() - shown);
         self.draw_rows(0, &[header]);
-        self.draw_rows(1, &body[first..first + shown]);
-        let hint = scroll_hint(first, body.len() - shown - first);
-        self.draw_rows(room, &[self.row().say(StyleRole::Accent, hint)]);
         self.draw_rows(room + 1, &footer);
-        body.len() - shown
+        let area = split_top(split_top(self.area, 1).1, room as u16).0;
+        let mut canvas = Canvas { buf: self.buf, theme: self.theme, area };
+        scroll::draw(body, (scroll, &self.hints.hint(&PAGES)), area, &mut canvas)
     }
 
     /// Returns the fault, the error and the failure, in three columns if they fit.

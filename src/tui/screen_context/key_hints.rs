@@ -2,8 +2,9 @@
 
 use crate::faults::Target;
 use crate::tui::screen_context::front::Front;
+use crate::tui::widgets::key_row::KeyHint;
 
-use super::footer::{Footer, KeyHint};
+use super::footer::Footer;
 use super::screen::Offer;
 use super::{Context, run_offers};
 use crate::tui::input::action::{Action, TalkAction};

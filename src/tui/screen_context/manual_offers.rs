@@ -1,7 +1,7 @@
 //! The keys of manual mode.
 
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::Offer;
@@ -81,11 +81,7 @@ pub(super) fn all(context: &Context<'_>, lab: &Lab) -> Vec<Offer> {
         Offer::of(Action::Heal, "heal"),
         Offer::of(Action::Details, "details"),
         Offer::of(Action::Compare, "compare"),
-        Offer::new(
-            &[Command::PAGE_UP, Command::PAGE_DOWN],
-            "earlier messages",
-            "Scrolls the sequence diagram.",
-        ),
+        Offer::new(&PAGES, "earlier messages", "Scrolls the sequence diagram."),
     ]);
     let anew =
         [Offer::of(Action::Again, "restart"), Offer::of(Command::ChangeProtocol, "protocol")];

@@ -2,7 +2,7 @@
 
 use super::screen::Offer;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, UP_DOWN};
+use crate::tui::input::command::{Command, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::Page;
 
@@ -38,7 +38,7 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
         ],
         Page::Explanation => vec![
             arrows("other step", "Explains another step."),
-            Offer::new(&[Command::PAGE_UP, Command::PAGE_DOWN], "scroll", "Scrolls the page."),
+            Offer::new(&PAGES, "scroll", "Scrolls the page."),
         ],
         Page::ExternalAccount | Page::Sources => vec![arrows("scroll", "Scrolls the page.")],
         Page::Cascade | Page::Chart | Page::Summary => {

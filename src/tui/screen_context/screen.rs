@@ -13,9 +13,7 @@ use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::front::Front;
 use crate::tui::views::view_inputs::Drawn;
-
-/// Number of rows that Page Up and Page Down scroll.
-pub(crate) const PAGE_ROWS: isize = 10;
+use crate::tui::widgets::scroll;
 
 /// Related commands that work now, such as the two that move a cursor.
 #[derive(Clone, Debug)]
@@ -115,7 +113,7 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
         let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
         let context = Context { toast: None, front: Front::Screen(self), ..*context };
         let hidden = self.draw(&context, buf.area, &mut buf, &mut Drawn::default());
-        first.min(hidden).saturating_add_signed(rows).min(hidden)
+        scroll::by(first, rows, hidden)
     }
 }
 

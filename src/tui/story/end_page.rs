@@ -14,8 +14,10 @@ use crate::lessons::{self, LESSONS};
 use crate::tui::input::command::Command;
 use crate::tui::page::{self, ending};
 use crate::tui::screen_context::Context;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::scroll;
 use crate::tui::widgets::theme::StyleRole;
 
 const SOURCES: &str = "Sources";
@@ -84,11 +86,12 @@ pub(super) fn draw(
     context: &Context<'_>,
     area: Rect,
     buf: &mut Buffer,
+    drawn: &mut Drawn,
 ) -> usize {
     let page = page::area(area);
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
     canvas.put(page.x, page.y, &title(screen), StyleRole::Title);
-    let body = draw_footer(screen, context, split_top(page, 2).1, &mut canvas);
+    let body = draw_footer(screen, context, split_top(page, 2).1, &mut canvas, drawn);
     let paragraphs = paragraphs(screen);
     let rows = ending::rows(paragraphs.iter().map(|(label, text)| {
         let style = if label == SOURCES { StyleRole::Muted } else { StyleRole::Text };
@@ -96,5 +99,5 @@ pub(super) fn draw(
         (label.as_str(), lines.map(|line| vec![(style, line)]).collect())
     }));
     let keys = context.hints().hint(&[Command::UP, Command::DOWN]);
-    page::draw_scrolled(&rows, (screen.scroll, &keys), body, &mut canvas)
+    scroll::draw(&rows, (screen.scroll, &keys), body, &mut canvas)
 }

@@ -1,6 +1,5 @@
 //! What a lesson and a slide share: a sentence, and the picture that it points at.
 
-use crate::tui::page::text;
 use ratatui::layout::Rect;
 
 use crate::lessons::story::format::Member;
@@ -14,12 +13,11 @@ use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The fewest and the most rows for the chart of an incident.
 const HISTORY_ROWS: (u16, u16) = (4, 10);
-
-pub(crate) type Spans = Vec<(StyleRole, String)>;
 
 /// What a page could not show.
 #[derive(Debug, Default)]
@@ -40,7 +38,7 @@ pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16
         let plain = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
         (piece.pointer.and_then(|it| inks.get(it).copied()).unwrap_or(plain), piece.text.clone())
     };
-    text::wrap(&lead.into_iter().chain(pieces.iter().map(span)).collect::<Vec<_>>(), 0, width)
+    reflow(&lead.into_iter().chain(pieces.iter().map(span)).collect::<Vec<_>>(), 0, width)
 }
 
 #[derive(Clone, Copy)]

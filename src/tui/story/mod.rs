@@ -106,7 +106,7 @@ impl Screen for LessonScreen {
         drawn: &mut Drawn,
     ) -> usize {
         if self.player.is_over {
-            return end_page::draw(self, context, area, buf);
+            return end_page::draw(self, context, area, buf, drawn);
         }
         page::draw(self, context, area, buf, drawn);
         0

@@ -4,17 +4,19 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::figure::{Figure, Shortfall, Spans, rows};
+use super::figure::{Figure, Shortfall, rows};
 use super::{LessonScreen, choices};
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::markup::{Phrase, Piece};
 use crate::lessons::{COURSE, LESSONS};
-use crate::tui::page::{self, draw_last_rows, draw_rows, key_row, notice_rows};
+use crate::tui::page::{self, draw_last_rows, notice_rows};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
 /// On a lower page, a question that has been answered moves up, and leaves its rows to the reply.
@@ -34,6 +36,7 @@ pub(super) fn draw_footer(
     context: &Context<'_>,
     page: Rect,
     canvas: &mut Canvas<'_>,
+    drawn: &mut Drawn,
 ) -> Rect {
     let problem = screen
         .player
@@ -45,8 +48,7 @@ pub(super) fn draw_footer(
         .file_error
         .as_ref()
         .map(|it| format!("The file has an error, so this is its last valid version. {it}"));
-    let footer = Footer::new(context, context.key_hints(&context.own_offers()), Vec::new());
-    let rest = draw_last_rows(&[key_row(&footer.row(page.width.into()))], page, canvas);
+    let rest = Footer::of(context).draw(context, page, canvas.buf, drawn);
     let notice = context.toast.map(str::to_owned).or(error).or(problem);
     let mut rows = notice_rows(notice.as_deref(), page.width);
     rows.resize(rows.len().max(1), Spans::new());
@@ -75,13 +77,8 @@ impl Layout<'_> {
     /// Wraps the puzzle, which the lesson opens with.
     fn puzzle(&self) -> Vec<Spans> {
         let story = &self.screen.player.story;
-        let lines = story
-            .puzzle
-            .as_ref()
-            .or(story.question.as_ref())
-            .map(|it| wrapped(it, self.width().into()));
-        let mut rows: Vec<Spans> =
-            lines.into_iter().flatten().map(|it| vec![(StyleRole::Accent, it)]).collect();
+        let text = story.puzzle.as_deref().or(story.question.as_deref()).unwrap_or_default();
+        let mut rows = spans::paragraph(StyleRole::Accent, text, self.width().into());
         rows.extend((self.is_tall() && !rows.is_empty()).then(Vec::new));
         rows
     }
@@ -137,7 +134,8 @@ pub(super) fn draw(
     let (layout, mut canvas) =
         (Layout { screen, page }, Canvas { buf, theme: context.theme, area: page });
     page::draw_header(&title(screen), player.position(), page, &mut canvas);
-    let body = draw_footer(screen, context, split_top(page, 1 + layout.gap()).1, &mut canvas);
+    let body =
+        draw_footer(screen, context, split_top(page, 1 + layout.gap()).1, &mut canvas, drawn);
     let (text, split) = Phrase::of_two(player.beat().texts(), &player.turn().subject);
     let (reply, (above, beneath)) = (player.reply(), layout.kept());
     let (mut top, rest) = split_top(body, above + 1);

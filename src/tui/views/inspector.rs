@@ -17,7 +17,7 @@ use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
 use crate::tui::widgets::event_glyphs;
-use crate::tui::widgets::paragraphs::scroll_hint;
+use crate::tui::widgets::scroll::Window;
 use crate::tui::widgets::styled_row::{Row, first_fit, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::{faults, mechanisms};
@@ -65,16 +65,12 @@ impl View for Inspector {
                 .map(move |row| (row, target))
         };
         let lines: Lines<'_> = lines.into_iter().flat_map(wrap).collect();
-        // The last row counts the hidden ones.
-        let has_hint = lines.len() > inner.height.into() && inner.height > 1;
-        let height = usize::from(inner.height - u16::from(has_hint));
         let scroll = if options.focus == Pane::Inspector { options.scroll } else { 0 };
-        let scroll = scroll.min(lines.len().saturating_sub(height));
-        let hint = scroll_hint(scroll, lines.len().saturating_sub(scroll + height));
-        if let Some(place) = rows(inner).nth(height) {
-            Row::new(options.theme).say(StyleRole::Muted, hint).draw_right(place, 0, buf);
+        let window = Window::within(scroll, lines.len(), inner);
+        if let Some(place) = rows(inner).nth(window.shown) {
+            Row::new(options.theme).say(StyleRole::Muted, window.hint()).draw_right(place, 0, buf);
         }
-        for ((row, target), place) in lines.iter().skip(scroll).take(height).zip(rows(inner)) {
+        for ((row, target), place) in lines[window.range()].iter().zip(rows(inner)) {
             row.draw(place, buf);
             if *target != Selection::Nothing {
                 hits.push(Hit { area: place, pane: Pane::Inspector, target: *target });

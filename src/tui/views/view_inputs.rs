@@ -172,8 +172,8 @@ pub trait View: Sync {
 pub struct Drawn {
     /// Clickable regions of the lab, topmost last.
     pub hits: Vec<Hit>,
-    /// The screen area and list index of each visible row in a menu or list, for mouse clicks. In
-    /// the lab, these are the keys in the footer.
+    /// The screen area and list index of each visible row in a menu or list, for mouse clicks. The
+    /// keys in the footer follow.
     pub rows: Vec<(Rect, usize)>,
     /// The position of the text cursor.
     pub cursor: Option<Position>,

@@ -8,6 +8,8 @@ use unicode_width::UnicodeWidthStr;
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
 use crate::lab::text::typography;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::draw_rows;
 
 /// The border style of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,6 +106,11 @@ impl Canvas<'_> {
             x = self.put(x, at.y, text, *style);
         }
         self.area = outer;
+    }
+
+    /// Wraps text into the top of `area`, and returns what is left.
+    pub(crate) fn paragraph(&mut self, area: Rect, style: StyleRole, text: &str) -> Rect {
+        draw_rows(&spans::paragraph(style, &self.theme.tell(text), area.width.into()), area, self)
     }
 
     /// Draws an empty box.

@@ -33,22 +33,8 @@ pub(crate) fn draw_centred_box(
 
 /// Writes text to a row of `area`, clipped to its width.
 pub(crate) fn put(buf: &mut Buffer, area: Rect, row: u16, text: &str, style: Style) {
-    put_measured(buf, area, row, text, style);
-}
-
-/// Writes text to a row of `area` and returns the number of columns used.
-pub(crate) fn put_measured(
-    buf: &mut Buffer,
-    area: Rect,
-    row: u16,
-    text: &str,
-    style: Style,
-) -> u16 {
     let area = area.intersection(buf.area);
-    if row >= area.height || area.width == 0 {
-        return 0;
+    if row < area.height {
+        buf.set_stringn(area.x, area.y + row, text, area.width.into(), style);
     }
-    let y = area.y + row;
-    let (end, _) = buf.set_stringn(area.x, y, text, usize::from(area.width), style);
-    end - area.x
 }

@@ -4,9 +4,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::drawing::{draw_centred_box, put};
-use super::paragraphs::{first_visible, scroll_hint};
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
+use crate::tui::widgets::scroll::Window;
 
 /// Draws the menu, and returns the area and index of each visible item.
 pub(crate) fn draw(
@@ -17,17 +17,14 @@ pub(crate) fn draw(
 ) -> Vec<(Rect, usize)> {
     let height = (items.len() as u16).saturating_add(2).min(area.height);
     let inner = draw_centred_box(theme, area, 80, height, title, buf);
-    let room = usize::from(inner.height);
-    let room = (room - usize::from(items.len() > room)).min(items.len());
-    let first = first_visible(selected, items.len(), room);
+    let window = Window::around(selected, items.len(), Window::within(0, items.len(), inner).shown);
     let mut rows = Vec::new();
-    for (row, (place, item)) in (0..).zip(items.iter().enumerate().skip(first).take(room)) {
+    for (row, place) in (0..).zip(window.range()) {
         let style = if place == selected { StyleRole::Selection } else { StyleRole::Text };
-        let item = theme.tell(item);
+        let item = theme.tell(&items[place]);
         put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(style));
         rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
     }
-    let hidden = scroll_hint(first, items.len() - first - room);
-    put(buf, inner, room as u16, &hidden, theme.ink(StyleRole::Muted));
+    put(buf, inner, window.shown as u16, &window.hint(), theme.ink(StyleRole::Muted));
     rows
 }

@@ -4,11 +4,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::split_long_words::fragments;
 use super::styled_row;
 use super::styled_row::Row;
 use super::theme::{StyleRole, Theme};
-use crate::lab::text::typography::is_unit;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::draw_rows;
 
 /// Paragraphs wrapped to the same width. Each has a rank, and if they do not all fit, those with
 /// the highest rank are left out first.
@@ -41,14 +41,8 @@ impl<'a> Prose<'a> {
         indent: usize,
         text: (StyleRole, &str),
     ) {
-        let lines = wrapped(text.1, self.width.saturating_sub(indent));
-        let mut margin = styled_row::padded(label.1, indent);
-        let rows = lines.into_iter().map(|line| {
-            let margin = std::mem::replace(&mut margin, " ".repeat(indent));
-            Row::new(self.theme).say(label.0, margin).say(text.0, line)
-        });
-        let rows = rows.collect();
-        self.paragraphs.push((rank, rows));
+        let label = Row::new(self.theme).say(label.0, styled_row::padded(label.1, indent));
+        self.paragraphs.push((rank, label.hanging(text.0, text.1, self.width)));
     }
 
     /// Appends all paragraphs of `other`.
@@ -69,10 +63,7 @@ impl<'a> Prose<'a> {
             let Some((index, _)) = optional.max_by_key(|(_, (rank, _))| *rank) else { break };
             self.paragraphs.remove(index);
         }
-        let rows = self.paragraphs.iter().flat_map(|(_, rows)| rows);
-        for (row, place) in rows.zip(styled_row::rows(area)) {
-            row.draw(place, buf);
-        }
+        self.paragraphs.iter().fold(area, |rest, (_, rows)| draw_rows(rows, rest, buf));
     }
 }
 
@@ -82,44 +73,20 @@ pub(crate) fn split_top(area: Rect, rows: u16) -> (Rect, Rect) {
     (Rect { height: rows, ..area }, Rect { y: area.y + rows, height: area.height - rows, ..area })
 }
 
-/// Returns the first row of a scrolled list that keeps the selected row near the middle.
-pub(crate) fn first_visible(selected: usize, count: usize, room: usize) -> usize {
-    selected.saturating_sub(room / 2).min(count.saturating_sub(room))
-}
-
-/// Describes the hidden rows of a scrolled list: `▲ 2 more above  ▼ 3 more below`.
-pub(crate) fn scroll_hint(above: usize, below: usize) -> String {
-    let above = (above > 0).then(|| format!("▲ {above} more above"));
-    let below = (below > 0).then(|| format!("▼ {below} more below"));
-    above.into_iter().chain(below).collect::<Vec<_>>().join("  ")
+/// Splits an area into the rest and its last `rows` rows.
+pub(crate) fn split_bottom(area: Rect, rows: u16) -> (Rect, Rect) {
+    split_top(area, area.height.saturating_sub(rows))
 }
 
 /// Wraps text into rows of at most `width` columns. Rows end at spaces, or inside text that has
 /// none; see `split_long_words`.
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let words: Vec<&str> = text.split([' ', '\t', '\n']).collect();
-    // Keep a number on the same row as its unit.
-    let words: Vec<String> = words.chunk_by(|_, next| is_unit(next)).map(|w| w.join(" ")).collect();
-    wrap_fragments(words.iter().map(|word| fragments(word, width)), width, (0, 0))
-}
-
-/// Wraps words, each given as the fragments between which it may break. The rows leave room for
-/// `indents`, as in [`wrap_pieces`].
-pub(crate) fn wrap_fragments<'a>(
-    words: impl Iterator<Item = Vec<&'a str>>,
-    width: usize,
-    indents: (usize, usize),
-) -> Vec<String> {
-    let pieces = words.flat_map(|word| word.into_iter().enumerate());
-    let measure = |(index, piece): &(usize, &str)| (usize::from(*index == 0), piece.width());
-    let join = |row: Vec<(usize, &str)>| {
-        let mut text = String::new();
-        for (place, (index, piece)) in row.into_iter().enumerate() {
-            text.extend([if place > 0 && index == 0 { " " } else { "" }, piece]);
-        }
-        text
-    };
-    wrap_pieces(pieces, measure, width, indents).into_iter().map(join).collect()
+    let rows = spans::wrap(&[(StyleRole::Text, text.to_owned())], 0, width);
+    if rows.is_empty() {
+        vec![String::new()]
+    } else {
+        rows.iter().map(|it| spans::plain(it)).collect()
+    }
 }
 
 /// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns two

@@ -12,19 +12,28 @@ use super::split_long_words::wide_breaks;
 use super::theme::{StyleRole, Theme};
 pub(crate) use crate::lab::text::typography::capitalised;
 use crate::sim::Instant;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::key_row::Button;
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 
 /// Builder for one row of styled text, filled from left to right.
 #[derive(Clone, Debug)]
 pub struct Row<'a> {
-    theme: &'a Theme,
-    line: Line<'static>,
+    pub(crate) theme: &'a Theme,
+    spans: Spans,
     width: usize,
+    pub(super) keys: Vec<Button>,
 }
 
 impl<'a> Row<'a> {
     /// Creates an empty row.
     pub fn new(theme: &'a Theme) -> Row<'a> {
-        Row { theme, line: Line::default(), width: 0 }
+        Row::of(theme, Spans::new())
+    }
+
+    fn of(theme: &'a Theme, spans: Spans) -> Row<'a> {
+        Row { theme, width: spans::width(&spans), spans, keys: Vec::new() }
     }
 
     /// Appends text in the given style and returns the row, for chaining.
@@ -38,7 +47,7 @@ impl<'a> Row<'a> {
     pub fn add(&mut self, style: StyleRole, text: impl Into<Cow<'static, str>>) {
         let text = self.theme.tell(text.into());
         self.width += text.width();
-        self.line.spans.push(Span::styled(text, self.theme.ink(style)));
+        self.spans.push((style, text.into_owned()));
     }
 
     /// Pads with spaces up to `column` (0-based). Adds at least one space unless the row is empty.
@@ -51,7 +60,7 @@ impl<'a> Row<'a> {
     /// Appends the contents of another row.
     pub fn join(&mut self, other: Row<'_>) {
         self.width += other.width;
-        self.line.spans.extend(other.line.spans);
+        self.spans.extend(other.spans);
     }
 
     /// Returns the width in terminal columns.
@@ -64,7 +73,7 @@ impl<'a> Row<'a> {
     }
 
     pub(crate) fn contains(&self, text: &str) -> bool {
-        self.line.to_string().contains(text)
+        spans::plain(&self.spans).contains(text)
     }
 
     /// Breaks the row between words into rows of at most `width` columns. Those after the first
@@ -73,20 +82,20 @@ impl<'a> Row<'a> {
         if self.width <= width {
             return vec![self];
         }
-        let (mut rows, mut row) = (Vec::new(), Row::new(self.theme));
-        for span in &self.line.spans {
-            for word in span.content.split_inclusive(' ') {
-                let needed = word.trim_end().width();
-                if needed > 0 && row.width + needed > width {
-                    rows.push(std::mem::replace(&mut row, Row::new(self.theme)));
-                    row.add(StyleRole::Text, " ".repeat(indent.min(width.saturating_sub(needed))));
-                }
-                row.width += word.width();
-                row.line.spans.push(Span::styled(word.to_owned(), span.style));
-            }
-        }
-        rows.push(row);
-        rows
+        spans::wrap(&self.spans, indent, width)
+            .into_iter()
+            .map(|it| Row::of(self.theme, it))
+            .collect()
+    }
+
+    /// Wraps `text` after this row, with later rows indented as far as the first.
+    pub(crate) fn hanging(self, style: StyleRole, text: &str, width: usize) -> Vec<Row<'a>> {
+        let rows = spans::hanging(self.spans, style, &self.theme.tell(text), width);
+        rows.into_iter().map(|it| Row::of(self.theme, it)).collect()
+    }
+
+    fn line(&self) -> Line<'_> {
+        self.spans.iter().map(|(style, text)| Span::styled(text, self.theme.ink(*style))).collect()
     }
 
     /// Draws the row on the first line of `area`. A row that is too long is shortened as by `clip`.
@@ -95,15 +104,17 @@ impl<'a> Row<'a> {
         if area.is_empty() {
             return;
         }
-        self.clear(Rect { width: area.width.min(self.width as u16), height: 1, ..area }, buf);
+        // Earlier content, such as a dim border, must not affect the text.
+        let place = Rect { width: area.width.min(self.width as u16), height: 1, ..area };
+        buf.set_style(place, Style::reset().patch(self.theme.ink(StyleRole::Text)));
         if self.width <= usize::from(area.width) {
-            buf.set_line(area.x, area.y, &self.line, area.width);
+            buf.set_line(area.x, area.y, &self.line(), area.width);
             return;
         }
-        let text = self.line.to_string();
+        let text = spans::plain(&self.spans);
         let (kept, is_cut) = whole_words(&text, usize::from(area.width));
         area.columns().for_each(|column| _ = buf[(column.x, area.y)].set_char(' '));
-        let (end, _) = buf.set_line(area.x, area.y, &self.line, kept.width() as u16);
+        let (end, _) = buf.set_line(area.x, area.y, &self.line(), kept.width() as u16);
         if is_cut {
             buf[(end, area.y)].set_symbol("…");
         }
@@ -117,15 +128,19 @@ impl<'a> Row<'a> {
             return;
         }
         let width = self.width as u16;
-        let place = Rect { x: area.right() - width, width, height: 1, ..area };
-        self.clear(place, buf);
-        buf.set_line(place.x, place.y, &self.line, width);
+        self.draw(Rect { x: area.right() - width, width, ..area }, buf);
     }
+}
 
-    /// Resets the style of `area`, so that earlier content such as a dim border does not affect the
-    /// text.
-    fn clear(&self, area: Rect, buf: &mut Buffer) {
-        buf.set_style(area, Style::reset().patch(self.theme.ink(StyleRole::Text)));
+impl spans::Line<Buffer> for Row<'_> {
+    fn draw_on(&self, at: Rect, buf: &mut Buffer) {
+        self.draw(at, buf);
+    }
+}
+
+impl spans::Line<Canvas<'_>> for Row<'_> {
+    fn draw_on(&self, at: Rect, canvas: &mut Canvas<'_>) {
+        self.draw(at, canvas.buf);
     }
 }
 

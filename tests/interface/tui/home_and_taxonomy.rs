@@ -90,7 +90,8 @@ fn the_home_screen_has_its_pitch_six_entries_and_a_cluster_that_runs() {
         let mut state = at_home(size);
         let pitch = ["Inject a fault", "then a failure", "n1", "n3", "leader", "follower"];
         shows(&mut state, ENTRIES.into_iter().chain(pitch));
-        assert_eq!(state.drawn.rows.len(), ENTRIES.len());
+        let above_footer = state.drawn.rows.iter().filter(|it| it.0.y + 1 < state.size.1);
+        assert_eq!(above_footer.count(), ENTRIES.len());
         let mut frames = String::new();
         for _ in 0..30 {
             app::tick(&mut state, 100_000, &mut || false);

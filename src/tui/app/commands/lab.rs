@@ -26,8 +26,8 @@ use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::overlays::protocol_menu::ProtocolMenu;
 use crate::tui::overview::Picture;
 use crate::tui::screen_context::OpenScreen;
-use crate::tui::screen_context::screen::PAGE_ROWS;
 use crate::tui::views::view_inputs::Pane;
+use crate::tui::widgets::scroll::PAGE_ROWS;
 
 const LAB_AND_MANUAL: &[Scope] = &[Lab, Manual];
 const NO_MILESTONE: Text = "No milestone yet. Press the key again to search further.";

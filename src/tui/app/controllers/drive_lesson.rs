@@ -15,9 +15,10 @@ use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::screen::PAGE_ROWS;
 use crate::tui::story::LessonScreen;
 use crate::tui::views::view_inputs::Drawn;
+use crate::tui::widgets::scroll;
+use crate::tui::widgets::scroll::PAGE_ROWS;
 use crate::tui::{home, lesson};
 use crate::{design, lessons};
 
@@ -141,9 +142,7 @@ pub(in crate::tui) fn practise(state: &mut State, lesson: &str) {
 pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
     let hidden = hidden_rows(state);
     let lesson = state.shown_lab().and_then(|lab| lab.guide.as_mut()).filter(|_| hidden > 0);
-    lesson
-        .map(|lesson| lesson.scroll = lesson.scroll.saturating_add_signed(rows).min(hidden))
-        .is_some()
+    lesson.map(|lesson| lesson.scroll = scroll::by(lesson.scroll, rows, hidden)).is_some()
 }
 
 /// Returns how many rows of the lesson's page do not fit on the screen.

@@ -5,11 +5,11 @@ use crate::lab::scenario::script::moments;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::script::{Fate, Sentence};
 use crate::sim::{Address, ProcessState};
-use crate::tui::app::{self, state::State};
+use crate::tui::app::state::State;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
-use crate::tui::manual::{self, Clicked};
+use crate::tui::manual;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::views::view_inputs::Selection;
 
@@ -86,16 +86,6 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     };
     change(state, |lab| act(lab, command));
     true
-}
-
-pub(crate) fn click(state: &mut State, row: usize) {
-    match manual::clicked(&state.context(), row) {
-        Some(Clicked::Command(command)) => app::perform(state, command),
-        Some(Clicked::Message(index)) => {
-            state.lab.iter_mut().for_each(|lab| lab.manual.selected = Some(index));
-        }
-        None => {}
-    }
 }
 
 fn play(lab: &mut Lab, command: Command) -> Result<(), String> {

@@ -13,9 +13,9 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::oncall::saved_history;
-use crate::tui::screen_context::screen::PAGE_ROWS;
 use crate::tui::screen_context::startup_options::HomeEntry;
 use crate::tui::screen_context::{OpenScreen, Practice, builtin_content};
+use crate::tui::widgets::scroll::PAGE_ROWS;
 use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.

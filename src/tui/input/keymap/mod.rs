@@ -26,6 +26,9 @@ use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
+/// The released `Drawn` has one list for rows and keys, so keys are numbered beyond any row.
+const FIRST_KEY: usize = 1 << 24;
+
 static DEFAULTS: LazyLock<Vec<Binding>> = LazyLock::new(|| {
     let mut bindings = Vec::new();
     for it in Command::definitions() {
@@ -273,13 +276,14 @@ impl Keymap {
         self.hints(Scope::Lab)
     }
 
-    /// Returns the number of a binding whose key has this name on the screen.
-    pub(crate) fn binding_named(&self, name: &str) -> Option<usize> {
-        self.bindings.iter().position(|binding| self.display(binding.key) == name)
+    /// Returns the number under which `Drawn::rows` lists the key with this name.
+    pub(crate) fn number_of(&self, name: &str) -> Option<usize> {
+        let key = parse(name)?;
+        Some(FIRST_KEY + self.bindings.iter().position(|binding| binding.key == key)?)
     }
 
-    pub(crate) fn key_of(&self, binding: usize) -> Option<Key> {
-        self.bindings.get(binding).map(|binding| binding.key)
+    pub(crate) fn key_of(&self, number: usize) -> Option<Key> {
+        self.bindings.get(number.checked_sub(FIRST_KEY)?).map(|binding| binding.key)
     }
 
     fn display(&self, key: Key) -> String {

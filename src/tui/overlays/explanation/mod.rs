@@ -11,15 +11,17 @@ use ratatui::layout::Rect;
 use crate::causes::{CauseAnalysis, Line, Progress, Stage};
 use crate::lab::text::narration::as_sentence;
 use crate::tui::input::action::Action;
+use crate::tui::input::command::UP_DOWN;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::Explained;
 use crate::tui::lab::remedy_search::NO_FIX;
-use crate::tui::page::key_row;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::paragraphs::{scroll_hint, wrapped};
+use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::{scroll, spans};
 
 /// The widest that the screen's content gets, in columns.
 const WIDTH_MAX: u16 = 140;
@@ -51,14 +53,10 @@ pub(crate) fn hidden_rows(context: &Context<'_>) -> usize {
 }
 
 fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canvas<'_>) {
-    let (rows, room) =
-        (details::rows(context, lab, body.width.into()), body.height.saturating_sub(1));
-    let hidden = rows.len().saturating_sub(room.into());
-    let first = lab.why.cursor.details.unwrap_or(0).min(hidden);
-    for ((style, text), y) in rows.iter().skip(first).zip(body.y..body.y + room) {
-        canvas.put(body.x, y, text, *style);
-    }
-    canvas.put(body.x, body.y + room, &scroll_hint(first, hidden - first), StyleRole::Muted);
+    let rows: Vec<Spans> =
+        details::rows(context, lab, body.width.into()).into_iter().map(|it| vec![it]).collect();
+    let first = lab.why.cursor.details.unwrap_or(0);
+    scroll::draw(&rows, (first, &context.hints().hint(&UP_DOWN)), body, canvas);
 }
 
 /// Draws the sentences, and returns the row after them. `►` marks the deciding one.
@@ -92,12 +90,8 @@ fn draw_sentences(lab: &Lab, explained: &Explained, body: Rect, canvas: &mut Can
             true => StyleRole::Title,
             false => StyleRole::Text,
         };
-        for row in
-            wrapped(&canvas.theme.tell(&line.text), usize::from(body.width).saturating_sub(GUTTER))
-        {
-            canvas.put(x, y, &row, style);
-            y += 1;
-        }
+        let at = Rect::new(x, y, body.right().saturating_sub(x), body.height);
+        y = canvas.paragraph(at, style, &line.text).y;
     }
     y
 }
@@ -125,14 +119,14 @@ fn conclusion(context: &Context<'_>, lab: &Lab, explained: &Explained) -> Vec<(S
     confirmed.into_iter().chain(fix).collect()
 }
 
-fn draw_keys(context: &Context<'_>, page: Rect, canvas: &mut Canvas<'_>) {
-    let own = context.key_hints(&context.offers());
-    let keys = Footer::new(context, own, Vec::new()).row(page.width.into());
-    canvas.line(Rect { y: page.bottom().saturating_sub(1), height: 1, ..page }, &key_row(&keys));
-}
-
 /// Draws the explanation that the user requested most recently.
-pub(crate) fn draw(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer) {
+pub(crate) fn draw(
+    context: &Context<'_>,
+    lab: &Lab,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
     let ((page, body), explained) = (areas(area), lab.explanation());
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
     let question = explained.map_or("What has the fault done?", |it| &it.brief.question);
@@ -149,7 +143,7 @@ pub(crate) fn draw(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffe
     if x >= end && lab.session().custom_protocol().is_none() {
         canvas.put(x, page.y, &subject, StyleRole::Muted);
     }
-    draw_keys(context, page, &mut canvas);
+    Footer::of(context).draw(context, page, canvas.buf, drawn);
     canvas.area = body;
     let Some(explained) = explained.filter(|_| lab.why.cursor.details.is_none()) else {
         if lab.jump.is_some() {
@@ -160,17 +154,12 @@ pub(crate) fn draw(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffe
     };
     let top = draw_sentences(lab, explained, body, &mut canvas) + 1;
     let closing = conclusion(context, lab, explained).into_iter();
-    let wrap = |(style, text): (_, String)| {
-        wrapped(&context.theme.tell(text), body.width.into())
-            .into_iter()
-            .map(move |row| (style, row))
-    };
+    let wrap =
+        |(style, text)| spans::paragraph(style, &context.theme.tell(text), body.width.into());
     let closing: Vec<_> = closing.flat_map(wrap).collect();
     let gap = u16::from(body.height > 24);
     let bottom = body.bottom().saturating_sub(closing.len().max(2) as u16 + gap).max(top);
-    for ((style, row), y) in closing.iter().zip(bottom..) {
-        canvas.put(body.x, y, row, *style);
-    }
+    draw_rows(&closing, Rect { y: bottom, ..body }, &mut canvas);
     let (selected, room) = (
         explained.selected(lab.why.cursor),
         Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body },

@@ -17,7 +17,8 @@ use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::event_glyphs::are_equals;
 use crate::tui::widgets::paragraphs::{wrap_pieces, wrapped};
-use crate::tui::widgets::stage::{self, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Candidate cell sizes per node as (width, height), largest first. Only the widest cells show the
@@ -208,7 +209,7 @@ pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut F
                 (StyleRole::Muted, format!(" {count} {}", it.means)),
             ]
         };
-        let measure = |item: &Spans| (3, stage::width(item));
+        let measure = |item: &Spans| (3, spans::width(item));
         let legend = wrap_pieces(counts.iter().map(item), measure, area.width.into(), (0, 0));
         // A narrow legend has two rows even if it needs one, so that the grid stays in place.
         let at = rows.bottom(if area.width < 76 { 2 } else { legend.len() as u16 });

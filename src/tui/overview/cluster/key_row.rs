@@ -9,7 +9,9 @@ use crate::oracles::finding::format_count;
 use crate::sim::Address;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::stage::{self, Packet, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::stage::{self, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
 const GAP: usize = 3;
@@ -79,7 +81,7 @@ impl KeyRow {
             (0..=self.marks.len()).rev().map(|count| [legend(count, true), short.clone()].concat());
         std::iter::once(whole)
             .chain(shorter)
-            .find(|line| stage::width(line) <= room)
+            .find(|line| spans::width(line) <= room)
             .unwrap_or_default()
     }
 
@@ -123,7 +125,7 @@ impl KeyRow {
             return self.draw_steps(at, frame);
         }
         let (room, is_ascii) = (usize::from(at.width), frame.canvas.theme.ascii);
-        let wanted = stage::width(&self.legend(room / 2, is_ascii));
+        let wanted = spans::width(&self.legend(room / 2, is_ascii));
         let least = if self.marks.is_empty() { wanted.min("  +99 more".len()) } else { wanted };
         let mut used = 0;
         if let Some(wordings) = self.notes.first() {
@@ -141,7 +143,7 @@ impl KeyRow {
             used = draw_clients(Rect { width: (room - wanted) as u16, ..at }, frame);
         }
         let legend = self.legend(room.saturating_sub(used.into()), is_ascii);
-        let width = stage::width(&legend) as u16;
+        let width = spans::width(&legend) as u16;
         frame.canvas.line(Rect { x: at.right() - width, width, ..at }, &legend);
     }
 }
@@ -155,7 +157,7 @@ fn draw_clients(at: Rect, frame: &mut Frame<'_>) -> u16 {
     let lines: Vec<_> =
         clients.map(|it| (it, outsiders::line(summary, it, column - GAP.min(column)))).collect();
     let column = column.min(outsiders::LINE_MAX + GAP);
-    if lines.iter().any(|(_, line)| stage::width(line) >= column) {
+    if lines.iter().any(|(_, line)| spans::width(line) >= column) {
         return 0;
     }
     for (index, (client, line)) in lines.iter().enumerate() {

@@ -14,7 +14,9 @@ use crate::sim::{Address, EventKind, Op};
 use crate::tui::overview::client_status::{self, result, shown_request};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::BorderStyle;
-use crate::tui::widgets::stage::{self, Card, Spans};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::stage::Card;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The width of the longest line for one client: `c1 write →n1 timed out`.
@@ -59,7 +61,7 @@ pub(super) fn line(summary: &RunSummary<'_>, client: Address, room: usize) -> Sp
         ]
     };
     let mut lines = [(verb, &node[..]), ("", &node), (verb, "")].into_iter().map(line);
-    lines.find(|it| stage::width(it) <= room).unwrap_or_else(|| line(("", "")))
+    lines.find(|it| spans::width(it) <= room).unwrap_or_else(|| line(("", "")))
 }
 
 /// Says why a client's write is declined, if one is.

@@ -8,7 +8,7 @@ use crate::lab::text::fault_descriptions::names;
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, ProcessState};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::widgets::stage::{Spans, width};
+use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
 const NAMES_MAX: usize = 4;

@@ -1,6 +1,7 @@
 //! Fits the headline's sentences into the rows beside its word.
 
 use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::spans;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The sentences around the headline's own, which are shown if there is room.
@@ -35,13 +36,7 @@ impl Aside {
         let Some(earlier) = &self.earlier else {
             return wrap_with_topic(&says, &theme.tell(&self.topic), room, rows);
         };
-        let styled = |style, text: &str| -> Vec<_> {
-            wrapped(&theme.tell(text), room)
-                .into_iter()
-                .filter(|it| !it.is_empty())
-                .map(|it| (style, it))
-                .collect()
-        };
+        let styled = |style, text: &str| spans::paragraph(style, &theme.tell(text), room).concat();
         let mut lines = wrap_explanation(&says, room, rows);
         for event in earlier.iter().rev().map(|it| styled(StyleRole::Muted, it)) {
             if lines.len() + event.len() > rows {
@@ -64,12 +59,12 @@ fn wrap_with_topic(
     room: usize,
     rows: usize,
 ) -> Vec<(StyleRole, String)> {
-    let topic: Vec<String> = wrapped(topic, room).into_iter().filter(|it| !it.is_empty()).collect();
+    let topic = spans::paragraph(StyleRole::Accent, topic, room).concat();
     let mut lines = wrap_explanation(says, room, rows.saturating_sub(topic.len()));
     if lines.is_empty() && !says[0].is_empty() {
         return wrap_explanation(says, room, rows);
     }
-    lines.extend(topic.into_iter().map(|line| (StyleRole::Accent, line)));
+    lines.extend(topic);
     lines
 }
 
@@ -83,9 +78,8 @@ pub(in crate::tui::overview) fn wrap_explanation(
     let shorter = second.split_once(". ").map(|(begin, _)| format!("{begin}."));
     let candidates = [Some(second.clone()), shorter, Some(String::new())];
     let broken = |second: String| {
-        let first = wrapped(first, room).into_iter().map(|line| (StyleRole::Title, line));
-        let second = wrapped(&second, room).into_iter().map(|line| (StyleRole::Text, line));
-        first.chain(second).filter(|(_, line)| !line.is_empty()).collect::<Vec<_>>()
+        let first = spans::paragraph(StyleRole::Title, first, room);
+        [first, spans::paragraph(StyleRole::Text, &second, room)].concat().concat()
     };
     let mut candidates = candidates.into_iter().flatten().map(broken);
     candidates.find(|lines| lines.len() <= rows).unwrap_or_default()

@@ -6,7 +6,9 @@ use crate::sim::NodeSnapshot;
 use crate::tui::overview::observer_view::{Seen, draw_recent_events};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
-use crate::tui::widgets::stage::{self, Card, Fate, Ink, Packet, Seating, Spans, Stage};
+use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::stage::{Card, Fate, Ink, Packet, Seating, Stage};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The columns of text in a node's card.
@@ -31,7 +33,7 @@ fn clients_card(seen: &Seen<'_>) -> Option<Card> {
     let lines: Vec<Spans> = clients
         .map(|it| vec![(StyleRole::Title, format!("{} ", it.client)), (it.style, it.text)])
         .collect();
-    let room = lines.iter().map(|it| stage::width(it)).max()?.max("clients".len());
+    let room = lines.iter().map(|it| spans::width(it)).max()?.max("clients".len());
     let size = Card::size_for(room as u16, lines.len() as u16);
     Some(Card { lines, ..Card::new("clients", size) })
 }

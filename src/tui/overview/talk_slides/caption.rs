@@ -10,7 +10,7 @@ pub use crate::compat::types::tui_overview_slide_caption::*;
 use crate::talks::audience_votes::answer_letter;
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
-use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::spans;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -65,8 +65,8 @@ impl AnswerOption {
 impl Card {
     /// Wraps the caption into rows of `width` columns.
     pub fn rows(&self, width: usize) -> Vec<Vec<(StyleRole, String)>> {
-        let run = paragraph(StyleRole::Accent, &self.run, width);
-        let caption = paragraph(StyleRole::Title, &self.says, width);
+        let run = spans::paragraph(StyleRole::Accent, &self.run, width);
+        let caption = spans::paragraph(StyleRole::Title, &self.says, width);
         [run, caption, self.answer_rows(width)].concat()
     }
 
@@ -86,7 +86,7 @@ impl Card {
             let (style, mut margin) = line.prefix(answer);
             let (text, why) =
                 ((style, pad(&line.text, texts)), (StyleRole::Muted, line.behind.clone()));
-            let explanation = paragraph(StyleRole::Muted, &line.behind, room);
+            let explanation = spans::paragraph(StyleRole::Muted, &line.behind, room);
             let rows = if is_table {
                 vec![vec![text, (StyleRole::Title, pad(&line.hands, hands)), why]]
             } else if hands > 0 && texts + hands <= room + GAP {
@@ -97,8 +97,8 @@ impl Card {
             {
                 vec![vec![(style, format!("{}: ", line.text)), why]]
             } else {
-                let votes = paragraph(StyleRole::Title, &line.hands, room);
-                [paragraph(style, &line.text, room), votes, explanation].concat()
+                let votes = spans::paragraph(StyleRole::Title, &line.hands, room);
+                [spans::paragraph(style, &line.text, room), votes, explanation].concat()
             };
             for mut row in rows {
                 row.insert(0, (style, std::mem::replace(&mut margin, " ".repeat(PREFIX_WIDTH))));
@@ -112,12 +112,6 @@ impl Card {
         }
         all
     }
-}
-
-/// Wraps text of one style. Empty text has no rows.
-pub(super) fn paragraph(style: StyleRole, text: &str, width: usize) -> Vec<super::Row> {
-    let rows = wrapped(text, width).into_iter().filter(|row| !row.is_empty());
-    rows.map(|row| vec![(style, row)]).collect()
 }
 
 /// Draws a talk's caption at the top of the remaining rows.

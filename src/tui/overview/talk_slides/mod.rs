@@ -11,9 +11,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::footer::next_step_hint;
 use super::summary::RunSummary;
-use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_prompt, draw_topology};
+use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, draw_topology};
 use crate::talks::Votes;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text;
@@ -62,15 +61,7 @@ pub fn draw(
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let mut rows = RowAllocator { remaining: area };
     draw_key_hints(controls, options, rows.bottom(1), buf);
-    if controls.said.is_some() {
-        draw_prompt(
-            controls.said.as_deref(),
-            &next_step_hint::Next::default(),
-            options,
-            rows.bottom(2),
-            buf,
-        );
-    }
+    draw_notice(controls.said.as_deref(), options, &mut rows, buf);
     match page {
         Page::Title(title, words) => {
             rows.top(1);

@@ -4,16 +4,16 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::Row;
-use super::caption::{Card, PREFIX_WIDTH, draw_row, paragraph};
+use super::caption::{Card, PREFIX_WIDTH, draw_row};
 use crate::oracles::finding::format_count;
 use crate::talks::Votes;
 use crate::talks::audience_votes::{answer_letter, scaled_share, total};
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
-use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::{big_text, spans};
 
 /// Width of the small vote bar drawn beside an answer in a talk's caption.
 const INLINE_BAR_WIDTH: u16 = 10;
@@ -50,7 +50,8 @@ pub(super) fn draw(
     buf: &mut Buffer,
 ) {
     let width = rows.remaining.width;
-    for row in paragraph(StyleRole::Title, &card.says, width.into()).iter().chain([&legend(votes)])
+    for row in
+        spans::paragraph(StyleRole::Title, &card.says, width.into()).iter().chain([&legend(votes)])
     {
         draw_row(row, options, rows.top(1), buf);
     }
@@ -104,7 +105,7 @@ fn answer_rows(card: &Card, votes: &Votes, answer: usize, width: u16) -> Vec<Row
     let counts = votes.of(answer).unwrap_or_default();
     let text = format!("{}: {} ({counts})", line.text, votes.format_percentages(answer));
     let mut rows =
-        paragraph(StyleRole::Title, &text, usize::from(width).saturating_sub(PREFIX_WIDTH));
+        spans::paragraph(StyleRole::Title, &text, usize::from(width).saturating_sub(PREFIX_WIDTH));
     for row in &mut rows {
         row.insert(0, (StyleRole::Title, std::mem::replace(&mut margin, " ".repeat(PREFIX_WIDTH))));
     }

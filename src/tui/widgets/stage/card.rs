@@ -3,8 +3,8 @@
 use ratatui::layout::{Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
-use super::{Spans, width};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
+use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The walls of a card, and the blank inside each.

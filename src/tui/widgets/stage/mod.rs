@@ -33,13 +33,6 @@ use super::theme::StyleRole;
 pub(crate) const LOW_BELOW: u16 = 15;
 pub(crate) const NARROW_BELOW: u16 = 54;
 
-/// A line of styled text.
-pub(crate) type Spans = Vec<(StyleRole, String)>;
-
-pub(crate) fn width(spans: &[(StyleRole, String)]) -> usize {
-    spans.iter().map(|(_, text)| text.width()).sum()
-}
-
 /// Everything that one picture shows. Its parts refer to cards by their index.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stage {

@@ -9,7 +9,7 @@ use crate::lab::session::diagram::{Cell, Table};
 use crate::oracles::finding::format_count;
 use crate::sim::ProcessState;
 use crate::tui::overview::RowAllocator;
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::styled_row::padded;
 use crate::tui::widgets::theme::StyleRole;
 

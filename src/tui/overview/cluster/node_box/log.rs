@@ -5,7 +5,7 @@ use unicode_width::UnicodeWidthStr;
 use super::{Nodes, append_right, first_fitting};
 use crate::sim::collections::Sort;
 use crate::sim::{NodeSnapshot, ProcessState};
-use crate::tui::widgets::stage::{Spans, width};
+use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A node's log is highlighted as lagging if it is at least this many entries behind.

@@ -23,7 +23,8 @@ use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::BorderStyle;
-use crate::tui::widgets::stage::{Card, Spans, width};
+use crate::tui::widgets::spans::{Spans, width};
+use crate::tui::widgets::stage::Card;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The room for each part of a node's row in a list.

@@ -6,7 +6,7 @@ use crate::oracles::Subject;
 use crate::oracles::finding::format_count;
 use crate::sim::{NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::event_glyphs::span;
-use crate::tui::widgets::stage::Spans;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The length from which the queue of a node with a fault is shown. Others show only a backlog.

@@ -1,0 +1,70 @@
+//! The visible part of a list or a text that is longer than its room.
+
+use ratatui::layout::Rect;
+
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::spans::{Line, draw_rows};
+use crate::tui::widgets::theme::StyleRole;
+
+/// Number of rows that Page Up and Page Down scroll.
+pub(crate) const PAGE_ROWS: isize = 10;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Window {
+    pub above: usize,
+    pub shown: usize,
+    pub below: usize,
+}
+
+impl Window {
+    /// Begins at the row `first` of `count`, or earlier if that would leave some of `room` empty.
+    pub fn at(first: usize, count: usize, room: usize) -> Window {
+        let shown = room.min(count);
+        let above = first.min(count - shown);
+        Window { above, shown, below: count - shown - above }
+    }
+
+    /// Like `at`, but keeps the last row of `area` for the hint, if there is one.
+    pub fn within(first: usize, count: usize, area: Rect) -> Window {
+        let height = usize::from(area.height);
+        Window::at(first, count, height - usize::from(count > height && height > 1))
+    }
+
+    /// Keeps the selected row near the middle.
+    pub fn around(selected: usize, count: usize, room: usize) -> Window {
+        Window::at(selected.saturating_sub(room / 2), count, room)
+    }
+
+    pub const fn range(self) -> std::ops::Range<usize> {
+        self.above..self.above + self.shown
+    }
+
+    /// Describes the hidden rows: `▲ 2 more above  ▼ 3 more below`.
+    pub fn hint(self) -> String {
+        let above = (self.above > 0).then(|| format!("▲ {} more above", self.above));
+        let below = (self.below > 0).then(|| format!("▼ {} more below", self.below));
+        above.into_iter().chain(below).collect::<Vec<_>>().join("  ")
+    }
+}
+
+/// Returns the first visible row after scrolling by `rows`, if `hidden` rows do not fit.
+pub(crate) fn by(first: usize, rows: isize, hidden: usize) -> usize {
+    first.min(hidden).saturating_add_signed(rows).min(hidden)
+}
+
+/// Draws rows from the row `first` on, and names the `keys` that scroll if some do not fit. Returns
+/// how many do not.
+pub(crate) fn draw<'a>(
+    rows: &[impl Line<Canvas<'a>>],
+    (first, keys): (usize, &str),
+    area: Rect,
+    canvas: &mut Canvas<'a>,
+) -> usize {
+    let window = Window::within(first, rows.len(), area);
+    let rest = draw_rows(&rows[window.range()], area, canvas);
+    if window.shown < rows.len() && !rest.is_empty() {
+        let hints = [format!("{} ({keys} to scroll)", window.hint()), window.hint()];
+        canvas.put_first_fit(rest, &hints, StyleRole::Accent);
+    }
+    rows.len() - window.shown
+}
