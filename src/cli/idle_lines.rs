@@ -2,9 +2,9 @@
 
 use super::print_error;
 use super::resolve_run_argument::{RunSource, SEED, scenario_text};
-use crate::lab::Scenario;
 use crate::lab::parse::source_map::{Step, has_field};
-use crate::lab::scenario::script::idle;
+use crate::lab::scenario::script::{idle, saved_seed};
+use crate::lab::{Problem, Scenario, read_scenario};
 use crate::talks::Talk;
 use crate::talks::deck::IdleLine;
 
@@ -12,6 +12,15 @@ use crate::talks::deck::IdleLine;
 pub(super) fn source_of(line: &IdleLine, what: &str) -> Option<String> {
     let Some(&Step::Field(field)) = line.problem.path.first() else { return None };
     scenario_text(what).filter(|text| has_field(text, field))
+}
+
+/// Returns whether the lab wrote the line: a timed one in a saved session. Release 0.4.0 saved those
+/// even if they had done nothing.
+pub(super) fn is_saved(idle: &Problem, text: &str) -> bool {
+    let ([_, Step::Item(index)], Ok(scenario)) = (&idle.path[..], read_scenario("", text)) else {
+        return false;
+    };
+    saved_seed(text).is_some() && scenario.script().nth(*index).is_some_and(|line| line.at.0 > 0)
 }
 
 fn warn(what: &str, line: IdleLine) {

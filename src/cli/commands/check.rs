@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crate::cli::files;
+use crate::cli::idle_lines;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::run_within_event_limit::{
@@ -127,8 +128,10 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     require_fit(name, &file.scenario, seed, file.scenario.until)?;
     require_what_ifs_fit(name, &file, seed)?;
     let (session, spellings) = (finished(file.scenario, seed), Spellings::read(&text));
-    if let Some(problem) = session.idle_line() {
-        return Err(problem.report(name, &text).into());
+    match session.idle_line() {
+        Some(it) if idle_lines::is_saved(&it, &text) => print_error(&it.warning(name, &text)),
+        Some(it) => return Err(it.report(name, &text).into()),
+        None => {}
     }
     let is_new = |it: &Problem| !known.iter().any(|other| other.path.starts_with(&it.path[..2]));
     idle_faults(&session).filter(is_new).for_each(|it| print_error(&it.warning(name, &text)));
@@ -187,21 +190,15 @@ fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
     let mut reports = Vec::new();
     if let Ok(lesson) = lessons::read_lesson(name, text) {
         require_lesson_fit(name, &lesson, seed)?;
-        match unknown_next(&lesson) {
-            Some(problem) if lesson.story_source().is_some() => {
-                reports.push(problem.report(name, text));
-            }
-            // The older formats have always passed with it.
-            Some(problem) => print_error(&problem.warning(name, text)),
-            None => {}
+        if let Some(problem) = unknown_next(&lesson) {
+            print_error(&problem.warning(name, text));
         }
     }
-    let lint = |text: &str| {
-        let (errors, warnings) = crate::tui::app::lint_lesson(name, text);
-        ([lessons::lint(name, text), errors].concat(), warnings)
-    };
-    let (errors, warnings) = lint(text);
-    if !errors.is_empty() && !former_scenarios::rescue(name, text, |it| lint(it).0.is_empty()) {
+    let (errors, warnings) =
+        (lessons::lint(name, text), crate::tui::app::lint_lesson(name, text).1);
+    if !errors.is_empty()
+        && !former_scenarios::rescue(name, text, |it| lessons::lint(name, it).is_empty())
+    {
         reports.extend(errors);
     }
     for advice in lessons::lint::text_style::advice(name, text).into_iter().chain(warnings) {

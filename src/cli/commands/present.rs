@@ -231,21 +231,24 @@ pub(super) fn errors(name: &str, surprises: &[Surprise], seed: u64) -> Vec<Strin
     }
     for surprise in surprises {
         match surprise {
-            Surprise::Layout(text) => print_error(&format_args!("warning: {name}: {text}\n")),
+            Surprise::Warning(text) => print_error(&format_args!("warning: {name}: {text}\n")),
             Surprise::Error(text) => errors.push(text.clone()),
-            Surprise::Idle(line) => {
-                if let Some(text) = idle_lines::source_of(line, name) {
-                    print_error(&line.problem.clone().report(name, &text));
+            Surprise::Idle(line) => match idle_lines::source_of(line, name) {
+                Some(text) if idle_lines::is_saved(&line.problem, &text) => {
+                    print_error(&line.problem.clone().warning(name, &text))
                 }
-                errors.push(surprise.to_string());
-            }
+                source => {
+                    source.inspect(|text| print_error(&line.problem.clone().report(name, text)));
+                    errors.push(surprise.to_string());
+                }
+            },
         }
     }
     errors
 }
 
 fn has_errors(surprises: &[Surprise]) -> bool {
-    surprises.iter().any(|it| !matches!(it, Surprise::Layout(_)))
+    surprises.iter().any(|it| !matches!(it, Surprise::Warning(_)))
 }
 
 fn passes_with_former_scenarios(file: &str, seed: u64) -> bool {

@@ -114,10 +114,11 @@ fn until_closed(text: &str) -> Option<&str> {
 }
 
 /// Looks through the brackets that were not read as markup, for a pointer with a typo in it or a
-/// false claim.
-fn broken_pointer(phrase: &Phrase, picture: &Picture) -> Option<Problem> {
+/// false claim. Each comes with whether it claims anything false.
+fn broken_pointers(phrase: &Phrase, picture: &Picture) -> Vec<(Problem, bool)> {
     let text: String = phrase.plain().chars().map(to_ascii).collect();
-    text.match_indices(['(', '[', '{', ']']).find_map(|(at, bracket)| {
+    let brackets = text.match_indices(['(', '[', '{', ']']).filter(|_| phrase.has_markup);
+    let found = brackets.filter_map(|(at, bracket)| {
         let (before, after) = (text[..at].trim_end(), &text[at + 1..]);
         let inside = until_closed(after);
         let claims = Claim::all(inside.unwrap_or(after));
@@ -135,13 +136,27 @@ fn broken_pointer(phrase: &Phrase, picture: &Picture) -> Option<Problem> {
         if follows_words && is_target(target, picture) {
             let message = format!("the pointer at `{target}` is broken, so it is shown as text");
             let expected = "`[words](target)` with nothing between `]` and `(`, or `{target}`";
-            return Some(Problem::at(&[], message, expected));
+            let is_false = claims.iter().any(|it| it.has_test() && !it.holds(picture));
+            return Some((Problem::at(&[], message, expected), is_false));
         }
         let tested = claims.iter().filter(|it| it.has_test() && bracket != "]");
         let mut tested = tested.filter(|it| picture.values(&it.target).any(|it| it.is_some()));
         tested
             .find_map(|it| false_claim(it, picture).filter(|_| meaningless(it, picture).is_none()))
-    })
+            .map(|it| (it, true))
+    });
+    found.collect()
+}
+
+/// Returns whether a claim holds only because its value is impossible. One that merely has the wrong
+/// case, as `!= Leader` has for a leader, is false.
+fn is_vacuous(claim: &Claim, picture: &Picture) -> bool {
+    let Some((_, wanted)) = claim.test() else { return false };
+    let differs =
+        |shown: Option<_>| shown.is_some_and(|it: String| !it.eq_ignore_ascii_case(wanted));
+    claim.holds(picture)
+        && picture.values(&claim.target).all(differs)
+        && meaningless(claim, picture).is_some()
 }
 
 /// Lists the parts of a phrase that refer to nothing, and the claims that fail `test`.
@@ -150,10 +165,12 @@ fn problems(
     picture: &Picture,
     test: fn(&Claim, &Picture) -> Option<Problem>,
 ) -> Vec<Problem> {
-    let broken = phrase.has_markup.then(|| broken_pointer(phrase, picture)).flatten();
+    let broken = broken_pointers(phrase, picture).into_iter().find(|it| it.1).map(|it| it.0);
     let missing = phrase.missing.iter().map(|id| unknown_target(id, picture));
     let claims = phrase.pointers.iter().flatten();
-    let wrong = claims.filter_map(|it| meaningless(it, picture).or_else(|| test(it, picture)));
+    let wrong = claims
+        .filter(|it| !is_vacuous(it, picture))
+        .filter_map(|it| meaningless(it, picture).or_else(|| test(it, picture)));
     broken.into_iter().chain(missing).chain(wrong).collect()
 }
 
@@ -167,8 +184,9 @@ pub(super) fn all_untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) 
     problems(phrase, picture, false_claim).into_iter().map(|it| it.under(path)).collect()
 }
 
-/// Lists the claims that hold only with the letters that tables had up to 0.4.0.
-pub(crate) fn outdated(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
+/// Lists the brackets that may be a broken pointer, the claims that cannot fail, and those that hold
+/// only with the letters that tables had up to 0.4.0.
+pub(crate) fn doubtful(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
     let claims =
         phrase.pointers.iter().flatten().filter(|it| it.readings(picture) == [false, true]);
     let problem = |claim: &Claim| {
@@ -176,7 +194,13 @@ pub(crate) fn outdated(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
         let message = format!("`{claim}` uses a former name: the picture now has `{shown}`");
         Problem::at(&[], message, "the name that the picture shows")
     };
-    claims.map(problem).collect()
+    let broken = broken_pointers(phrase, picture).into_iter().find(|it| !it.1);
+    let vacuous = phrase.pointers.iter().flatten().filter(|it| is_vacuous(it, picture));
+    claims
+        .map(problem)
+        .chain(broken.map(|it| it.0))
+        .chain(vacuous.filter_map(|it| meaningless(it, picture)))
+        .collect()
 }
 
 pub(crate) fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {

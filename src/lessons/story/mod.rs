@@ -36,5 +36,5 @@ mod validate;
 mod values;
 
 pub(crate) use carrier::read;
-pub(crate) use evidence::{outdated, unfounded, untrue};
+pub(crate) use evidence::{doubtful, unfounded, untrue};
 pub(crate) use format::Story;

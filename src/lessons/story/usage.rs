@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::Story;
 use super::claim::Claim;
 use super::conditions::message_words;
-use super::evidence::{meaningless, outdated};
-use super::format::{Beat, Member, Part, Step};
+use super::evidence::{doubtful, is_target, meaningless};
+use super::format::{Beat, Member, Part, Step, path};
 use super::messages::split_ends;
 use super::moves::Move;
 use super::picture::Picture;
@@ -19,6 +19,7 @@ use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lab::scenario::build_simulation::judged;
 use crate::lab::scenario::script::validate::check_member;
 use crate::lab::scenario::validate::{Checked, require};
+use crate::lessons::story::markup::Phrase;
 use crate::sim::Address;
 
 const NODE_PARTS: &str = "`Role`, `Term`, `Log`, `Memory`, `Disk`, `Vote`, `Voted`, `Queue`, `Lease`, \
@@ -49,11 +50,22 @@ pub(crate) struct Usage {
     story: Arc<Story>,
     steps: Vec<Seen>,
     labels: BTreeSet<String>,
-    /// The claims that use a former name.
-    outdated: Vec<Problem>,
+    /// What the texts may not mean as it is shown.
+    doubtful: Vec<Problem>,
+    pointing_choices: Vec<Problem>,
 }
 
 impl Member {
+    /// Returns whether 0.4.0 had this member. Its `check` let one pass that showed nothing.
+    const fn is_old(&self) -> bool {
+        use Member as M;
+        !(matches!(self, M::Services(..) | M::OneRequest(_) | M::Mark(..) | M::Heartbeats { .. })
+            || matches!(
+                self,
+                M::MapOf(_) | M::History | M::Cascade | M::Models(_) | M::Tolerance { .. }
+            ))
+    }
+
     fn addresses(&self) -> impl Iterator<Item = Address> {
         let ids = match self {
             Member::Client(id, _) | Member::Node(id, _) | Member::Unseen(id) => {
@@ -260,7 +272,8 @@ impl Usage {
             steps: vec![Seen::default(); story.steps.len()],
             story,
             labels: BTreeSet::new(),
-            outdated: Vec::new(),
+            doubtful: Vec::new(),
+            pointing_choices: Vec::new(),
         }
     }
 
@@ -275,9 +288,13 @@ impl Usage {
     pub fn observe(&mut self, open: &Player, outcomes: &[Player]) {
         let replies = outcomes.iter().filter_map(|it| Some((it.reply()?.0, it)));
         for (text, player) in replies.chain([(open.text(), open)]) {
-            let place = [Field("steps"), Item(open.turn().place.0)];
-            let found = outdated(&text, player.turn().picture());
-            self.outdated.extend(found.into_iter().map(|it| it.under(&place)));
+            let place = path(open.turn().place, &[]);
+            let found = doubtful(&text, player.turn().picture());
+            self.doubtful.extend(found.into_iter().map(|it| it.under(&place)));
+        }
+        for (index, (choice, _)) in open.beat().choices().into_iter().enumerate() {
+            let here = path(open.turn().place, &open.beat().choice_path(index));
+            self.pointing_choices.extend(misplaced_pointer(choice, open.turn().picture(), &here));
         }
         let (seen, cast) = (&mut self.steps[open.turn().place.0], &open.step().cast);
         for turn in [open].into_iter().chain(outcomes).map(Player::turn) {
@@ -312,16 +329,23 @@ impl Usage {
         all
     }
 
-    /// Lists the names that refer to nothing in the cast or in the run.
-    pub fn errors(&self) -> Vec<Problem> {
+    /// Lists the members that show nothing, among those that 0.4.0 had or among the others.
+    fn idle_members(&self, are_old: bool) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
             for (index, member) in step.cast.iter().enumerate() {
                 let wrong = check_place(&step.cast, index).and_then(|()| seen.check(member)).err();
                 let path = [Field("steps"), Item(first), Field("cast"), Item(index)];
-                problems.extend(wrong.map(|it| it.under(&path)));
+                problems
+                    .extend(wrong.filter(|_| member.is_old() == are_old).map(|it| it.under(&path)));
             }
         }
+        problems
+    }
+
+    /// Lists the names that refer to nothing in the cast or in the run.
+    pub fn errors(&self) -> Vec<Problem> {
+        let mut problems = self.idle_members(false);
         for (first, step, seen) in self.series(|a, b| a.chain == b.chain) {
             for (index, (_, conditions)) in step.chain.iter().enumerate() {
                 let path = [Field("steps"), Item(first), Field("chain"), Item(index)];
@@ -336,6 +360,11 @@ impl Usage {
             let path = [Field("steps"), Item(index), Field("seats")];
             problems.extend(seen.check_seats(step).err().map(|it| it.under(&path)));
         }
+        problems
+    }
+
+    fn unused_names(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
         for (first, step, mut seen) in self.series(|a, b| a.names == b.names) {
             let steps = self.story.steps[first..].iter().take_while(|it| it.names == step.names);
             for member in steps.flat_map(|it| &it.cast) {
@@ -358,10 +387,10 @@ impl Usage {
         problems
     }
 
-    /// Lists what is left out because of the protocol or of how we label its messages, the faults
-    /// that no move injects, and the claims that use a former name.
+    /// Lists what is left out, unused or shown as plain text. None of it claims anything false.
     pub fn warnings(&self) -> Vec<Problem> {
-        let mut problems = self.outdated.clone();
+        let mut problems =
+            [self.doubtful.clone(), self.idle_members(true), self.unused_names()].concat();
         for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
             for (index, member) in step.cast.iter().enumerate() {
                 let path = [Field("steps"), Item(first), Field("cast"), Item(index)];
@@ -391,6 +420,17 @@ impl Usage {
         problems
     }
 
+    /// Lists the pointers in a lesson's plain texts. In a talk, the answers of a poll can point.
+    pub fn misplaced_pointers(&self) -> Vec<Problem> {
+        let Story { goal, question, puzzle, takeaway, .. } = &*self.story;
+        let texts = [Some(goal), question.as_ref(), puzzle.as_ref(), takeaway.as_ref()];
+        let plain = ["goal", "question", "puzzle", "takeaway"].into_iter().zip(texts);
+        let found = plain.filter_map(|(field, text)| {
+            misplaced_pointer(text?, &Picture::default(), &[Field(field)])
+        });
+        found.chain(self.pointing_choices.iter().cloned()).collect()
+    }
+
     /// Lists the words for choosing messages that choose none.
     fn unknown_words(&self, words: &[String], path: &[PathStep]) -> Vec<Problem> {
         let unknown = words
@@ -409,4 +449,14 @@ impl Usage {
         let lines = self.story.steps.iter().flat_map(|it| &it.setup).chain(played).flatten();
         lines.filter_map(|line| Some(Move::read(line, &self.story).ok()?.1))
     }
+}
+
+/// Finds a pointer in a text that is shown as it is written.
+fn misplaced_pointer(text: &str, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
+    let mut claims = Phrase::of(text, picture).pointers.into_iter().flatten();
+    let message = format!(
+        "this text cannot point at `{}`",
+        claims.find(|it| is_target(&it.target, picture))?
+    );
+    Some(Problem::at(path, message, "plain words; only a beat's `text` and its replies can point"))
 }

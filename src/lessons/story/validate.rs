@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::claim::Claim;
-use super::evidence::{all_untrue, is_target, meaningless};
+use super::evidence::{all_untrue, meaningless};
 use super::format::{Beat, Member, Step, Variant, path};
-use super::markup::{self, Phrase};
+use super::markup::{self};
 use super::moves::Move;
-use super::picture::Picture;
 use super::player::Player;
 use super::services;
 use super::usage::Usage;
@@ -356,15 +355,6 @@ impl Story {
     pub fn lint(self: &Arc<Story>) -> Vec<Problem> {
         let mut problems = Vec::new();
         self.check_pace(&mut problems);
-        let plain = [
-            ("goal", Some(&self.goal)),
-            ("question", self.question.as_ref()),
-            ("puzzle", self.puzzle.as_ref()),
-            ("takeaway", self.takeaway.as_ref()),
-        ];
-        problems.extend(plain.into_iter().filter_map(|(field, text)| {
-            misplaced_pointer(text?, &Picture::default(), &[Field(field)])
-        }));
         let mut usage = Usage::new(self.clone());
         Player::visit_all(self.clone(), &mut |open, outcomes| {
             usage.observe(open, outcomes);
@@ -379,11 +369,6 @@ impl Story {
             ));
             for (index, it) in outcomes.iter().enumerate() {
                 let here = path(place, &beat.choice_path(index));
-                problems.extend(misplaced_pointer(
-                    beat.choices()[index].0,
-                    it.turn().picture(),
-                    &here,
-                ));
                 problems.extend(
                     it.reply()
                         .iter()
@@ -420,14 +405,4 @@ fn check_goal(goal: &str, outcomes: &[Player]) -> Option<Problem> {
         let each = outcomes.iter().map(|it| meaningless(claim, it.turn().picture()));
         each.reduce(Option::and)?
     })
-}
-
-/// Finds a pointer in a text that is shown as it is written.
-fn misplaced_pointer(text: &str, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
-    let mut claims = Phrase::of(text, picture).pointers.into_iter().flatten();
-    let message = format!(
-        "this text cannot point at `{}`",
-        claims.find(|it| is_target(&it.target, picture))?
-    );
-    Some(Problem::at(path, message, "plain words; only a beat's `text` and its replies can point"))
 }

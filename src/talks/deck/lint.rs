@@ -6,7 +6,7 @@ use super::names::explained;
 use super::{Deck, IdleLine, Shown};
 use crate::lessons::story::markup::{self, Phrase};
 use crate::lessons::story::picture::{Actor, Picture, Scene};
-use crate::lessons::story::{outdated, untrue};
+use crate::lessons::story::{doubtful, untrue};
 use crate::talks::{Phase, TalkPosition};
 
 /// A room reads less of a slide than a learner does of a beat.
@@ -31,9 +31,8 @@ pub(crate) enum Surprise {
     Error(String),
     /// An error that has a place in the file.
     Idle(IdleLine),
-    /// Something that depends on how this release draws its screens. It never fails a talk, because
-    /// the next release may draw them differently.
-    Layout(String),
+    /// Something that claims nothing false, or that depends on how this release draws its screens.
+    Warning(String),
 }
 
 impl Surprise {
@@ -41,7 +40,7 @@ impl Surprise {
     pub fn at(self, step: &str) -> Surprise {
         match self {
             Surprise::Error(text) => Surprise::Error(format!("{step}: {text}")),
-            Surprise::Layout(text) => Surprise::Layout(format!("{step}: {text}")),
+            Surprise::Warning(text) => Surprise::Warning(format!("{step}: {text}")),
             Surprise::Idle(_) => self,
         }
     }
@@ -50,7 +49,7 @@ impl Surprise {
 impl fmt::Display for Surprise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Surprise::Error(text) | Surprise::Layout(text) => f.write_str(text),
+            Surprise::Error(text) | Surprise::Warning(text) => f.write_str(text),
             Surprise::Idle(line) => write!(f, "{}: {}", line.place, line.problem.message),
         }
     }
@@ -71,7 +70,7 @@ impl Shown {
     /// Explains why a pointer's target was not marked on the screen.
     pub fn unmarked(&self, target: &str) -> Surprise {
         let text = format!("it points at `{target}`, which is not on the screen");
-        if is_in(self.picture(), target) { Surprise::Layout(text) } else { Surprise::Error(text) }
+        if is_in(self.picture(), target) { Surprise::Warning(text) } else { Surprise::Error(text) }
     }
 }
 
@@ -87,7 +86,7 @@ impl Deck {
             let mut visible =
                 slide.answers.iter().filter(|it| screen.contains(&words(&markup::plain(&it.0))));
             if let (Some((answer, true)), None) = (visible.next(), visible.next()) {
-                found.push(Surprise::Layout(format!(
+                found.push(Surprise::Warning(format!(
                     "the slide gives the answer away: it shows \"{}\"",
                     markup::plain(answer)
                 )));
@@ -96,8 +95,10 @@ impl Deck {
         }
         found
             .extend(untrue(&shown.sentence, picture, &[]).map(|it| Surprise::Error(explained(it))));
-        let former_names = outdated(&shown.sentence, picture).into_iter();
-        found.extend(former_names.map(|it| Surprise::Layout(explained(it))));
+        // The story has every caption but that of a poll.
+        let doubts =
+            doubtful(&shown.sentence, picture).into_iter().filter(|_| !slide.answers.is_empty());
+        found.extend(doubts.map(|it| Surprise::Warning(explained(it))));
         for (answer, is_right) in slide.answers.iter().filter(|it| is_mismarked(it, picture)) {
             let (answer, mark, is) = (
                 markup::plain(answer),

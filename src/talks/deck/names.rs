@@ -22,16 +22,19 @@ impl Deck {
         let Some(story) = self.story() else { return Vec::new() };
         let slide = |problem: &Problem| {
             let [Field("steps"), Item(step), ..] = problem.path[..] else { return None };
-            let first = story.beats().position(|(place, _)| place.0 == step)?;
+            let beat =
+                if let [_, _, Field("beats"), Item(it), ..] = problem.path[..] { it } else { 0 };
+            let first = story.beats().position(|(place, _)| place == (step, beat))?;
             Some(format!("{}: ", self.slides.iter().find(|it| it.index >= first)?.name))
         };
         let problems = find(&Usage::of(Arc::new(story.clone()))).into_iter();
         problems.map(|it| slide(&it).unwrap_or_default() + &explained(it)).collect()
     }
 
-    /// Lists the errors in the casts and the answers, each after the name of its slide.
-    pub fn unknown_names(&mut self) -> Vec<String> {
-        let mut found = self.usage_problems(Usage::errors);
+    /// Lists the answers that refer to nothing, each after the name of its slide. If that makes the
+    /// right answer false, `lint` says so.
+    pub fn unfounded_answers(&mut self) -> Vec<String> {
+        let mut found = Vec::new();
         for index in 0..self.slides.len() {
             if self.slides[index].answers.is_empty() {
                 continue;

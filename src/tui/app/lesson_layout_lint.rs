@@ -20,8 +20,7 @@ use crate::tui::views::view_inputs::Drawn;
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
 /// Draws every page of a valid lesson, and returns (errors, warnings). Whatever depends on how we
-/// draw is a warning, since that changes between releases. The errors are names in an on-call case
-/// that refer to nothing.
+/// draw is a warning, since that changes between releases. So there are no errors.
 pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     let (Ok(lesson), Ok(mut state)) =
         (read_lesson(name, text), State::new(Start::Home, Options::default()))
@@ -29,9 +28,9 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
         return (Vec::new(), Vec::new());
     };
     if let Some(story) = lesson.story() {
-        let errors = story::unknown_names(&story).into_iter().map(|it| it.report(name, text));
-        let warnings = story::check(story, &state.context()).into_iter();
-        return (errors.collect(), warnings.map(|it| it.warning(name, text)).collect());
+        let warnings =
+            story::unknown_names(&story).into_iter().chain(story::check(story, &state.context()));
+        return (Vec::new(), warnings.map(|it| it.warning(name, text)).collect());
     }
     let mut problems: Vec<Problem> = Vec::new();
     visit_all_pages(&lesson, &mut |tutor, session| {

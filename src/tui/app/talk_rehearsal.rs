@@ -264,11 +264,11 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
     found.extend(drawn.missing.iter().map(|target| slide.unmarked(target)));
     if deck.is_authored {
         if drawn.overflows || text.contains('…') {
-            found.push(Surprise::Layout(format!("it does not fit {}x{}", SCREEN.0, SCREEN.1)));
+            found.push(Surprise::Warning(format!("it does not fit {}x{}", SCREEN.0, SCREEN.1)));
         }
         if drawn.has_hidden_message {
             let text = "a message has no room for its label; use `view: Sequence`";
-            found.push(Surprise::Layout(text.to_owned()));
+            found.push(Surprise::Warning(text.to_owned()));
         }
         if stop.phase == Phase::Stands && show.talk.beats[stop.beat].notes.trim().is_empty() {
             found.push(Surprise::Error("no speaker notes".to_owned()));
@@ -287,7 +287,7 @@ fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<Surprise> {
             "the headline is {headline}; the talk expects {expected}"
         )));
     }
-    let mut warn = |text| found.push(Surprise::Layout(text));
+    let mut warn = |text| found.push(Surprise::Warning(text));
     // The talk's caption must fit between the one-column margins on each side of the screen.
     let width = usize::from(SCREEN.0) - 2;
     let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
@@ -313,8 +313,9 @@ fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<Surprise> {
 fn check(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<Surprise> {
     let mut found: Vec<_> = talk.idle_lines(usize::MAX).into_iter().map(Surprise::Idle).collect();
     if let Some(mut deck) = talk.deck() {
-        found.extend(deck.unknown_names().into_iter().map(Surprise::Error));
-        found.extend(deck.usage_problems(Usage::warnings).into_iter().map(Surprise::Layout));
+        found.extend(deck.usage_problems(Usage::errors).into_iter().map(Surprise::Error));
+        found.extend(deck.unfounded_answers().into_iter().map(Surprise::Warning));
+        found.extend(deck.usage_problems(Usage::warnings).into_iter().map(Surprise::Warning));
     }
     let mut add = |stop: TalkPosition, surprises: Vec<Surprise>| {
         found.extend(surprises.into_iter().map(|it| it.at(&talk.beats[stop.beat].name)));
@@ -360,7 +361,7 @@ pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Su
         if first.next() != Some(&second) {
             let text =
                 format!("the screen differs after random key presses; it shows {}", second.verdict);
-            surprises.push(Surprise::Layout(text).at(&talk.beats[stop.beat].name));
+            surprises.push(Surprise::Warning(text).at(&talk.beats[stop.beat].name));
         }
         try_things(state, mix(salt ^ stop.beat as u64));
     });

@@ -79,6 +79,7 @@ impl Series {
             let label = match level {
                 _ if level + 1 == height => format!("{top}{unit}"),
                 0 => "0".to_owned(),
+                _ if self.is_share && level == (height - 1) / 2 => "50%".to_owned(),
                 _ => String::new(),
             };
             let mut row = frame.row().say(StyleRole::Muted, format!("{label:>0$} ", LABEL - 1));

@@ -149,5 +149,5 @@ pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
             );
         }
     });
-    [usage.warnings(), problems].concat()
+    [usage.warnings(), usage.misplaced_pointers(), problems].concat()
 }

@@ -21,6 +21,13 @@ fn errors(text: &str) -> String {
     all.map(|it| format!("{}; expected {}\n", it.message, it.expected)).collect::<Vec<_>>().concat()
 }
 
+#[track_caller]
+fn only_warnings(text: &str) -> String {
+    assert_eq!(errors(text), "");
+    let all = faultlab::tui::app::lint_lesson("mine.ron", text).1.into_iter();
+    all.map(|it| format!("{}; expected {}\n", it.message, it.expected)).collect::<Vec<_>>().concat()
+}
+
 fn say(text: &str) -> String {
     errors(&lesson(STEP, &format!("Say(text: {text:?})")))
 }
@@ -35,23 +42,21 @@ fn assert_has(found: &str, parts: &str) {
 fn broken_pointers_and_impossible_values_are_errors() {
     for (text, error) in [
         ("n1 is [a follower] (n1.role = follower).", "is broken"),
-        ("n1 is [the leader] (n1).", "is broken"),
         ("n1 is [a follower](n1.role = follower", "is broken"),
         ("n1 is a follower](n1.role = follower).", "is broken"),
-        ("n1 is [the leader(n1.role = leader).", "is broken"),
+        ("n1 is [a follower(n1.role = follower).", "is broken"),
         ("n1 is [a follower]n1.role = follower).", "is broken"),
         ("n1 is (a follower)[n1.role = follower].", "is broken"),
         ("n1 is [a follower]（n1.role = follower）.", "is broken"),
-        ("n1 is the {n1.role.", "is broken"),
         ("n1 follows (n1.role = follower).", "is not true"),
         ("[It](n1.role != Leader)", "never be `Leader`|`candidate`, `follower`, `leader`"),
-        ("[It] (n1.term = 2) and [it](n1.role != x)", "is broken|never be `x`"),
-        ("[It](n1.role != primary)", "never be `primary`"),
-        ("[It](n1.term != one)", "never be `one`"),
-        ("[It](n1.state != down)", "never be `down`|`crashed`"),
-        ("[It](n1.log != a)", "never be `a`"),
-        ("[It](store.leader != n4)", "never be `n4`"),
-        ("[It](store.failed > -1)", "cannot be compared"),
+        ("[It] (n1.term = 2) and [it](n1.role = x)", "is broken|never be `x`"),
+        ("[It](n1.role = primary)", "never be `primary`"),
+        ("[It](n1.term = one)", "never be `one`"),
+        ("[It](n1.state = down)", "never be `down`|`crashed`"),
+        ("[It](n1.log = a)", "never be `a`"),
+        ("[It](store.leader = n4)", "never be `n4`"),
+        ("[It](store.failed < -1)", "cannot be compared"),
         ("[It](store.failed < 2 s)", "cannot be compared"),
         ("[It](n2.timer < 150)", "cannot be compared"),
         ("[It](n1.disk)", "no `n1.disk`|`n1.role`"),
@@ -60,6 +65,19 @@ fn broken_pointers_and_impossible_values_are_errors() {
         ("[It](n1.term>=2)", "`n1.term >= 2` is not true"),
     ] {
         assert_has(&say(text), error);
+    }
+    // These claim nothing false.
+    for (text, warning) in [
+        ("The log is [A] (n1).", "is broken"),
+        ("n1 is [the leader(n1.role = leader).", "is broken"),
+        ("n1 is the {n1.role.", "is broken"),
+        ("[It](n1.role != primary)", "never be `primary`"),
+        ("[It](n1.term != one)", "never be `one`"),
+        ("[It](n1.state != down)", "never be `down`|`crashed`"),
+        ("[It](n1.log != a)", "never be `a`"),
+        ("[It](store.leader != n4)", "never be `n4`"),
+    ] {
+        assert_has(&only_warnings(&lesson(STEP, &format!("Say(text: {text:?})"))), warning);
     }
 }
 
@@ -80,7 +98,7 @@ fn prose_and_every_spelling_of_a_true_claim_pass() {
 
 #[test]
 #[ignore = "slow"]
-fn names_and_moves_that_refer_to_nothing_are_errors() {
+fn names_and_moves_that_refer_to_nothing_are_reported() {
     let two = r#"runs: [(name: "left"), (name: "right", with: "nodes = 5")]"#;
     let commit = r#"scenario: Inline(title: "t", protocol: TwoPhaseCommit(), nodes: 3)"#;
     let check = |step: &str| errors(&lesson(step, r#"Say(text: "Look.")"#));
@@ -92,6 +110,11 @@ fn names_and_moves_that_refer_to_nothing_are_errors() {
         (r#"setup: ["switch read_index on"]"#, "changes nothing"),
         (r#"setup: ["run 1s", "until n1.role != Leader"], cast: [All([Role])]"#, "never be"),
         (r#"setup: ["run 1s", "until n1.role"], cast: [All([Role])]"#, "claims nothing"),
+    ] {
+        assert_has(&check(step), error);
+    }
+    // Release 0.4.0 let these pass, and they claim nothing.
+    for (step, warning) in [
         (r#"cast: [Node("n9", [Role])]"#, "no n9|n1 to n3"),
         (r#"cast: [Nodes(["n1", "n4"], [])]"#, "no n4"),
         (r#"cast: [Unseen("n4")]"#, "no n4"),
@@ -105,7 +128,7 @@ fn names_and_moves_that_refer_to_nothing_are_errors() {
         (&format!(r#"{commit}, cast: [All([Column("nope")])]"#), "`nope` isn't|`state`"),
         (r#"cast: [All([])], names: {"c1": "client"}"#, "`c1` isn't|`n1`, `n2` or `n3`"),
     ] {
-        assert_has(&check(step), error);
+        assert_has(&only_warnings(&lesson(step, r#"Say(text: "Look.")"#)), warning);
     }
     for step in [
         &*format!(r#"{two}, setup: ["right: Crash n5."], cast: [Node("n5", [Role])]"#),
@@ -127,7 +150,8 @@ fn goals_and_texts_that_cannot_point_are_checked() {
         ("\"It succeeds\",", "\"It [succeeds](c1.result = ok)\",", "cannot point"),
         ("\"Three nodes tolerate", "\"[Three](n1.role = x) nodes tolerate", "cannot point"),
     ] {
-        assert_has(&errors(&START.replacen(old, new, 1)), error);
+        let find = if error == "cannot point" { only_warnings } else { errors };
+        assert_has(&find(&START.replacen(old, new, 1)), error);
     }
 }
 
@@ -150,8 +174,8 @@ fn check_fails_on_what_the_run_lacks_and_only_warns_of_what_the_screen_does() {
     let scratch = Scratch::new();
     let dashboard = r#"Dashboard(case: 16, shows: [Nodes], probed: "nope"), All([Role])"#;
     for (old, new, code, said) in [
-        ("minutes: 3,", "minutes: 3, next: \"nope\",", 2, "error: `nope` isn't|`exam`"),
-        ("All([Role])", dashboard, 2, "error: `nope` isn't a node"),
+        ("minutes: 3,", "minutes: 3, next: \"nope\",", 0, "warning: `nope` isn't|`exam`"),
+        ("All([Role])", dashboard, 0, "warning: `nope` isn't a node"),
         ("(n1.role = leader)", "(n1.disk)", 2, "error: the picture has no `n1.disk`"),
         ("(n1.role = leader)", "('╳')", 0, "warning: |not on the screen"),
         ("\"client\"}", &format!("\"{}\"}}", "x".repeat(90)), 0, "warning: |does not fit"),
@@ -179,14 +203,24 @@ fn slides_are_checked_in_the_same_way() {
     let rehearse = |text: &str| scratch.write("a.ron", text).run(&["present", "a.ron", "--check"]);
     assert_eq!(rehearse(talk).code, Some(0), "{:?}", rehearse(talk));
     for (old, new, error) in [
-        ("!= follower", "!= Follower", "never be `Follower`"),
-        ("[n1](", "[n1] (", "is broken"),
-        ("n2.role = leader", "n2.role = boss", "never be `boss`"),
-        ("All([Role])", "All([Role]), Node(\"n9\", [])", "no n9"),
+        ("!= follower", "!= Leader", "never be `Leader`"),
+        ("n1.role = leader", "n1.role = boss", "is marked right"),
+        ("[n1](n1.role !=", "[n1] (n1.role =", "is broken"),
         ("times out\"", "times out\", \"left: crash n3\"", "`left` isn't"),
     ] {
         let rehearsed = rehearse(&talk.replacen(old, new, 1));
         assert_eq!(rehearsed.code, Some(1), "{rehearsed:?}");
         assert_has(&rehearsed.out.split_whitespace().collect::<Vec<_>>().join(" "), error);
+    }
+    for (old, new, warning) in [
+        ("[n1](", "[n1] (", "is broken"),
+        ("!= follower", "!= Follower", "never be `Follower`"),
+        ("n2.role = leader", "n2.role = boss", "never be `boss`"),
+        ("All([Role])", "All([Role]), Node(\"n9\", [])", "no n9"),
+        ("notes:", "names: {\"c2\": \"reader\"}, notes:", "`c2` isn't"),
+    ] {
+        let rehearsed = rehearse(&talk.replacen(old, new, 1));
+        assert_eq!(rehearsed.code, Some(0), "{rehearsed:?}");
+        assert_has(&rehearsed.err, warning);
     }
 }

@@ -60,7 +60,7 @@ impl Controls {
             (self.counts, self.counts_error) = (None, None);
         }
         let key = match arrival {
-            InputItem::Event(Event::Key(key)) => self.keymap.without_alt_graph(key),
+            InputItem::Event(Event::Key(key)) => self.keymap.as_meant(key),
             InputItem::Event(Event::Paste(text)) if answers > 0 => return self.paste(&text),
             InputItem::Burst(text) if answers > 0 => {
                 self.paste(&text);
